@@ -18,6 +18,13 @@ const users = {
   root: { password: 'secret', roles: ['admin'] },
   sender: { password: 'secret', send: ['guarded', 'missing'] },
   runner: { password: 'secret', work: ['guarded'] },
+  shop: {
+    password: 'secret',
+    send: ['guarded'],
+    work: ['guarded'],
+    manage: ['guarded'],
+    acls: [{ operation: 'ALTER_CONFIGS', group: 'guarded' }],
+  },
 } as const
 const bullmq = createRequire(import.meta.url)('bullmq')
 const apps: Application[] = []
@@ -170,6 +177,16 @@ test('with logins, a refusal names the permission and the command that gives it'
     Promise.all([job.updateProgress(1), job.log('a line')]).then(() => 'done'),
   )
   assert.equal(await library('guarded').result(id), 'done')
+
+  // The manual's permissions are enough for all else.
+  const shop = as('shop').queue('guarded')
+  await shop.setGlobalConcurrency(2)
+  assert.equal(await shop.getGlobalConcurrency(), 2)
+  await shop.obliterate({ force: true })
+  assert.deepEqual(
+    [await shop.getGlobalConcurrency(), await shop.getCompletedCount(), await shop.isPaused()],
+    [null, 0, false],
+  )
 })
 
 test('another process renews and finishes a job by its id and token, and a wrong token is refused', async () => {
@@ -261,4 +278,39 @@ test('a job whose outcome cannot be stored for a while is not failed for that', 
   relay.fate = () => 'pass'
   assert.equal(await library(name).result(id), 'done')
   await worker.close()
+})
+
+test('a handler that outlives its job does not end a new job with the same id', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  const [begun, goOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  await queue.add('old', {})
+  app.worker(name, async (job: any) => (job.name === 'old' ? (begun.resolve() ?? goOn.promise) : 'new'))
+  await begun.promise
+  await queue.obliterate({ force: true })
+  assert.equal((await queue.add('new', {})).id, '1')
+  goOn.resolve()
+  assert.equal(await library(name).result('1'), 'new')
+})
+
+test('waitUntilFinished outlasts an outage, and a refusal fails only that wait', async () => {
+  const name = newName()
+  const relay = await scene.relay()
+  const job = await as('root', { urls: relay.url, timeoutMs: 3_000 }).queue(name).add('a', {})
+  const events = await app.events(name)
+  app.worker(name, async () => 'done')
+  await library(name).result(job.id)
+  const droppedAt: number[] = []
+  relay.fate = ({ body }) =>
+    body.includes('"ids"') && droppedAt.push(performance.now()) && droppedAt.at(-1)! < droppedAt[0]! + 3_500
+      ? 'drop'
+      : 'pass'
+  assert.equal(await job.waitUntilFinished(events), 'done')
+
+  await app.queue('guarded').waitUntilReady()
+  const unseen = await as('sender').queue('guarded').add('a', {})
+  assert.match(
+    (await failureOf(unseen.waitUntilFinished(await app.events('guarded')))).message,
+    /--manage guarded/,
+  )
 })

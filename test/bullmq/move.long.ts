@@ -122,7 +122,7 @@ test("the manual's script copies each job as it is, with its time, and deletes n
     process: { env: { DMQ_URL: scene.cluster.restUrl } },
     console: { log() {} },
   }
-  await new (async () => {}).constructor(...Object.keys(names), script)(...Object.values(names))
+  await (async () => {}).constructor(...Object.keys(names), script)(...Object.values(names))
 
   const to = present!.queue('emails')
   assert.deepEqual(

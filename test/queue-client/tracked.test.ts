@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
+import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { type JobEvent, type Queue, Reject, Retry } from '../../src/clients/queue-library/index.ts'
 import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
@@ -322,4 +323,33 @@ test('a second queue on the topic runs each job once, and cannot track', async (
   queue.work(({ attempt }) => attempt === 1 && Promise.reject(new Error('once')), QUIETLY)
   await queue.result(id)
   assert.deepEqual(await runAll(second), ['twice'])
+})
+
+test('a worker with free slots finds as many prioritized jobs at its next request, however late that comes', async () => {
+  const queue = await newQueue()
+  await queue.sendMany(Array.from({ length: 100 }, (_, value) => ({ value, priority: 1 })))
+  const receive = async () =>
+    (
+      await ask('POST', `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/receive`, {
+        max: 40,
+        waitMs: 30_000,
+      })
+    ).body.records
+  assert.equal((await receive()).length, 1)
+  await until('40 are in the topic', async () => (await queue.jobs({ state: 'available' })).length === 40)
+  assert.equal((await receive()).length, 40)
+})
+
+test('a wait for a result outlasts an outage that is longer than the timeout of calls', async () => {
+  const relay = await scene.relay()
+  const queue = await newQueue()
+  const id = await queue.send(1)
+  const result = scene.connect({ urls: relay.url, timeoutMs: 3_000 }).queue(queue.name).result(id)
+  await until('it waits', async () =>
+    relay.seen.some(({ path, answer }) => path.endsWith('/read') && answer !== undefined),
+  )
+  const endsAt = performance.now() + 4_500
+  relay.fate = () => (performance.now() < endsAt ? 'drop' : 'pass')
+  queue.work(() => 'done')
+  assert.equal(await result, 'done')
 })

@@ -5,13 +5,17 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import * as bullmq from 'bullmq'
 import { copy } from '../../harness/copying.ts'
 import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { workShared } from '../../harness/kafka/share-worker.ts'
 import { until } from '../../harness/until.ts'
+import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { Application } from '../bullmq/application.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
+import { QueueScene } from './queue-scene.ts'
 
 const connectTo = (cluster: InnerCluster) =>
   connect({ urls: cluster.storage.map(({ url }) => url), timeoutMs: PATIENTLY.withinMs })
@@ -197,4 +201,25 @@ test('the command line sends a tracked job, and shows its status, log, result an
   )
   assert.match(await dmq('describe reports'), /tracked .*1 completed.*tracks +all jobs/s)
   assert.match(await dmq('remove reports may'), /had completed, and is removed/)
+})
+
+test('a disk that is nearly full takes no new job, but lets a scheduler go on, and a queue be emptied', async t => {
+  await using cluster = await InnerCluster.start()
+  const app = new Application(
+    bullmq,
+    dmqBackend({ urls: cluster.storage[0]!.url, timeoutMs: PATIENTLY.withinMs }),
+  )
+  const queue = app.queue('ticks')
+  await queue.upsertJobScheduler('tick', { every: HOUR_MS })
+  await until(
+    'its first job is in the topic',
+    async () => (await new QueueScene(cluster).jobs('ticks')).length === 1,
+  )
+  t.mock.getter(cluster.nodes.running[0]!.broker, 'writeFault', () => 'the disk is nearly full')
+  assert.equal((await failureOf(queue.add('a', {}))).code, 'KAFKA_STORAGE_ERROR')
+  await new Promise(resolve => app.worker('ticks', async () => {}).on('completed', resolve))
+  assert.deepEqual([await queue.getDelayedCount(), (await queue.clean(-HOUR_MS, 0)).length], [1, 1])
+  await queue.obliterate()
+  assert.deepEqual([await queue.count(), await queue.isPaused()], [0, false])
+  await app.close()
 })

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events'
 import type { IQueueBackend, QueueBaseOptions, WorkerOptions } from 'bullmq'
+import { isOutage, throughOutages } from '../queue-library/tracked/tracked-calls.ts'
 import { adding } from './adding.ts'
 import { Claims } from './claims.ts'
 import { EventReader, publishing } from './events.ts'
@@ -97,9 +98,15 @@ export function backendOf({
     async waitUntilReady() {
       // A FlowProducer has no queue. It is refused when it adds a flow.
       if (name === '') return
-      await (readsEvents
-        ? events.begin().catch(error => closing.signal.aborted || Promise.reject(error))
-        : link.ready())
+      // As with Redis, it waits for as long as the cluster is away, and each failure is an event.
+      const attempt = (): Promise<unknown> =>
+        (readsEvents ? events.begin() : link.ready()).catch(error => {
+          if (isOutage(error) && !closing.signal.aborted) report(error)
+          throw error
+        })
+      await throughOutages(attempt, closing.signal).catch(
+        error => closing.signal.aborted || Promise.reject(error),
+      )
     },
     close: (isForced?: boolean) => (closingAll ??= close(isForced)),
     disconnect: () => (closingAll ??= close(true)),
@@ -109,7 +116,7 @@ export function backendOf({
     ...adding(link),
     ...working({ link, options, fetcher, claims, report, closing: closing.signal }),
     ...jobChanges(link, claims),
-    ...lookups(link, clientName(), qualifiedName),
+    ...lookups(link, clientName(), qualifiedName, closing.signal),
     ...settings(link),
     ...schedulers(link),
     ...publishing(link),

@@ -25,6 +25,9 @@ export class Claims {
   /** Those whose locks were extended for longer than one renewal lasts. */
   readonly #extended = new Map<string, NodeJS.Timeout>()
 
+  /** Of the tokens that this worker makes. It knows each of those that still counts. */
+  #owner: string | null = null
+
   constructor(link: Link) {
     this.#link = link
   }
@@ -36,6 +39,7 @@ export class Claims {
   /** A token that a program has chosen is stored with its job: another process may finish that. */
   async add(id: string, claim: Claim, starts: number): Promise<void> {
     this.#held.set(id, claim)
+    this.#owner ??= ownerOf(claim.token)
     if (ownerOf(claim.token) !== null) return
     const fields = { claim: JSON.stringify({ ...claim, starts }) }
     await this.#link.tryChange('work', { update: { id, lock: claim.lock, fields } })
@@ -60,7 +64,8 @@ export class Claims {
     if (status.state !== 'active') throw isAny ? notInState(id, 'active', command) : missingLock(id, command)
     const stored: Claim & { starts: number } = JSON.parse(status.fields.claim ?? '{}')
     if (stored.starts === status.starts && (isAny || stored.token === token)) return stored
-    if (isAny || (own === undefined && ownerOf(token) === workerIn(status.worker).owner)) return undefined
+    const owner = ownerOf(token ?? '')
+    if (isAny || (owner !== this.#owner && owner === workerIn(status.worker).owner)) return undefined
     throw otherLock(id, command)
   }
 

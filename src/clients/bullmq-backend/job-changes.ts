@@ -140,7 +140,7 @@ export function jobChanges(link: Link, claims: Claims) {
         state === null || state === 'active'
           ? []
           : await removeAll(link, { state, ...filter }, limit || undefined)
-      await link.change('send', { publish: { event: 'cleaned', fields: { count: `${ids.length}` } } })
+      await link.tell('cleaned', { count: `${ids.length}` })
       return ids
     },
 

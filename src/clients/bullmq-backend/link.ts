@@ -145,6 +145,13 @@ export class Link {
     )
   }
 
+  /** For the event of something that is done. A full disk takes none, and must not fail what frees it. */
+  async tell(event: string, fields: Record<string, string> = {}): Promise<void> {
+    await this.change('send', { publish: { event, fields } }).catch(
+      error => error.code === 'KAFKA_STORAGE_ERROR' || Promise.reject(error),
+    )
+  }
+
   read(body: ReadBody): Promise<ReadAnswer> {
     return this.call('manage', () => this.calls.read(body))
   }

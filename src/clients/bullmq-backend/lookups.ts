@@ -8,6 +8,8 @@ import {
   TRACKED_STATES,
   type TrackedState,
 } from '../../shared/protocol/rest/tracked-limits.ts'
+import { textOf } from '../queue-library/errors.ts'
+import { throughOutages } from '../queue-library/tracked/tracked-calls.ts'
 import { jobJsonOf, priorityOf, workerIn } from './job-json.ts'
 import { isPossibleId, type Link } from './link.ts'
 
@@ -22,7 +24,7 @@ export function rangeOf(start: number, end: number, length: number): readonly [f
   return [Math.max(0, indexOf(start)), Math.max(0, Math.min(length, indexOf(end) + 1))]
 }
 
-export function lookups(link: Link, clientName: string, qualifiedName: string) {
+export function lookups(link: Link, clientName: string, qualifiedName: string, closing: AbortSignal) {
   async function idsIn(
     state: TrackedState,
     start: number,
@@ -55,7 +57,11 @@ export function lookups(link: Link, clientName: string, qualifiedName: string) {
     isJobInState: async (name, id) => (await stateOf(id)) === stateNamed(name),
 
     async isFinished(id, withValue) {
-      const status = await link.status(id)
+      // `waitUntilFinished` asks where no error is caught, and one would end the process. -1 fails only that wait.
+      const status = await (withValue
+        ? throughOutages(() => link.status(id), closing).catch(textOf)
+        : link.status(id))
+      if (typeof status === 'string') return [-1, status]
       const { returnvalue = '', failedReason = '' } =
         status === null ? {} : jobJsonOf(status, status.data!.value)
       const outcomes: Record<string, [number, string]> = {

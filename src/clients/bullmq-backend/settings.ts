@@ -57,12 +57,16 @@ export function settings(link: Link) {
   }
 
   async function limitRunning(maxRunning: number): Promise<void> {
-    const request = requestOf(routes.createQueueAtStorage, { body: { name: link.queue, maxRunning } })
-    if ((await link.ask('configure', request, CHANGE_MS)).keptLimits !== undefined)
+    if ((await view()).settings?.areLimitsPinned)
       throw new QueueError(
         'INVALID_CONFIG',
         `an operator has pinned the limits of ${link.queue}. They are changed with: dmq queue limit ${link.queue} --max-running ${maxRunning}`,
       )
+    await link.ask(
+      'configure',
+      requestOf(routes.limitQueueAtStorage, { params: link.params, body: { maxRunning } }),
+      CHANGE_MS,
+    )
   }
 
   async function setPaused(isPaused: boolean): Promise<void> {
@@ -76,7 +80,7 @@ export function settings(link: Link) {
   return {
     async pause(isPaused) {
       await setPaused(isPaused)
-      await link.change('send', { publish: { event: isPaused ? 'paused' : 'resumed' } })
+      await link.tell(isPaused ? 'paused' : 'resumed')
     },
 
     setQueueMeta: values =>
@@ -120,7 +124,7 @@ export function settings(link: Link) {
     async obliterate({ force }) {
       if (!force && (await link.read({})).counts.active > 0)
         throw new Error('Cannot obliterate queue with active jobs')
-      await changeFields(() => ({}))
+      if ((await stored()).concurrency !== undefined) await limitRunning(0)
       for (let from = 0, left = 1; left > 0; ) {
         const { count, passed } = await link.change('manage', { removeNotes: { from } })
         left = count!

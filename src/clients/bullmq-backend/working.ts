@@ -5,6 +5,7 @@ import type { IQueueBackend, JobsOptions, MinimalJob, WorkerOptions } from 'bull
 import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../queue-library/errors.ts'
+import { isOutage } from '../queue-library/tracked/tracked-calls.ts'
 import { successorOf, withKey } from './adding.ts'
 import type { Claims } from './claims.ts'
 import type { Fetched, Fetcher } from './fetcher.ts'
@@ -15,7 +16,6 @@ import { windowLeftMs } from './settings.ts'
 
 /** BullMQ asks again at once after an error. */
 const AFTER_ERROR_MS = 1_000
-const PASSING = /^(UNREACHABLE|COMMIT_TIMEOUT|HTTP_5\d\d|\w+_NOT_AVAILABLE|NOT_ENOUGH_REPLICAS\w*)$/
 
 type End = Omit<ChangeOf<'end'>, 'id' | 'lock'>
 type Next = [job: unknown, id: string | 0, heldMs: number, dueAt: 0]
@@ -62,7 +62,7 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
     const fields = claim?.stalls ? { ...given.fields, stalls: `${claim.stalls}` } : given.fields
     const change = { id, ...given, ...(claim && { lock: claim.lock }), ...(fields && { fields }) }
     const { error, state, at } = await send(change, opts).catch(failure => {
-      if (!PASSING.test(failure.code)) throw failure
+      if (!isOutage(failure)) throw failure
       // BullMQ repeats a call that fails with this code. After any other it would fail a job whose handler has succeeded.
       report(failure)
       throw new QueueError('ECONNREFUSED', failure.message, { cause: failure })
@@ -85,6 +85,8 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
       return link.tryChange(change.lock === undefined ? 'manage' : 'work', { end: change })
     for (const name = successorOf(rule.id); ; ) {
       const value = (await link.note(name))?.value ?? null
+      // As the successor of an active job it is taken also where there is no room.
+      const state = value === null ? undefined : (await link.status(change.id))?.state
       const next = value === null ? null : { ...JSON.parse(value), timestamp: Date.now() }
       const following =
         next === null
@@ -93,10 +95,14 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
               { note: { name, value: null } },
               { add: withKey(addOf(next, next.opts.jobId), next.opts.deduplication) },
             ]
-      const results = await link.changeIf('manage', { ifNotes: [{ name, value }] }, [
-        { end: change },
-        ...following,
-      ])
+      const results = await link.changeIf(
+        'manage',
+        {
+          ifNotes: [{ name, value }],
+          ...(state !== undefined && { ifJobs: [{ id: change.id, state: state }] }),
+        },
+        [{ end: change }, ...following],
+      )
       if (results !== null) return results[0]!
     }
   }

@@ -42,6 +42,7 @@ import { handlePing } from './endpoints/ping.ts'
 import { handlePositions } from './endpoints/positions.ts'
 import {
   handleCreateQueue,
+  handlePassOnLimits,
   handlePassOnPause,
   handlePassOnPurge,
   handlePassOnResume,
@@ -132,6 +133,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleCreateQueue,
   handlePassOnPause,
   handlePassOnResume,
+  handlePassOnLimits,
   handlePassOnPurge,
   handleResumeQueue,
   handleRedriveQueue,

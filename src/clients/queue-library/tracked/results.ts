@@ -4,7 +4,7 @@ import type { JobEvent, JobStatus } from '../../../shared/protocol/rest/tracked-
 import { AbortWatch } from '../abort-watch.ts'
 import { shown } from '../checks.ts'
 import { QueueError } from '../errors.ts'
-import type { TrackedCalls } from './tracked-calls.ts'
+import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 
 /** A purge tells of no single job, so statuses are read again after this time. */
 const RECHECK_MS = 5_000
@@ -62,7 +62,11 @@ export class Results {
     try {
       let checkedAt = Number.NEGATIVE_INFINITY
       while (!signal.aborted) {
-        const { events, next, hasGap } = await this.#calls.events(following.cursor, signal)
+        // A cluster that has never answered may have another address.
+        const { events, next, hasGap } = await throughOutages(
+          () => this.#calls.events(following.cursor, signal),
+          following.cursor === undefined ? undefined : signal,
+        )
         following.cursor = next
         const ends = events.filter(({ event, id }) => ENDS.includes(event) && this.#waiters.has(id ?? ''))
         for (const end of ends) for (const waiter of this.#waiters.get(end.id!)!) waiter.end = end
@@ -89,7 +93,10 @@ export class Results {
         const ids = this.#unchecked.values().take(TRACKED_LIMITS.page).toArray()
         const waiters = ids.map(id => [...(this.#waiters.get(id) ?? [])])
         for (const id of ids) this.#unchecked.delete(id)
-        const { jobs, tracksAll } = await this.#calls.read({ ids })
+        const { jobs, tracksAll } = await throughOutages(
+          () => this.#calls.read({ ids }),
+          this.#following.hangUp.signal,
+        )
         for (const id of ids.slice(jobs.length)) this.#unchecked.add(id)
         for (const [i, status] of jobs.entries())
           for (const waiter of waiters[i]!)
@@ -123,7 +130,10 @@ export class Results {
     if (end !== undefined || waiter.hasHadStatus)
       return this.#end(
         waiter,
-        new QueueError('JOB_REMOVED', `the job ${shown(id)} was removed before it had a result`),
+        new QueueError(
+          'JOB_REMOVED',
+          `the job ${shown(id)} was removed before it had a result, or its cluster was restored to a time before it`,
+        ),
       )
     this.#end(
       waiter,

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { setTimeout as pause } from 'node:timers/promises'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -18,6 +19,7 @@ import { ChangeWriter } from './change-writer.ts'
 
 /** A short wait, because a node that has gone silent is noticed only after it. */
 const WAIT_MS = 5_000
+const OUTAGE_PAUSE_MS = 200
 
 /** The requests about the tracked jobs of one queue. Changes are carried out once each, and in the order of their calls. */
 export class TrackedCalls {
@@ -86,4 +88,22 @@ export class TrackedCalls {
     })
     return (await nodes.retry(ask => ask(request), waitMs + nodes.answerMs, signal)).body
   }
+}
+
+/** True if a call has failed only because the cluster, or a part of it, is away. */
+export function isOutage(error: unknown): boolean {
+  return /^(UNREACHABLE|COMMIT_TIMEOUT|HTTP_5\d\d|\w+_NOT_AVAILABLE|NOT_ENOUGH_REPLICAS\w*)$/.test(
+    (error as QueueError).code,
+  )
+}
+
+/** For a wait that has no end of its own: it outlasts any outage. Each call has tried for `timeoutMs` already. */
+export async function throughOutages<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  for (;;)
+    try {
+      return await call()
+    } catch (error) {
+      if (signal === undefined || signal.aborted || !isOutage(error)) throw error
+      await pause(OUTAGE_PAUSE_MS, null, { signal }).catch(() => {})
+    }
 }

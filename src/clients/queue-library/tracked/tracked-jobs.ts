@@ -4,7 +4,7 @@ import { checked, checkedName } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
 import type { EventOptions, JobEvent, JobStatus, StatusFilter, WaitOptions } from '../types.ts'
 import { Results } from './results.ts'
-import type { TrackedCalls } from './tracked-calls.ts'
+import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 
 const LISTED = 100
 
@@ -56,9 +56,9 @@ export class TrackedJobs {
 
   async *#eventsAfter(first: string, signal: AbortSignal): AsyncGenerator<JobEvent> {
     for (let after = first; !signal.aborted; ) {
-      const answer = await this.calls
-        .events(after, signal)
-        .catch(error => (signal.aborted ? null : Promise.reject(error)))
+      const answer = await throughOutages(() => this.calls.events(after, signal), signal).catch(error =>
+        signal.aborted ? null : Promise.reject(error),
+      )
       if (answer === null) return
       if (answer.hasGap) yield { event: 'gap', cursor: after, at: Date.now() }
       for (const { progress, result, fields: _, attemptsMax: __, ...event } of answer.events) {

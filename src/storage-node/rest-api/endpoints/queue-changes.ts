@@ -46,6 +46,14 @@ export const handlePassOnPurge = storageEndpoint(
   },
 )
 
+export const handlePassOnLimits = storageEndpoint(
+  routes.limitQueueAtStorage,
+  (context, { params, query, body, caller }) => {
+    const request = requestOf(routes.limitQueue, { params: { groupId: nameIn(params.groupId, query) }, body })
+    return passOn(context, { ...request, caller })
+  },
+)
+
 async function passOn<R extends PassedOnRoute>(
   { node }: StorageContext,
   request: ChangeRequest<R>,

@@ -253,7 +253,7 @@ export const resumeQueue = metadataRoute({ ...RESUME, mayBePassedOn: true })
 export const pauseQueueAtStorage = storageRoute({ ...PAUSE, name: 'passOnPause', audit: 'none' })
 export const resumeQueueAtStorage = storageRoute({ ...RESUME, name: 'passOnResume', audit: 'none' })
 
-export const limitQueue = metadataRoute({
+const LIMIT = {
   name: 'limitQueue',
   method: 'POST',
   path: '/queues/:groupId/limits',
@@ -271,7 +271,9 @@ export const limitQueue = metadataRoute({
       }),
     },
   },
-})
+} as const
+export const limitQueue = metadataRoute({ ...LIMIT, mayBePassedOn: true })
+export const limitQueueAtStorage = storageRoute({ ...LIMIT, name: 'passOnLimits', audit: 'none' })
 
 export const redriveQueue = metadataRoute({
   name: 'redriveQueue',
