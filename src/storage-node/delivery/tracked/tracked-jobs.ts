@@ -87,8 +87,11 @@ export class TrackedJobs {
 
   change({ changes, client, ifNotes, ifJobs }: ChangesBody): Promise<Changed> {
     return this.#serve(async transaction => {
-      const last = client && (await this.store.valueAt<StoredRequest>(this.store.rowOf('client', client.id)))
-      if (last !== undefined && last.request >= client!.request) return repeatOf(last, client!.request)
+      // The turn of its row is the number of its last request, so only a repeat reads that.
+      const row = client && this.store.rowOf('client', client.id)
+      const last =
+        row && row.turn >= client.request ? await this.store.valueAt<StoredRequest>(row) : undefined
+      if (last !== undefined) return repeatOf(last, client!.request)
       for (const { name, value } of ifNotes ?? [])
         if (((await transaction.note(name))?.value ?? null) !== value) return { results: [], followUps: [] }
       for (const { id, state } of ifJobs ?? []) {
@@ -109,7 +112,7 @@ export class TrackedJobs {
         transaction.addRow(keyOf('client', client.id), stored, {
           list: 'notes',
           sortKey: transaction.now + CLIENT_MS,
-          turn: 0,
+          turn: client.request,
         })
       }
       return { results, followUps }
