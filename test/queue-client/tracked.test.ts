@@ -2,7 +2,13 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
-import { type JobEvent, type Queue, Reject, Retry } from '../../src/clients/queue-library/index.ts'
+import {
+  type JobEvent,
+  type Queue,
+  type QueueError,
+  Reject,
+  Retry,
+} from '../../src/clients/queue-library/index.ts'
 import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
@@ -254,7 +260,7 @@ test('history is trimmed by count and age, but a result stays for a minute unles
 test('what is too large is refused, and nothing else is lost for it', async () => {
   const queue = await newQueue()
   const { outcomes } = await failureOf(queue.sendMany([{ value: 'x'.repeat(2 ** 20) }, { value: 'small' }]))
-  assert.equal((outcomes![0] as any).code, 'MESSAGE_TOO_LARGE')
+  assert.equal((outcomes![0] as QueueError).code, 'MESSAGE_TOO_LARGE')
   const codes: string[] = []
   queue.work(async job => {
     await job.log('x'.repeat(TRACKED_LIMITS.logLength))

@@ -31,8 +31,9 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   }
 
   // A fault that a change of all brokers has brought must not stop other changes of this group, such as a pause.
-  const [earlier, late] = [before, after].map(own => heartbeatFault(cluster.config ?? {}, own))
-  if (late != null && late !== earlier) return reject('INVALID_CONFIG', late)
+  const late = heartbeatFault(cluster.config ?? {}, after)
+  if (late != null && late !== heartbeatFault(cluster.config ?? {}, before))
+    return reject('INVALID_CONFIG', late)
 
   const isNewlyLimited = queueLimitIn(before) === null && queueLimitIn(after) !== null
   const { maxRunning } = LIMIT_CONFIGS
