@@ -19,12 +19,6 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     "return 'end'",
   ),
   mutation(
-    'the record of a removed tracked job gets a new status',
-    'storage-node/delivery/tracked/attempts.ts',
-    'if (!job.isRedriven || isSameJob)',
-    'if (isSameJob)',
-  ),
-  mutation(
     'a job in the queue is not taken back for a more urgent one',
     'storage-node/delivery/tracked/priority-window.ts',
     'if (offered === 0) return false',

@@ -223,3 +223,18 @@ test('a disk that is nearly full takes no new job, but lets a scheduler go on, a
   assert.deepEqual([await queue.count(), await queue.isPaused()], [0, false])
   await app.close()
 })
+
+test('a removed job does not run, also if its partition can remember no more removals', async t => {
+  await using cluster = await InnerCluster.start()
+  await using connection = connectTo(cluster)
+  const queue = await connection.createQueue<string>('mails', { track: true })
+  await queue.sendMany(['removed', 'kept'].map(id => ({ value: id, id })))
+  await until('both are in the topic', async () => (await queue.jobs({ state: 'available' })).length === 2)
+  t.mock.method(cluster.nodes.running[0]!.jobs.leaders, 'change', async () => ['tooMany'])
+  await queue.remove('removed')
+  assert.equal((await queue.jobs({ state: 'available' })).length, 2)
+  const ran: string[] = []
+  queue.work(({ value }) => void ran.push(value))
+  await queue.result('kept')
+  assert.deepEqual([ran, await queue.status('removed')], [['kept'], null])
+})
