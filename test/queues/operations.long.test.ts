@@ -171,6 +171,30 @@ describe('operating queues over REST', () => {
     assert.equal((await scene.describe('double')).lag, 0)
   })
 
+  test('a retry that is repeated drops the dead letter that the first one has left, and the job runs once', async () => {
+    await scene.create({ name: 'halfway' })
+    await scene.send('halfway', ['a'])
+    await scene.kill('halfway', 1)
+    const [{ key, value, headers, timestamp }] = await scene.recordsOf('dlq.halfway')
+    const retry = async () => {
+      const { isChanged } = await scene.write('POST', '/queues/halfway/retry', { partition: 0, offset: 0 })
+      const { dead, lag } = await scene.describe('halfway')
+      return { isChanged, dead, lag }
+    }
+    // The job is in the queue and has an open letter, as after a crash between the two steps of a retry.
+    const leaveLetter = () => scene.send('dlq.halfway', [{ key, value, headers, timestamp }])
+    const RETRIED = { isChanged: true, dead: 0, lag: 1 }
+    assert.deepEqual(await retry(), RETRIED)
+
+    await leaveLetter()
+    assert.deepEqual(await retry(), RETRIED)
+    const [running] = await scene.take('halfway', 1)
+    await leaveLetter()
+    assert.deepEqual([await retry(), await retry()], [RETRIED, { ...RETRIED, isChanged: false }])
+    await scene.acknowledge('halfway', { accept: [running!.receipt] })
+    assert.deepEqual(await retry(), { isChanged: false, dead: 0, lag: 0 })
+  })
+
   test('a redrive leaves the letters of another queue to that one, and passes records that are no letters', async () => {
     const config = { 'errors.deadletterqueue.topic.name': 'dlq.shared' }
     for (const name of ['one', 'other']) {

@@ -27,6 +27,7 @@ export class JobActions {
   }
 
   async retry(found: Found): Promise<Acted> {
+    const isResumed = found.job.state !== 'dead' && (await this.#finishRetry(found))
     switch (found.job.state) {
       case 'scheduled':
         return this.#moveToNow(found)
@@ -41,7 +42,7 @@ export class JobActions {
         await this.#dropLetters(found)
         return 'changed'
       default:
-        return 'unchanged'
+        return isResumed ? 'changed' : 'unchanged'
     }
   }
 
@@ -72,6 +73,19 @@ export class JobActions {
         'TOO_MANY_REMOVED',
         `${REMOVED_MAX} removed jobs of this partition lie far ahead of its workers, which is the limit. Try again when they have reached some, or purge the queue`,
       )
+  }
+
+  /**
+   * Drops the dead letters of a job that is in the queue already. It is reopened once more, which does nothing to an unfinished job:
+   * if it has died again since it was found, its letters must not go without it.
+   */
+  async #finishRetry(found: Found): Promise<boolean> {
+    const leaderEpoch = found.letters[0]?.letter.leaderEpoch ?? null
+    if (leaderEpoch === null) return false
+    const result = await this.#reopenWithId(found, leaderEpoch)
+    if (result === UNKNOWN) throw this.#unknownOutcome()
+    if (result === 'reopened') await this.#dropLetters(found)
+    return result === 'reopened'
   }
 
   async #reopen(found: Found): Promise<void> {
@@ -106,7 +120,8 @@ export class JobActions {
     return result!
   }
 
-  async #dropLetters({ source, letters }: Found): Promise<void> {
+  async #dropLetters({ letters }: Found): Promise<void> {
+    const source = this.#topics.letters!
     const group = await this.#records.jobs.queues.openLetters(this.#topics.queue, source.name)
     await this.#change(
       group,

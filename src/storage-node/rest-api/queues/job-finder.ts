@@ -33,7 +33,7 @@ export type QueueTopics = {
 export type Found = {
   readonly job: FoundJob
   readonly source: Topic
-  /** Of a dead job, the newest first. */
+  /** Of a dead job, the newest first. See also {@link JobFinder.withLetters}. */
   readonly letters: readonly (TopicRecord & { readonly letter: Letter })[]
 }
 
@@ -73,6 +73,17 @@ export class JobFinder {
       'UNKNOWN_PARTITION',
       `${name} has no partition ${partition}: it has ${rows.length}, from 0 on`,
     )
+  }
+
+  /** A retry that has ended halfway leaves its job in the queue with its dead letters. This adds them to an unfinished job. */
+  async withLetters(found: Found): Promise<Found> {
+    const { state, partition, offset, record } = found.job
+    if (record === null || ['scheduled', 'dying', 'dead', 'done'].includes(state)) return found
+    const { id } = this.#topics.topic
+    const isMeant = (letter: Letter): boolean =>
+      letter.topicId === id && letter.partition === partition && letter.offset === offset
+    const [dead] = await this.#dead(isMeant, undefined, 1, record.timestamp)
+    return { ...found, letters: dead?.letters ?? [] }
   }
 
   async #at(partition: number, offset: number, before: string | undefined): Promise<Found[]> {
@@ -213,6 +224,7 @@ export class JobFinder {
     isMeant: (letter: Letter, record: TopicRecord) => boolean,
     before: string | undefined,
     max: number,
+    since = 0,
   ): Promise<Found[]> {
     const { queue, topic, letters: source } = this.#topics
     if (source === null) return []
@@ -225,7 +237,7 @@ export class JobFinder {
     )
     const byPosition = new Map<string, Found['letters'][number][]>()
     let oldestDeath = Number.POSITIVE_INFINITY
-    for await (const record of search.read(() => (byPosition.size < max ? 0 : oldestDeath))) {
+    for await (const record of search.read(() => (byPosition.size < max ? since : oldestDeath))) {
       const letter = letterIn(queue, record.headers)!
       const position = `${letter.partition}:${letter.offset}`
       if (byPosition.size === max && !byPosition.has(position)) continue
