@@ -195,6 +195,20 @@ describe('operating queues over REST', () => {
     assert.deepEqual(await retry(), { isChanged: false, dead: 0, lag: 0 })
   })
 
+  test('a job that is removed after half a retry leaves no dead letter', async () => {
+    await scene.create({ name: 'abandoned' })
+    await scene.send('abandoned', ['a'])
+    await scene.kill('abandoned', 1)
+    const [{ key, value, headers, timestamp }] = await scene.recordsOf('dlq.abandoned')
+    const job = { partition: 0, offset: 0 }
+    await scene.write('POST', '/queues/abandoned/retry', job)
+    await scene.send('dlq.abandoned', [{ key, value, headers, timestamp }])
+
+    const { isChanged } = await scene.write('POST', '/queues/abandoned/remove', job)
+    const { dead, lag } = await scene.describe('abandoned')
+    assert.deepEqual({ isChanged, dead, lag }, { isChanged: true, dead: 0, lag: 0 })
+  })
+
   test('a redrive leaves the letters of another queue to that one, and passes records that are no letters', async () => {
     const config = { 'errors.deadletterqueue.topic.name': 'dlq.shared' }
     for (const name of ['one', 'other']) {

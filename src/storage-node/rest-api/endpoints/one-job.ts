@@ -87,7 +87,7 @@ async function act(
     if (state === 'scheduled' || (status !== undefined && state === 'done'))
       requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(name))])
     const acted = await (status === undefined
-      ? new JobActions(records, topics)[action](action === 'retry' ? await finder.withLetters(found) : found)
+      ? new JobActions(records, topics)[action](await finder.withLetters(found))
       : actOnTracked(context, topics, found, action))
     return acted === 'moved'
       ? UNKNOWN

@@ -56,6 +56,8 @@ export class JobActions {
         await this.#dropLetters(found)
         return 'changed'
       default:
+        // A retry that ended halfway has left these, and a redrive would bring the job back.
+        if (found.letters.length > 0) await this.#dropLetters(found)
         await this.#change(this.#topics.queue, 'remove', [this.#positionOf(found)])
         return 'changed'
     }
