@@ -1,7 +1,7 @@
 // The other job queues are installed when a row first needs them, and are no dependencies of the package.
 
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 
@@ -18,12 +18,21 @@ const CLIENTS = [
 function installOnce(folder: string, program: string, args: readonly string[]): void {
   const done = `${folder}.done`
   const wanted = args.filter(arg => arg !== folder).join(' ')
-  if (existsSync(done) && readFileSync(done, 'utf8') === wanted) return
+  const isInstalled = (): boolean => existsSync(done) && readFileSync(done, 'utf8') === wanted
+  if (isInstalled()) return
   mkdirSync(FOLDER, { recursive: true })
-  const { status, error } = spawnSync(program, args, { stdio: ['ignore', 'ignore', 'inherit'] })
-  if (status !== 0)
-    throw new Error(`${program} ${args.join(' ')} has failed${error ? `; is ${program} installed?` : ''}`)
-  writeFileSync(done, wanted)
+  // Files of tests run side by side, and two installs into one folder break each other. The lock lasts until its file is closed.
+  const lock = openSync(`${folder}.lock`, 'w')
+  try {
+    spawnSync('flock', ['3'], { stdio: ['ignore', 'ignore', 'inherit', lock] })
+    if (isInstalled()) return
+    const { status, error } = spawnSync(program, args, { stdio: ['ignore', 'ignore', 'inherit'] })
+    if (status !== 0)
+      throw new Error(`${program} ${args.join(' ')} has failed${error ? `; is ${program} installed?` : ''}`)
+    writeFileSync(done, wanted)
+  } finally {
+    closeSync(lock)
+  }
 }
 
 /** Returns the folder with the programs of Redis and RabbitMQ, from conda-forge. */
