@@ -1,5 +1,6 @@
 // npm test: all tests except the long ones.
 // npm run test-long: the long ones, which kill, cut off and restart whole clusters for minutes, or try thousands of random histories.
+//   With files, only those.
 // npm test -- --part NAME: the files of one part of CI (`ci/parts.ts`). With files after the name, only those, as a suite.
 // npm test -- FILE ...: only these files, with a line for each test. Flags of `node --test` may stand before them.
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
@@ -31,7 +32,8 @@ const args = process.argv.slice(2)
 const [first, part, ...some] = args
 if (first === undefined)
   process.exitCode = await runSuite(inSharedProcesses(filesOf(partNamed('short'))), SHORT_RUN)
-else if (first === '--long') process.exitCode = await runSuite(longestFirst(longFiles()), LONG_RUN)
+else if (first === '--long')
+  process.exitCode = await runSuite(longestFirst(args.length > 1 ? args.slice(1) : longFiles()), LONG_RUN)
 else if (first === '--part')
   process.exitCode = await runSuite(
     longestFirst(some.length > 0 ? some : filesOf(partNamed(part!))),
