@@ -115,6 +115,8 @@ export class Copying implements Layer {
 
   async calm(): Promise<void> {
     await this.#endDrains()
+    // A metadata node whose clock is over five minutes off cannot pass a copy's requests on to the controller.
+    for (const { clock } of this.run.world.cluster.machines) clock.correct()
     await this.run.advance(this.run.timeline.now + CALM_MS)
     this.#isTroubled = false
     this.source.stopped = true

@@ -10,7 +10,8 @@ export class MachineClock {
   #rate: number
   #baseReal = 0
   #baseLocal: number
-  #epochOffset: number
+  readonly #epochOffset: number
+  #jumpedMs = 0
   /** Time at which its speed last changed. Timers that were set before that come early or late. */
   driftedAt = 0
 
@@ -35,7 +36,7 @@ export class MachineClock {
   }
 
   epoch(): number {
-    return Math.floor(this.#exact() + this.#epochOffset)
+    return Math.floor(this.#exact() + this.#epochOffset + this.#jumpedMs)
   }
 
   /** Makes the clock run at another speed from now on. */
@@ -48,7 +49,12 @@ export class MachineClock {
 
   /** Sets another date. Monotonic time does not change. */
   jump(ms: number): void {
-    this.#epochOffset += ms
+    this.#jumpedMs += ms
+  }
+
+  /** Takes back all jumps, as an operator does who sets the clock. */
+  correct(): void {
+    this.#jumpedMs = 0
   }
 
   #exact(): number {
