@@ -13,7 +13,7 @@ import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 
-const SEEDS = Number(process.env.DMQ_TEST_SEEDS ?? 8)
+const SEEDS = Number(process.env.DMQ_TEST_SEEDS ?? 24)
 const STEPS = 150
 const STATES = ['waiting', 'prioritized', 'delayed', 'active', 'completed', 'failed'] as const
 const EVENTS = [

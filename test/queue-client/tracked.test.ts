@@ -151,6 +151,7 @@ test('remove, cancel, reschedule and retry work on tracked jobs', async () => {
   await queue.cancel('cancelled')
   await queue.cancel('kept')
   await queue.reschedule('moved', { delayMs: 0 })
+  await inState(queue, 'moved', 'waiting')
   await queue.retry('retried')
   assert.equal((await waiting).code, 'JOB_REMOVED')
   await scene.cluster.advance(2 * HOUR_MS)
@@ -273,6 +274,27 @@ test('what is too large is refused, and nothing else is lost for it', async () =
     /result cannot be stored.*limit is 131072/,
   )
   assert.deepEqual(codes, ['MESSAGE_TOO_LARGE', 'MESSAGE_TOO_LARGE'])
+})
+
+test('the fields of an event have a limit, and an event that is added with its job has its own', async () => {
+  const queue = await newQueue()
+  const id = await queue.send(1)
+  const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/tracked`
+  const change = async (one: object) =>
+    (await ask('POST', `${url}/change`, { changes: [one] })).body.results[0]
+  const fields = { text: 'x'.repeat(TRACKED_LIMITS.fieldsLength) }
+  for (const one of [{ publish: { event: 'large', fields } }, { add: { value: '2', eventFields: fields } }])
+    assert.match(JSON.stringify(await change(one)), /MESSAGE_TOO_LARGE.*fields of the event.*limit is 65536/)
+
+  await change({ add: { id: 'small', value: '3', eventFields: { why: 'replaced' } } })
+  const events: any[] = (await ask('POST', `${url}/events`, { after: '0' })).body.events
+  assert.deepEqual(
+    events.filter(({ event }) => !['waiting', 'delayed'].includes(event)).map(one => [one.id, one.fields]),
+    [
+      [id, undefined],
+      ['small', { why: 'replaced' }],
+    ],
+  )
 })
 
 test('a signal ends the wait for a result, and not the job', async () => {

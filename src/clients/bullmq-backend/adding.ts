@@ -105,13 +105,7 @@ async function addByRule(link: Link, job: JobJson, add: Add, rule: Deduplication
       { ...conditions, ifNotes: [{ name: keyOf(rule.id), value: key?.value ?? null }] },
       changes,
     )
-    if (results === null) continue
-    const { id, duplicateOf } = results.at(-1)!
-    if (key !== null && duplicateOf === undefined && changes[0]!.remove !== undefined) {
-      const fields = { jobId: id!, deduplicationId: rule.id, deduplicatedJobId: key.value }
-      await link.change('send', { publish: { event: 'deduplicated', fields } })
-    }
-    return id!
+    if (results !== null) return results.at(-1)!.id!
   }
 }
 
@@ -135,7 +129,8 @@ async function stepFor(
         : Math.max(1, Math.min(forMs, expiresAt - Date.now()))
     const unless = { note: name, ...(leftMs !== undefined && { forMs: leftMs }) }
     const gone = [name, successorOf(rule.id)].map(one => ({ note: { name: one, value: null } }))
-    return { conditions, changes: [{ remove: { id } }, ...gone, { add: { ...add, unless } }] }
+    const eventFields = { deduplicationId: `${rule.id}`, deduplicatedJobId: id }
+    return { conditions, changes: [{ remove: { id } }, ...gone, { add: { ...add, unless, eventFields } }] }
   }
   const changes: Change[] = []
   if (rule.keepLastIfActive && state === 'active') {
@@ -156,5 +151,10 @@ async function stepFor(
     changes.push({
       move: { id, delayMs: delayMsOf(job.opts.delay ?? 0), fields: { delay: `${job.opts.delay ?? 0}` } },
     })
-  return { conditions, changes: [...changes, { add }] }
+  // On Redis no event tells of a job that could not replace another, unless it is kept for later.
+  const isSilent = rule.replace && changes.length === 0
+  return {
+    conditions,
+    changes: [...changes, { add: isSilent ? { ...add, eventFields: { isSilent: 'true' } } : add }],
+  }
 }

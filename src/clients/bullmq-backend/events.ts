@@ -12,8 +12,13 @@ const CURSOR = /^\d{1,15}(-\d{1,6})?$/
 function eventsOf({ event, id: jobId, from, fields, ...facts }: JobEvent): Fields[] {
   if (jobId === undefined) return [{ ...fields, event }]
   switch (event) {
-    case 'added':
-      return [{ event, jobId, name: facts.name ?? '' }]
+    case 'added': {
+      const added = { event, jobId, name: facts.name ?? '' }
+      // It has replaced a delayed job with its deduplication id.
+      return fields?.deduplicationId === undefined
+        ? [added]
+        : [{ ...fields, event: 'deduplicated', jobId }, added]
+    }
     case 'waiting':
       // Only its priority has changed.
       return from === 'waiting' || from === 'prioritized'
@@ -37,6 +42,7 @@ function eventsOf({ event, id: jobId, from, fields, ...facts }: JobEvent): Field
     case 'removed':
       return [{ event, jobId, prev: from === 'waiting' ? 'wait' : from! }]
     case 'duplicated': {
+      if (fields?.isSilent !== undefined) return []
       const deduplicationId = deduplicationIdIn(facts.duplicateOf ?? '')
       return [
         deduplicationId === null

@@ -12,8 +12,8 @@ import { stateNamed } from './lookups.ts'
 import { missingJob, noLifo, notInState } from './refusals.ts'
 import { NEXT_RUN } from './schedulers.ts'
 
-/** Marks a job that was retried by hand. */
-const RETRIED = { failedReason: '' }
+/** What a retry by hand clears. A completed job keeps the reason of an earlier attempt. */
+const RETRIED = { failed: { processedOn: '', failedReason: '' }, completed: { processedOn: '' } }
 
 export function jobChanges(link: Link, claims: Claims) {
   /** With its lock a worker needs no further permission. But BullMQ also lets it tell of a job whose attempt has ended. */
@@ -91,7 +91,7 @@ export function jobChanges(link: Link, claims: Claims) {
         ...(resetAttemptsMade ? ['attempts' as const] : []),
         ...(resetAttemptsStarted ? ['starts' as const] : []),
       ]
-      return move('reprocessJob', { id: id!, from: [state], resets, fields: RETRIED })
+      return move('reprocessJob', { id: id!, from: [state], resets, fields: RETRIED[state] })
     },
 
     async remove(id) {
@@ -113,7 +113,7 @@ export function jobChanges(link: Link, claims: Claims) {
     async retryFinishedJobs(state = 'failed', count = TRACKED_LIMITS.page, timestamp) {
       const [newest] = (await link.read({ page: { state, limit: 1, isReversed: true } })).jobs
       const before = Math.floor(timestamp ?? newest?.finishedAt ?? 0)
-      while (await moveAll({ state, before, limit: pageOf(count), fields: RETRIED }));
+      while (await moveAll({ state, before, limit: pageOf(count), fields: RETRIED[state] }));
       return 0
     },
 

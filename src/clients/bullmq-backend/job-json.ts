@@ -105,7 +105,6 @@ export function jobJsonOf(status: JobStatus, value: Content): JobJson {
     fields.opts === undefined ? { attempts: attemptsMax ?? 0 } : JSON.parse(fields.opts)
   const fault = fields.opts === undefined ? faultIn(value) : undefined
   const lastFailure = status.failures.at(-1)?.reason
-  const isRetried = fields.failedReason === '' && (state === 'waiting' || state === 'prioritized')
   const json = {
     id,
     name: status.name ?? '',
@@ -116,7 +115,7 @@ export function jobJsonOf(status: JobStatus, value: Content): JobJson {
     attemptsStarted: status.starts,
     stalledCounter: status.stalls,
     timestamp: status.addedAt,
-    processedOn: isRetried ? undefined : (status.startedAt ?? (Number(fields.processedOn) || undefined)),
+    processedOn: status.startedAt ?? (Number(fields.processedOn) || undefined),
     finishedOn:
       status.finishedAt === null
         ? undefined

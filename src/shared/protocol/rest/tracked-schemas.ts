@@ -58,7 +58,7 @@ export const JobStatus = Type.Object({
   priority: Priority,
   addedAt: time('when it was sent'),
   dueAt: Nullable(time('when it is due, or its backoff ends')),
-  startedAt: Nullable(time('when its last attempt has begun')),
+  startedAt: Nullable(time('when its last attempt has begun; null again when a finished job is retried')),
   finishedAt: Nullable(time('when it has completed or failed')),
   attempts: whole('that have ended, and count'),
   attemptsMax: Nullable(whole('null: those of its queue')),
@@ -117,6 +117,11 @@ const Add = object('adds a job, unless one with its id is still known', {
   keepCompleted: optional(Keep),
   keepFailed: optional(Keep),
   fields: optional(Fields),
+  eventFields: optional(
+    Type.Record(Type.String(), Type.String(), {
+      description: 'texts of the client for the event that tells of it, or of the note that keeps it out',
+    }),
+  ),
   past: optional(
     object('of a job that is moved here from another system', {
       attempts: whole('that have ended'),

@@ -21,6 +21,7 @@ import {
   dataRecord,
   dropLogLines,
   dueAtOf,
+  fieldsFault,
   finish,
   forget,
   isRefusal,
@@ -141,7 +142,8 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     return refusal('INVALID_REQUEST', `the header ${own.name} is set by the queue; leave it out`)
   if (job.value === null) return refusal('INVALID_REQUEST', 'the value is null; expected the job')
   const when = byClusterClock(transaction, job)
-  const fault = timeFault(transaction, when) ?? keyFault(transaction, job)
+  const fault =
+    timeFault(transaction, when) ?? keyFault(transaction, job) ?? fieldsFault('event', job.eventFields)
   if (fault !== null) return fault
 
   const number = transaction.count('lastId')
@@ -155,7 +157,12 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
   }
   const holder = job.unless && (await transaction.note(job.unless.note))
   if (holder !== undefined) {
-    transaction.tell({ event: 'duplicated', id: holder.value, duplicateOf: holder.name, fields: { id } })
+    transaction.tell({
+      event: 'duplicated',
+      id: holder.value,
+      duplicateOf: holder.name,
+      fields: { ...job.eventFields, id },
+    })
     return { id: holder.value, duplicateOf: 'note' }
   }
 
@@ -206,7 +213,8 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
     transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })
   }
-  transaction.tell(name === undefined ? { event: 'added', id } : { event: 'added', id, name })
+  const fields = job.eventFields
+  transaction.tell({ event: 'added', id, ...(name !== undefined && { name }), ...(fields && { fields }) })
   const stored = { ...status, dataAt: transaction.add(data) }
   if (job.past?.failure === undefined) runAnew(transaction, stored, dueAtOf(transaction, when), true)
   else await finish(transaction, withFailure(stored, job.past.failure, transaction.now), 'failed')
@@ -307,7 +315,8 @@ function move(transaction: Transaction, before: Status, given: ChangeOf<'move'>)
   if (before.list === 'active')
     return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
   withdraw(transaction, before)
-  return { id, state: stateOf(runAnew(transaction, status, dueAtOf(transaction, given))) }
+  const next = isFinished(before) ? { ...status, startedAt: undefined } : status
+  return { id, state: stateOf(runAnew(transaction, next, dueAtOf(transaction, given))) }
 }
 
 export async function remove(

@@ -3,7 +3,7 @@
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { isOfKind, tombstone } from './keys.ts'
-import type { RoomCheck } from './steps.ts'
+import { fieldsFault, type RoomCheck } from './steps.ts'
 import type { Transaction } from './transaction.ts'
 import { pageOf } from './views.ts'
 
@@ -24,7 +24,7 @@ export function publish(
   { event, fields = {} }: ChangeOf<'publish'>,
   noRoom: RoomCheck,
 ): ChangeResult {
-  const refused = noRoom(false)
+  const refused = fieldsFault('event', fields) ?? noRoom(false)
   if (refused !== null) return refused
   transaction.tell({ event, fields })
   return { cursor: `${transaction.counters.lastEvents + 1}-${transaction.events.length - 1}` }

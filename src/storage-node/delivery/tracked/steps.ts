@@ -140,11 +140,18 @@ export function withFields(
 ): Status | ChangeResult {
   if (given === undefined) return status
   const fields = { ...status.fields, ...given }
-  const { length } = JSON.stringify(fields)
-  if (length <= TRACKED_LIMITS.fieldsLength) return { ...status, fields }
+  return fieldsFault('job', fields) ?? { ...status, fields }
+}
+
+export function fieldsFault(
+  of: 'job' | 'event',
+  fields?: Readonly<Record<string, string>>,
+): ChangeResult | null {
+  const length = fields === undefined ? 0 : JSON.stringify(fields).length
+  if (length <= TRACKED_LIMITS.fieldsLength) return null
   return refusal(
     'MESSAGE_TOO_LARGE',
-    `the fields of the job would have ${length} characters; the limit is ${TRACKED_LIMITS.fieldsLength}`,
+    `the fields of the ${of} would have ${length} characters; the limit is ${TRACKED_LIMITS.fieldsLength}`,
   )
 }
 
