@@ -142,7 +142,11 @@ function alter(group: Command): void {
       configEntry,
       {},
     )
-    .option('-p, --partitions <n>', 'the new total number of partitions', wholeNumber)
+    .option(
+      '-p, --partitions <n>',
+      'the new total number of partitions; later records of a key may then go to another one',
+      wholeNumber,
+    )
     .option('-r, --replication-factor <n>', 'replicas of each partition', wholeNumber)
     .addHelpText(
       'after',
