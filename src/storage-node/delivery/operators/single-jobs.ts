@@ -57,7 +57,14 @@ export function serveSingleJobs(delivery: Delivery): void {
     const results = await inShares<JobPosition, RunFate>(
       delivery,
       { group, items, ifGone: 'waiting' },
-      (share, own) => own.map(({ offset }) => fateOf(share, offset)),
+      async (share, own) => {
+        const each: RunFate[] = []
+        for (const { offset } of own) {
+          const fate = fateOf(share, offset)
+          each.push(fate === 'finished' ? await finishedOrLost(share, offset) : fate)
+        }
+        return each
+      },
     )
     return { results }
   })
@@ -112,4 +119,11 @@ function fateOf({ log, partition }: SharePartitionLeader, offset: number): RunFa
   if (job?.state === 'dead' || (job === undefined && deaths.has(offset))) return 'dead'
   if (offset >= log.end || offset < log.start) return 'lost'
   return partition.isFinished(offset) ? 'finished' : 'waiting'
+}
+
+/** The queue also finishes an offset whose record was given up or compacted away, although that job has never run. */
+async function finishedOrLost(share: SharePartitionLeader, offset: number): Promise<RunFate> {
+  if (share.partition.state.progress.deleted === 0) return 'finished'
+  const record = await recordOf(share, offset)
+  return record === null ? 'unknown' : typeof record === 'string' ? 'lost' : 'finished'
 }
