@@ -66,6 +66,7 @@ export async function actOnTracked(
   // Where keys matter, a job waits for its retry in the queue.
   if (change === null)
     return job.state === 'waiting' ? new JobActions(context, topics).retry(found) : 'unchanged'
+  if (job.state === 'dead' && job.offset !== null) await dropLetter(context, topics, job)
   const schedule = statusesOf(context.node.image, topics.queue)!
   const changed = await context.jobs.tracked.change(schedule, topics.queue, { changes: [change] }, true)
   if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
@@ -73,17 +74,14 @@ export async function actOnTracked(
   if (error?.code === 'UNKNOWN_JOB' && action === 'remove') return 'changed'
   if (error?.code === 'UNKNOWN_JOB' || error?.code === 'WRONG_JOB_STATE') return 'moved'
   if (error !== undefined) throw new DmqError('INVALID_REQUEST', error.message)
-  if (job.state === 'dead' && job.offset !== null) await dropLetter(context, topics, job)
   return 'changed'
 }
 
-/** A dead letter that stays does no harm: its redrive is passed over if the job has been retried. */
-async function dropLetter(
-  context: StorageContext,
-  topics: QueueTopics,
-  { partition, offset }: FoundJob,
-): Promise<void> {
-  const [found] = await new JobFinder(context, topics).find({ partition: partition!, offset: offset! })
-  if (found?.job.state === 'dead' || found?.job.state === 'dying')
-    await new JobActions(context, topics).remove(found)
+/**
+ * The letter goes before the status changes, which has all of the job. Left behind by a request that ends halfway, it would
+ * run the job once more when that status is no longer kept.
+ */
+async function dropLetter(context: StorageContext, topics: QueueTopics, job: FoundJob): Promise<void> {
+  const found = await new JobFinder(context, topics).deadAt(job.partition!, job.offset!)
+  if (found !== undefined) await new JobActions(context, topics).remove(found)
 }
