@@ -1,5 +1,6 @@
 import type { Image } from './image.ts'
 import { INTERNAL_TOPICS } from './internal-topics.ts'
+import { scheduleTargetOf } from './schedule-topic.ts'
 import type { Topic } from './topic.ts'
 import { configList, configNumber, TIERED } from './topic-config.ts'
 
@@ -34,6 +35,9 @@ export function tierConfigFault(name: string, before: Config, after: Config): st
       ? `switching ${TIERED} off deletes the records of ${name} that are only in the bucket. Confirm that with ${DELETE_ON_DISABLE}=true, or keep them and stop uploads with ${COPY_DISABLE}=true`
       : null
   if (INTERNAL_TOPICS.has(name)) return `${name} is an internal topic, which cannot have ${TIERED}=true`
+  const target = scheduleTargetOf({ config: after })
+  if (target !== null)
+    return `${name} is the schedule of ${target}, which cannot have ${TIERED}=true. ${target} itself can`
   if (configList(after, 'cleanup.policy').includes('compact'))
     return `a compacted topic cannot have ${TIERED}=true. Set cleanup.policy=delete`
 
