@@ -133,6 +133,10 @@ test('a log that goes as far as the copies stays', async () => {
   const copy = ['--copy', `${storage!.folder}/metadata-copy`]
   const report = JSON.parse(await cluster.dmq('recover', metadata!.folder, ...copy, '--yes', '--json'))
   assert.deepEqual([report.copy, report.done], [null, true])
+  assert.match(
+    await cluster.dmq('recover', metadata!.folder, ...copy),
+    /metadata-copy is NOT used: it is from before the last recovery.*--node-id 1/,
+  )
   metadata!.start()
   await answers(metadata!, '/health/ready')
   assert.deepEqual((await cluster.read('/topics/orders')).body.config, config)

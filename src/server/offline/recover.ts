@@ -116,6 +116,7 @@ async function recoverNode(
     needsCopies,
     hasTiers: hasTiers(image),
     diverged,
+    ...(given !== null && given.head.recoveryEpoch < before.recoveryEpoch && { outdatedCopy: given.path }),
     security: newerMode(image.security.mode, kept),
   }
   if (dryRun) return told

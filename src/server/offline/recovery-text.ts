@@ -14,6 +14,8 @@ export type Recovery = {
   readonly committed: number
   /** Copy of the metadata from a storage node. It replaces the log, because the log lacks something that the copy has. */
   readonly copy: { readonly path: string; readonly version: number } | null
+  /** The path of the newest copy, if that is from before the last recovery, and so does not count. */
+  readonly outdatedCopy?: string
   /** Set when there are storage nodes, and the operator has given neither --copy nor --without-copies. */
   readonly needsCopies: boolean
   /** True if it has tiered topics, or objects of former ones. */
@@ -82,7 +84,12 @@ function logText({ lastEntry, committed }: Recovery): string {
 }
 
 function whatCounts(recovery: Recovery): string[] {
-  const { copy } = recovery
+  const { copy, outdatedCopy, nodeId } = recovery
+  if (outdatedCopy !== undefined)
+    return [
+      logText(recovery),
+      `${outdatedCopy} is NOT used: it is from before the last recovery. To go back to it, move the data directory elsewhere, and run this again with --node-id ${nodeId}`,
+    ]
   if (copy === null) return [logText(recovery)]
   return [
     logText(recovery),
