@@ -1,6 +1,7 @@
 // A job of BullMQ as a tracked job, and back. Its data is the value, so that any consumer can read it. What only BullMQ knows lies in
 // the fields of its status.
 
+import { hostname } from 'node:os'
 import type { JobJson, JobsOptions, KeepJobs } from 'bullmq'
 import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
 import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
@@ -151,15 +152,15 @@ function parsed(text: string): unknown {
   return faultIn(text) === undefined ? JSON.parse(text) : text
 }
 
-/** DMQ knows a worker by one text. `owner`: what the tokens of its jobs begin with. */
+/** DMQ knows a worker by one text, which has its host and process if it has no name. `owner`: what the tokens of its jobs begin with. */
 export function workerText(name: string | undefined, owner: string): string {
-  return name ? `${name.slice(0, 60)} (${owner})` : owner
+  return name ? `${name.slice(0, 60)} (${owner})` : `${hostname().slice(0, 50)}-${process.pid} [${owner}]`
 }
 
 export function workerIn(text: string | null): {
   readonly name: string | undefined
   readonly owner: string | null
 } {
-  const [, name, owner = text] = /^(.*) \(([0-9a-f-]{36})\)$/s.exec(text ?? '') ?? []
-  return { name, owner }
+  const [, name, bracket, owner = text] = /^(.*) ([([])([0-9a-f-]{36})[)\]]$/s.exec(text ?? '') ?? []
+  return { name: bracket === '(' ? name : undefined, owner }
 }

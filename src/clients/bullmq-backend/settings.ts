@@ -26,13 +26,19 @@ export function settings(link: Link) {
     link.ask('work', requestOf(routes.describeQueueAtStorage, { params: link.params }))
   const stored = async (): Promise<Fields> => JSON.parse((await link.note(META))?.value ?? '{}')
 
-  /** An operator may have paused the queue, so only the queue itself knows that. */
   async function fieldsOf(names: readonly string[] | null): Promise<Fields> {
+    const isOfQueue = (name: string): boolean => name === 'paused' || name === 'concurrency'
     const [fields, queue] = await Promise.all([
-      names?.join() === 'paused' ? {} : stored(),
-      names?.includes('paused') === false ? null : view(),
+      names?.every(isOfQueue) ? {} : stored(),
+      names?.some(isOfQueue) === false ? null : view(),
     ])
-    return queue?.isPaused ? { ...fields, paused: '1' } : fields
+    // An operator or a restore may have changed these two, so only the queue itself knows them.
+    const maxRunning = queue?.settings?.maxRunning
+    return {
+      ...fields,
+      ...(queue?.isPaused && { paused: '1' }),
+      ...(maxRunning != null && { concurrency: `${maxRunning}` }),
+    }
   }
 
   /** Writes only what differs: each Queue tells its version when it is made. Resolves with how many fields have come or gone. */
@@ -42,7 +48,6 @@ export function settings(link: Link) {
       const before: Fields = JSON.parse(value ?? '{}')
       const after = changeOf(before)
       if (JSON.stringify(after) === JSON.stringify(before)) return 0
-      if (after.concurrency !== before.concurrency) await limitRunning(Number(after.concurrency ?? 0))
       const rule =
         after.max && after.duration
           ? JSON.stringify({ max: Math.floor(+after.max), ms: Math.floor(+after.duration) })
@@ -56,8 +61,12 @@ export function settings(link: Link) {
     }
   }
 
-  async function limitRunning(maxRunning: number): Promise<void> {
-    if ((await view()).settings?.areLimitsPinned)
+  /** 0: no limit. Resolves with 1 if a limit has come or gone. */
+  async function limitRunning(maxRunning: number): Promise<number> {
+    const { settings } = await view()
+    const before = settings?.maxRunning ?? 0
+    if (before === maxRunning) return 0
+    if (settings?.areLimitsPinned)
       throw new QueueError(
         'INVALID_CONFIG',
         `an operator has pinned the limits of ${link.queue}. They are changed with: dmq queue limit ${link.queue} --max-running ${maxRunning}`,
@@ -67,6 +76,7 @@ export function settings(link: Link) {
       requestOf(routes.limitQueueAtStorage, { params: link.params, body: { maxRunning } }),
       CHANGE_MS,
     )
+    return Number(before === 0 || maxRunning === 0)
   }
 
   async function setPaused(isPaused: boolean): Promise<void> {
@@ -83,23 +93,25 @@ export function settings(link: Link) {
       await link.tell(isPaused ? 'paused' : 'resumed')
     },
 
-    setQueueMeta: values =>
-      changeFields(before => ({
-        ...before,
-        ...Object.fromEntries(Object.entries(values).map(([name, value]) => [name, `${value}`])),
-      })),
-    removeQueueMetaFields: names =>
-      changeFields(before =>
-        Object.fromEntries(Object.entries(before).filter(([name]) => !names.includes(name))),
-      ),
+    async setQueueMeta({ concurrency, ...others }) {
+      const given = Object.fromEntries(Object.entries(others).map(([name, value]) => [name, `${value}`]))
+      const limits = concurrency === undefined ? 0 : await limitRunning(Number(concurrency))
+      return limits + (await changeFields(before => ({ ...before, ...given })))
+    },
+    async removeQueueMetaFields(names) {
+      const limits = names.includes('concurrency') ? await limitRunning(0) : 0
+      const without = (before: Fields): Fields =>
+        Object.fromEntries(Object.entries(before).filter(([name]) => !names.includes(name)))
+      return limits + (await changeFields(without))
+    },
     getQueueMeta: () => fieldsOf(null),
     getQueueMetaField: async name => (await fieldsOf([name]))[name] ?? null,
     getQueueMetaFields: names => fieldsOf(names).then(fields => names.map(name => fields[name] ?? null)),
     hasQueueMetaField: async name => (await fieldsOf([name]))[name] !== undefined,
 
     async isMaxed() {
-      const { notes = [], counts } = await link.read({ notes: [META] })
-      return counts.active >= Number(JSON.parse(notes[0]?.value ?? '{}').concurrency)
+      const [{ counts }, { concurrency }] = await Promise.all([link.read({}), fieldsOf(['concurrency'])])
+      return counts.active >= Number(concurrency)
     },
 
     async setRateLimit(ms) {
@@ -124,7 +136,7 @@ export function settings(link: Link) {
     async obliterate({ force }) {
       if (!force && (await link.read({})).counts.active > 0)
         throw new Error('Cannot obliterate queue with active jobs')
-      if ((await stored()).concurrency !== undefined) await limitRunning(0)
+      if (!(await view()).settings?.areLimitsPinned) await limitRunning(0)
       for (let from = 0, left = 1; left > 0; ) {
         const { count, passed } = await link.change('manage', { removeNotes: { from } })
         left = count!
