@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import fc from '../../harness/fast-check.ts'
+import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { bundleBullMq } from '../../scripts/bundle.ts'
 import { dmqBackend, queueNameOf } from '../../src/clients/bullmq-backend/index.ts'
@@ -45,6 +46,11 @@ function as(user: string, options = {}): Application {
 }
 const newName = () => `bull-${++queues}`
 const library = (name: string) => scene.connect({ user: 'root', password: 'secret' }).queue(name)
+const asRoot = (method: string, path: string, body?: unknown) =>
+  ask(method, `${scene.cluster.restUrl}/api/v1/metadata${path}`, body, {
+    authorization: `Basic ${btoa('root:secret')}`,
+  })
+const explained = async (name: string) => JSON.stringify((await asRoot('GET', `/explain/group/${name}`)).body)
 
 before(async () => {
   scene = await Scene.start({ security: { users } })
@@ -239,8 +245,50 @@ test('a limiter lets its maximum begin in each window, among all workers', async
       [await queue.getJobCounts('completed', 'waiting'), (await queue.getRateLimitTtl(3)) > 0],
       [{ completed, waiting: 7 - completed }, true],
     )
+    await until('the limit is explained', async () =>
+      /limited by the rate limit of its workers/.test(await explained(name)),
+    )
     await scene.cluster.advance(HOUR_MS)
   }
+})
+
+test('a queue that rateLimit holds is explained as limited, until its key is removed', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  await queue.rateLimit(HOUR_MS)
+  await queue.add('a', {})
+  assert.match(await explained(name), /QUEUE_LIMITED/)
+  await queue.removeRateLimitKey()
+  assert.doesNotMatch(await explained(name), /QUEUE_LIMITED/)
+})
+
+test('a handler that hangs is named with its process when other jobs wait for it', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  await queue.addBulk([1, 2].map(data => ({ name: 'a', data })))
+  const hang = Promise.withResolvers<void>()
+  using _ = { [Symbol.dispose]: hang.resolve }
+  app.worker(name, () => hang.promise, { lockDuration: HOUR_MS })
+  await until('one runs', async () => (await queue.getActiveCount()) === 1)
+  await until('the other is in the topic', async () => (await library(name).job('2'))?.offset != null)
+  await scene.cluster.advance(HOUR_MS / 4)
+  const told = await explained(name)
+  assert.match(told, /JOB_RUNS_LONG.*1 job that no worker takes/)
+  assert.match(told, new RegExp(`-${process.pid} \\[[0-9a-f-]+\\] runs it, as attempt 1, and`))
+  assert.equal((await queue.getJob('1')).processedBy, undefined)
+})
+
+test("the global concurrency is the queue's own limit, whoever has changed that", async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  const limit = async () => (await asRoot('GET', `/queues/${name}`)).body.settings.maxRunning
+  await queue.setGlobalConcurrency(1)
+  await asRoot('PATCH', '/configs', { group: name, config: { 'dmq.share.max.running': null } })
+  await until('it is gone', async () => (await queue.getGlobalConcurrency()) === null)
+  await queue.setGlobalConcurrency(1)
+  assert.deepEqual([await queue.getGlobalConcurrency(), await limit()], [1, 1])
+  await queue.removeGlobalConcurrency()
+  assert.deepEqual([await queue.getGlobalConcurrency(), await limit()], [null, null])
 })
 
 test('jobs that were fetched for slots which a worker no longer has go back, and have not started', async () => {

@@ -111,6 +111,8 @@ test('a redrive and a list of jobs fail in an outage, and work after it', async 
     ),
     assert.rejects(cluster.dmq('queue', 'jobs', 'mail'), /mail-0 are in the bucket.*the bucket is down/),
   ])
+  const { findings } = (await cluster.read('/explain/group/mail')).body
+  assert.match(JSON.stringify(findings), /JOBS_DEAD.*oldest jobs cannot be read.*the bucket is down/)
   cluster.bucket.isDown = false
   const redriven = await until('the redrive works', () =>
     cluster.dmq('queue', 'redrive', 'mail').catch(() => null),

@@ -275,7 +275,7 @@ function adviceFor({ cause, code, message, answer }: RequestFailed, url: string)
     return `${url} has no such endpoint; leave its path out`
   if (code === 'NOT_FOUND')
     return `${message}. If ${url} is a node of an earlier release, this call needs its upgrade`
-  if (/socket hang up/.test(message))
+  if (answer === null && /socket hang up/.test(message))
     return `${message}. If that is the port for Kafka's clients, give the one for REST`
   if (code === 'HTTP_413')
     return `a proxy at ${url} has refused the request as too large. Raise its limit (client_max_body_size in nginx), or send less`

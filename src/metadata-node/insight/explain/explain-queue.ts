@@ -30,6 +30,8 @@ export type KnownQueue = {
   readonly lineHeads: readonly JobView[]
   /** Scheduled jobs that the topic refuses. */
   readonly refused: readonly { readonly id: Content; readonly reason: string }[]
+  /** Why some of these jobs could not be read. */
+  readonly unread?: string | undefined
   readonly now: number
 }
 
@@ -61,6 +63,13 @@ export function explainQueue(
     ...lost(known),
     ...retention(known),
     ...transactions(queue),
+    ...(known.unread === undefined
+      ? []
+      : [
+          finding('TIER_FAILS', `its oldest jobs cannot be read: ${known.unread}`, {
+            remedy: 'dmq explain says what is wrong with the bucket',
+          }),
+        ]),
   ]
   const told = `queue ${queue.name} has ${counted(queue.lag, 'unfinished job')}, and nothing holds it up`
   const first = findings.length === 0 ? [finding('HEALTHY', told)] : findings
@@ -75,7 +84,9 @@ function nameOf({ topic, partition }: Pick<QueuePartition, 'topic' | 'partition'
   return `${topic}-${partition}`
 }
 
-function stateText({ state, worker, until, deliveryCount, failure }: JobView, attempts?: number): string {
+function stateText({ state, worker, until, deliveryCount, failure }: JobView, queue: QueueView): string {
+  // A tracked job may have attempts of its own.
+  const attempts = queue.tracked === undefined ? queue.settings?.attempts : undefined
   const attempt = (count: number): string =>
     `attempt ${count}${attempts === undefined ? '' : ` of ${attempts}`}`
   const text = {
@@ -89,7 +100,7 @@ function stateText({ state, worker, until, deliveryCount, failure }: JobView, at
 }
 
 function oldestJob(job: JobView, { queue }: KnownQueue): Finding {
-  const what = `the oldest unfinished job is offset ${job.offset} of ${nameOf(job)}: ${stateText(job, queue.settings?.attempts)}`
+  const what = `the oldest unfinished job is offset ${job.offset} of ${nameOf(job)}: ${stateText(job, queue)}`
   return finding('OLDEST_JOB', what, job.sentAt === null || job.sentAt < 0 ? {} : { since: job.sentAt })
 }
 
@@ -122,10 +133,12 @@ function limited(queue: QueueView): Finding[] {
       }),
     ]
   }
-  const limit =
-    limitedBy === 'rate'
+  const until = queue.tracked?.limitedUntil ?? null
+  const rate =
+    until === null
       ? `its rate${settings?.rate ? ` of ${settings.rate}` : ''}`
-      : `${counted(queue.running, 'running job')}, which is its limit`
+      : `the rate limit of its workers, until ${timeText(until)}`
+  const limit = limitedBy === 'rate' ? rate : `${counted(queue.running, 'running job')}, which is its limit`
   return [
     finding(
       'QUEUE_LIMITED',
@@ -206,7 +219,9 @@ export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
 /** A long job is no finding by itself, but only if others wait for it. */
 export function hungJob(queue: QueueRow, lateMs = LATE_MS): Finding[] {
   const { name, oldestRunningMs = 0, limitedBy, available, blocked, schedule } = queue
+  const lacksWorkers = !limitedBy && !queue.isPaused && queue.oldestAvailableMs > lateMs
   const harms = [
+    ...(lacksWorkers ? [`${counted(available, 'job')} that no worker takes`] : []),
     ...(limitedBy === 'running' ? [`${counted(available, 'job')} behind its limit of running jobs`] : []),
     ...(blocked > 0 ? [`${counted(blocked, 'job')} blocked by their keys`] : []),
     ...(schedule?.skipping?.length
@@ -254,7 +269,7 @@ function blockingKeys({ queue, lineHeads }: KnownQueue): Finding[] {
   return lineHeads.map(head => {
     const { longestLine } = queue.partitions.find(one => nameOf(one) === nameOf(head))!
     const key = head.record?.key == null ? 'one key' : `the key ${contentText(head.record.key)}`
-    const first = `offset ${head.offset} comes first: ${stateText(head, queue.settings?.attempts)}`
+    const first = `offset ${head.offset} comes first: ${stateText(head, queue)}`
     return finding('KEY_BLOCKS', `${counted(longestLine!.jobs, 'job')} of ${nameOf(head)} wait for ${key}`, {
       because: [finding('OLDEST_JOB', first)],
       remedy: `jobs with one key run ${perKey === 1 ? 'one' : perKey} at a time. Fix what holds up the first, or give them finer keys`,

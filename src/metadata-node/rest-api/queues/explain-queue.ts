@@ -1,3 +1,4 @@
+import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { JobView, QueuePartition } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -18,13 +19,19 @@ const AT_ONCE = 4
 /** Gathers what the explanation of a queue needs, as far as the caller may see it. */
 export async function findingsOfQueue(context: Context, groupId: string, caller: Caller): Promise<Finding[]> {
   const queue = await queueOf(context, groupId, caller)
+  let unread: string | undefined
 
   async function firstJobsIn(partitions: readonly QueuePartition[], fromOf: (one: QueuePartition) => number) {
     const found: JobView[] = []
     await inParallel(partitions, AT_ONCE, async one => {
       const query = { topic: one.topic, partition: one.partition, from: fromOf(one), limit: 1 }
       const request = requestOf(routes.listJobsAtStorage, { params: { groupId }, query })
-      found.push(...(await askAbout(context, groupId, request, caller)).jobs)
+      try {
+        found.push(...(await askAbout(context, groupId, request, caller)).jobs)
+      } catch (error) {
+        if (!(error instanceof DmqError && error.code === 'RECORDS_UNREADABLE')) throw error
+        unread = error.message
+      }
     })
     return found
   }
@@ -43,7 +50,7 @@ export async function findingsOfQueue(context: Context, groupId: string, caller:
 
   const { image, history } = context.metadata
   return explainQueue(
-    { queue, image, firstJobs, lineHeads, refused, now: context.clock.epoch() },
+    { queue, image, firstJobs, lineHeads, refused, unread, now: context.clock.epoch() },
     (topic, id) =>
       image.topic(topic)?.rows[id] === undefined
         ? []

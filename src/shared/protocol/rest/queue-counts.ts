@@ -6,7 +6,7 @@ type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
 /** Returns the figures of a queue that has these partitions. `unsent`: tracked jobs that are due, and not in its topic yet. */
 export function totalsOf(
   partitions: readonly QueuePartition[],
-  unsent = 0,
+  { unsent = 0, limitedUntil = null }: Partial<QueueRow['tracked']> = {},
 ): JobCounts &
   Pick<
     QueueRow,
@@ -30,7 +30,7 @@ export function totalsOf(
     failed: sum('failed'),
     limitedBy:
       partitions.find(one => one.limitedBy === 'hold' || (one.limitedBy && one.available > 0))?.limitedBy ??
-      null,
+      (limitedUntil !== null && sum('available') + unsent > 0 ? 'rate' : null),
     heldUntil: partitions.reduce((last, one) => Math.max(last, one.heldUntil ?? 0), 0) || null,
     oldestAvailableMs: oldest('oldestAvailableMs'),
     oldestRunningMs: oldest('oldestRunningMs'),

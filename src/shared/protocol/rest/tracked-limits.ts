@@ -25,5 +25,5 @@ export const TRACKED_LIMITS = {
 export const RUN_HEADER = 'dmq-tracked'
 export const NAME_HEADER = 'dmq-job-name'
 
-/** The notes of a rate limit with fixed windows. */
-export const WINDOW_NOTES = { rule: 'window rule', count: 'window count' } as const
+/** The notes of a rate limit with fixed windows. `full` expires with the window in which as many jobs have begun as may. */
+export const WINDOW_NOTES = { rule: 'window rule', count: 'window count', full: 'window full' } as const

@@ -356,6 +356,7 @@ export const TrackedSummary = Type.Object(
     ...TrackedCounts.properties,
     unsent: whole('those that wait, and are not in the topic yet. The queue counts them as available'),
     nextDueAt: Nullable(time('when the first delayed one is due')),
+    limitedUntil: Nullable(time("the end of a window of the workers' rate limit, if that is full")),
   },
   { description: 'left out: the queue has never had a tracked job' },
 )

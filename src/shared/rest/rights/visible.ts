@@ -50,7 +50,7 @@ export function visibleQueue(access: Access, queue: QueueView): QueueView {
   const settings = access.sees(onGroup('DESCRIBE_CONFIGS', queue.name)) ? queue.settings : null
   return visibleQueueRow(access, {
     ...queue,
-    ...totalsOf(partitions, queue.tracked?.unsent),
+    ...totalsOf(partitions, queue.tracked),
     partitions,
     settings,
   })

@@ -80,7 +80,7 @@ export class Queues {
     return {
       name: group,
       ...facts,
-      ...totalsOf(facts.partitions, scheduled.tracked?.unsent),
+      ...totalsOf(facts.partitions, scheduled.tracked),
       isPaused: rules.isPaused,
       letterTopic: rules.letterTopic,
       ...scheduled,

@@ -1,6 +1,7 @@
 import { WINDOW_NOTES } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import type { Transaction } from './transaction.ts'
+import type { Store } from './store.ts'
+import type { StoredNote, Transaction } from './transaction.ts'
 
 /** Counts a job that begins. Resolves with 0, or with the time for which it must not, since its window is full. */
 export async function enterWindow(transaction: Transaction, given: RateWindow): Promise<number> {
@@ -12,13 +13,19 @@ export async function enterWindow(transaction: Transaction, given: RateWindow): 
   const count = Number(open?.value) || 0
   const expiresAt = open?.expiresAt ?? now + ms
   if (count >= max) return Math.max(1, Math.ceil(expiresAt - now))
-  transaction.setNote(WINDOW_NOTES.count, {
-    name: WINDOW_NOTES.count,
-    value: `${count + 1}`,
-    expiresAt,
-    sortKey: null,
-  })
+  for (const name of count + 1 < max ? [WINDOW_NOTES.count] : [WINDOW_NOTES.count, WINDOW_NOTES.full])
+    transaction.setNote(name, { name, value: `${count + 1}`, expiresAt, sortKey: null })
   return 0
+}
+
+/** Resolves with the end of the window, if no more jobs may begin in it. */
+export async function fullUntil(store: Store): Promise<number | null> {
+  const noteOf = (name: string) => store.valueAt<StoredNote>(store.rowOf('note', name))
+  const open = await noteOf(WINDOW_NOTES.count)
+  if (open?.expiresAt == null || open.expiresAt <= store.schedule.now) return null
+  // A client holds the queue with a count that is above every limit.
+  const isHeld = Number(open.value) >= Number.MAX_SAFE_INTEGER
+  return isHeld || (await noteOf(WINDOW_NOTES.full))?.expiresAt === open.expiresAt ? open.expiresAt : null
 }
 
 /** A client may store any text. */

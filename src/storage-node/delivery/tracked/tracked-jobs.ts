@@ -19,6 +19,7 @@ import { begin, end } from './attempts.ts'
 import { apply, remove } from './changes.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { keyOf } from './keys.ts'
+import { fullUntil } from './rate-window.ts'
 import { Routine } from './routine.ts'
 import { Settler } from './settler.ts'
 import { dueAtOf, type RoomCheck, refusal, runAnew } from './steps.ts'
@@ -275,10 +276,17 @@ export class TrackedJobs {
   async summary(): Promise<{ counts: TrackedSummary; lateMs: number; fault: string | null } | undefined> {
     const { table, schedule } = this.store
     const counts = await unlessNotNow(countsOf(this.store), undefined)
+    const limitedUntil = await unlessNotNow(fullUntil(this.store), null)
     const nextDueAt = table.first('delayed')?.sortKey ?? null
     const unsent = table.count('ready') + table.count('prioritized')
     const lateMs = Math.max(0, Math.floor(schedule.now - (nextDueAt ?? schedule.now)))
-    return counts && { counts: { ...counts, unsent, nextDueAt }, lateMs, fault: this.dispatcher.fault }
+    return (
+      counts && {
+        counts: { ...counts, unsent, nextDueAt, limitedUntil },
+        lateMs,
+        fault: this.dispatcher.fault,
+      }
+    )
   }
 
   /** `wakes`: the node that is told of the next event; -1: none. */
