@@ -103,7 +103,8 @@ function rankOf(type: AvroType, value: unknown): number {
   if (type.kind === 'record')
     return Number(!(isObject(value) && type.fields.every(({ name }) => Object.hasOwn(value, name))))
   if (typeof value === 'string') return Number(type.kind !== 'enum' && type.kind !== 'string')
-  if (type.kind === 'float') return 3
+  // A decimal is shown as a string, so a number that a float holds exactly was no decimal.
+  if (type.kind === 'float') return typeof value === 'number' && Math.fround(value) === value ? 0.5 : 3
   // A number that is not of JavaScript has more digits than a double.
   if (type.kind === 'double') return typeof value === 'number' ? 0 : 2
   return Number(!['int', 'long', 'map'].includes(type.kind))

@@ -223,3 +223,11 @@ test('the spelling of an exponent does not make another schema', () => {
     withDefault('1.7976931348623157e+308').identity(false),
   )
 })
+
+test('in a union with a decimal, a float stays one, and a number that it would round does not become one', () => {
+  const union = [{ type: 'bytes', logicalType: 'decimal', precision: 30, scale: 4 }, 'float']
+  assert.deepEqual(
+    ['431.125', '431.1', '"431.125"'].map(json => through(union, json)),
+    ['431.125', '"431.1000"', '"431.1250"'],
+  )
+})
