@@ -155,7 +155,10 @@ test('JSON Schema: by Ajv, a compatible reader takes every value that the writer
     const chance = new Chance(seed)
     const first = randomJsonSchema(chance)
     const pair = [first, evolvedJsonSchema(chance, first)].map(json => {
-      const fits = new Ajv({ strict: false, validateSchema: false, meta: false }).compile(json)
+      // Without allErrors, Ajv lets [] pass `contains` if the schema has a list of `items` too.
+      const fits = new Ajv({ strict: false, validateSchema: false, meta: false, allErrors: true }).compile(
+        json,
+      )
       return { text: JSON.stringify(json), takes: values.map(value => fits(value)) }
     })
     for (const [reader, writer] of [pair, pair.toReversed()] as [(typeof pair)[0], (typeof pair)[0]][]) {
