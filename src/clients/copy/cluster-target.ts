@@ -61,8 +61,10 @@ function copyErrorOf(
   { answer, cause, code, message, details, mayRetry }: RequestFailed,
   origin: string,
 ): Error {
+  // The clocks may be those of two nodes of the target. Another node may serve, and a standby must outlast that.
+  const mayPass = mayRetry || details?.proof === 'of another time'
   if (answer !== null)
-    return mayRetry ? new Later(`${origin} says ${code}: ${message}`) : new Refused(code, message, details)
+    return mayPass ? new Later(`${origin} says ${code}: ${message}`) : new Refused(code, message, details)
   const why = networkErrorText(cause)
   if (isUntrusted(cause))
     return new FatalError(
