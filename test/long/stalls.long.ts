@@ -105,6 +105,7 @@ const READS: Record<string, readonly string[]> = {
   'GET /api/v1/metadata/features': ['/features'],
   'GET /api/v1/metadata/quotas': ['/quotas'],
   'GET /api/v1/metadata/configs': ['/configs'],
+  'GET /api/v1/metadata/tiers': ['/tiers'],
   'GET /api/v1/metadata/sync': ['/sync', '/sync?since=1', '/sync?since=1000&form=commands'],
   'GET /api/v1/metadata/sync/incremental': ['/sync/incremental?sinceVersion=1000'],
   'GET /api/v1/metadata/sync/hash': ['/sync/hash?version=5'],
@@ -222,6 +223,7 @@ test('what nodes report', async () => {
   })
   const { brokerEpoch } = JSON.parse((await ask('GET', `${M}/brokers/101`)).text)
   await isTried(`POST ${M}/producer-ids`, { body: () => ({ brokerId: 101, brokerEpoch }) })
+  await isTried(`POST ${M}/tiers/claim`, { status: 204 })
   let changes = await aloneInSync()
   await isTried(`POST ${M}/partitions/alter`, {
     body: () => changes,
@@ -341,7 +343,9 @@ const AMONG_NODES = [
   'DELETE /api/v1/raft/members/{id}',
   `GET ${M}/security/report`,
   `GET ${M}/processes`,
-  ...['heartbeat', 'storage-heartbeat', 'sync'].map(name => `POST ${M}/${name}`),
+  ...['heartbeat', 'storage-heartbeat', 'sync', 'tiers/commits', 'tiers/sweeps', 'tiers/ties'].map(
+    name => `POST ${M}/${name}`,
+  ),
 ]
 
 /** Requests that this node passes on to storage nodes. `queue-stalls.test.ts` has the heaviest of queues. */
@@ -351,19 +355,26 @@ const OF_STORAGE_NODES = [
   `GET ${M}/topics/{name}/logs`,
   `POST ${M}/topics/{name}/partitions/{id}/lost-transactions/{firstOffset}`,
   `GET ${M}/reassignments/copies`,
+  `POST ${M}/tiers/move`,
   `GET ${M}/explain/group/{groupId}`,
   ...['consumer-groups', 'transactions', 'consumer-groups/{groupId}', 'transactions/{transactionalId}'].map(
     path => `GET ${M}/${path}`,
   ),
   `POST ${M}/consumer-groups/{groupId}/offsets`,
-  ...['', '/{groupId}', '/{groupId}/jobs', '/{groupId}/letters', '/{groupId}/reasons', '/{groupId}/job'].map(
-    path => `GET ${M}/queues${path}`,
-  ),
-  ...['pause', 'resume', 'redrive', 'purge', 'retry', 'remove'].map(
+  ...[
+    '',
+    '/{groupId}',
+    '/{groupId}/jobs',
+    '/{groupId}/letters',
+    '/{groupId}/reasons',
+    '/{groupId}/job',
+    '/{groupId}/outcomes',
+  ].map(path => `GET ${M}/queues${path}`),
+  ...['pause', 'resume', 'redrive', 'purge', 'retry', 'remove', 'limits', 'tracked/read'].map(
     verb => `POST ${M}/queues/{groupId}/${verb}`,
   ),
   ...['', '/repeats'].map(path => `GET ${M}/schedules/{topic}${path}`),
-  ...['run', 'stop'].map(verb => `POST ${M}/schedules/{topic}/repeats/${verb}`),
+  ...['run', 'stop', 'pause', 'resume'].map(verb => `POST ${M}/schedules/{topic}/repeats/${verb}`),
   // These two also make the commands of the routes for topics and configs, which are tried here.
   `POST ${M}/queues`,
   `DELETE ${M}/queues/{groupId}`,
