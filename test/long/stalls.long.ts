@@ -463,5 +463,13 @@ test('no endpoint was left out', async t => {
   const all = Object.entries<object>(paths).flatMap(([path, operations]) =>
     Object.keys(operations).map(method => `${method.toUpperCase()} ${path}`),
   )
-  assert.deepEqual([...tried, ...AMONG_NODES, ...OF_STORAGE_NODES, ...OF_THE_ISSUER].sort(), all.sort())
+  const known = [...tried, ...AMONG_NODES, ...OF_STORAGE_NODES, ...OF_THE_ISSUER]
+  assert.deepEqual(
+    {
+      leftOut: all.filter(one => !known.includes(one)),
+      gone: known.filter(one => !all.includes(one)),
+      twice: known.filter((one, i) => known.indexOf(one) < i),
+    },
+    { leftOut: [], gone: [], twice: [] },
+  )
 })
