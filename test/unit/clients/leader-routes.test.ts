@@ -7,6 +7,8 @@ const SEND = { path: '/records/mails?ticket=1' } as never
 
 function sceneOf(t: TestContext, brokers: Record<string, string | null>) {
   const scene = { now: 0, asked: [] as string[] }
+  // A mock of a mock would leave the first one in place.
+  t.mock.restoreAll()
   t.mock.method(performance, 'now', () => scene.now)
   const routes = new LeaderRoutes({
     urls: () => Object.keys(brokers),
