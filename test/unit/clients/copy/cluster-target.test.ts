@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { targetAt } from '../../../../harness/copying.ts'
 import { Later } from '../../../../src/clients/copy/patience.ts'
@@ -14,7 +15,7 @@ for (const [proof, isTriedAgain] of [
       reply.writeHead(401, { 'content-type': 'application/json' }).end(JSON.stringify({ error })),
     )
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
-    const target = targetAt(`http://127.0.0.1:${(server.address() as any).port}`)
+    const target = targetAt(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
     t.after(() => target.close().then(() => server.close()))
     const failure = await target.topics().catch(one => one)
     assert.match(failure.message, /says UNAUTHENTICATED: refused/)
