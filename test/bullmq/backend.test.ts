@@ -252,6 +252,27 @@ test('a limiter lets its maximum begin in each window, among all workers', async
   }
 })
 
+test('a job that goes back to the queue waits behind more urgent ones, and first among its own', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  const worker = app.worker(name, null)
+  await queue.add('given back', {}, { priority: 5 })
+  await queue.add('as urgent', {}, { priority: 5 })
+  const next = () => until<any>('a job is fetched', () => worker.getNextJob('token'))
+  const givenBack = await next()
+  await queue.add('more urgent', {}, { priority: 1 })
+  await until('the more urgent job is the next in the topic', async () => {
+    const [first] = await library(name).jobs({ state: 'available' })
+    return first?.id === '3'
+  })
+  await givenBack.moveToWait('token')
+  const jobs = [await next(), await next(), await next()]
+  assert.deepEqual(
+    jobs.map(job => [job.name, job.attemptsMade, job.stalledCounter]),
+    ['more urgent', 'given back', 'as urgent'].map(name => [name, 0, 0]),
+  )
+})
+
 test('a queue that rateLimit holds is explained as limited, until its key is removed', async () => {
   const name = newName()
   const queue = app.queue(name)

@@ -12,10 +12,13 @@ import {
   endRule,
   inQueue,
   isFinished,
+  listsOf,
   type Status,
   stateOf,
   type Verdict,
+  withNewRun,
 } from '../../queues/tracked/status.ts'
+import type { StatusTable } from '../../queues/tracked/status-table.ts'
 import { isKnownRun } from './counters.ts'
 import { enterWindow } from './rate-window.ts'
 import { isOwnHeader, type RunHeader, runHeaderIn } from './run-record.ts'
@@ -194,21 +197,30 @@ export async function end(transaction: Transaction, before: Status, given: End):
   const usualMs =
     given.outcome === 'released' ? backoffMs(before.backoff ?? rules.backoff, attempts, before.turn) : 0
   const dueAt = dueAtOf(transaction, hasTime ? given : { delayMs: usualMs })
-  // A new record would lose the job its place: among those with its key, or at the head of the queue.
-  if (rules.runningPerKey > 0 || (given.outcome === 'postponed' && dueAt === undefined)) {
-    const type = given.outcome === 'postponed' ? 'giveBack' : 'release'
-    const status = inQueue(ended({ type, delayMs: (dueAt ?? now) - now }), before.position!)
-    transaction.put({
-      ...status,
-      dueAt,
-      // It is at the head of the queue, and so of its list.
-      turn: -transaction.nextTurn(),
-      starts: status.starts - (given.wasUnseen === true && type === 'giveBack' ? 1 : 0),
-    })
-    transaction.tell({ event: 'waiting', id, from: 'active' })
-    return { id, state: stateOf(status), at: now }
-  }
-  return { id, state: stateOf(runAnew(transaction, ended({ type: 'accept' }), dueAt)), at: now }
+  const keepsItsTurn = rules.runningPerKey > 0 || (given.outcome === 'postponed' && dueAt === undefined)
+  if (!keepsItsTurn)
+    return { id, state: stateOf(runAnew(transaction, ended({ type: 'accept' }), dueAt)), at: now }
+
+  const type = given.outcome === 'postponed' ? 'giveBack' : 'release'
+  const turn = transaction.nextTurn()
+  // Its record keeps the job ahead of those with its key, and of all others in the queue. It must not pass a more urgent job.
+  const status =
+    rules.runningPerKey === 0 && isMoreUrgentWaiting(store.table, before)
+      ? withNewRun(ended({ type: 'accept' }), transaction.runOf(turn), turn, undefined)
+      : inQueue(ended({ type, delayMs: (dueAt ?? now) - now }), before.position!)
+  transaction.put({
+    ...status,
+    dueAt,
+    // It is the first of its list.
+    turn: -turn,
+    starts: status.starts - (given.wasUnseen === true && type === 'giveBack' ? 1 : 0),
+  })
+  transaction.tell({ event: 'waiting', id, from: 'active' })
+  return { id, state: stateOf(status), at: now }
+}
+
+function isMoreUrgentWaiting(table: StatusTable, { priority }: Status): boolean {
+  return listsOf('prioritized').some(list => (table.first(list)?.sortKey ?? priority) < priority)
 }
 
 function followUpOf({ ended, failures }: Status): FollowUp {
