@@ -273,6 +273,30 @@ test('a job that goes back to the queue waits behind more urgent ones, and first
   )
 })
 
+test('a scheduler can be set again while and after its next job runs ahead of its time', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  const worker = app.worker(name, null)
+  // Half a day away, so that it does not become due by itself.
+  const pattern = `0 ${(new Date().getUTCHours() + 12) % 24} * * *`
+  const upsert = (data: string) => queue.upsertJobScheduler('digest', { pattern, tz: 'UTC' }, { data })
+  const first = await upsert('first')
+  const { next: dueAt } = await queue.getJobScheduler('digest')
+  await first.promote()
+  const early = await until<any>('it runs', () => worker.getNextJob('token'))
+
+  for (const data of ['while it runs', 'after it has run']) {
+    await upsert(data)
+    const delayed = await queue.getDelayed()
+    assert.deepEqual(
+      [delayed.map((job: any) => job.data), (await queue.getJobScheduler('digest')).next],
+      [[data], dueAt + 1],
+    )
+    if (await early.isActive()) await early.moveToCompleted('done', 'token', false)
+  }
+  assert.equal((await queue.getJob(first.id)).returnvalue, 'done')
+})
+
 test('a queue that rateLimit holds is explained as limited, until its key is removed', async () => {
   const name = newName()
   const queue = app.queue(name)

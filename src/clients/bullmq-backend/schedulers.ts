@@ -56,16 +56,18 @@ export function schedulers(link: Link) {
   const released = (job: JobStatus | null): Change[] =>
     job === null ? [] : [{ update: { id: job.id, fields: { [NEXT_RUN]: '' } } }]
 
-  /** Resolves with the first time from this one on that no job has. */
+  /** Resolves with the first time from this one on that no job has. `removed`: the job that the new one replaces. */
   async function freeTime(
     id: string,
     first: number,
     every: number,
     removed: string | undefined,
   ): Promise<number> {
-    for (let at = first, tried = 0; ; at += every, tried++) {
+    // A pattern's time is taken if its job was promoted. Redis then overwrites that job, even while it runs. Here both stay.
+    const stepMs = every || (removed === undefined ? 0 : 1)
+    for (let at = first, tried = 0; ; at += stepMs, tried++) {
       if (jobIdOf(id, at) === removed || (await link.status(jobIdOf(id, at))) === null) return at
-      if (every === 0)
+      if (stepMs === 0)
         throw new QueueError(
           'JOB_ID_TAKEN',
           'Cannot create job scheduler iteration - job ID already exists. addJobScheduler',
