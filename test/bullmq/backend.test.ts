@@ -6,6 +6,7 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import fc from '../../harness/fast-check.ts'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
@@ -295,6 +296,21 @@ test('a scheduler can be set again while and after its next job runs ahead of it
     if (await early.isActive()) await early.moveToCompleted('done', 'token', false)
   }
   assert.equal((await queue.getJob(first.id)).returnvalue, 'done')
+})
+
+test('changes of a scheduler take effect in the order of their calls', async () => {
+  const queue = app.queue(newName())
+  const upsert = (id: string, data: number) => queue.upsertJobScheduler(id, { every: HOUR_MS }, { data })
+  await queue.pause()
+  await Promise.all([1, 2, 3].map(data => upsert('kept', data)))
+  const [, wasRemoved] = await Promise.all([
+    upsert('removed', 1),
+    nextTurn().then(() => queue.removeJobScheduler('removed')),
+  ])
+  assert.deepEqual(
+    [wasRemoved, (await queue.getJobSchedulers()).map(({ key, template }: any) => [key, template.data])],
+    [true, [['kept', 3]]],
+  )
 })
 
 test('a queue that rateLimit holds is explained as limited, until its key is removed', async () => {

@@ -5,6 +5,7 @@ import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf, Note } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { addOf, delayMsOf, type NewJob, within } from './job-json.ts'
 import type { Conditions, Link } from './link.ts'
+import { Turns } from './turns.ts'
 
 const KEY = 'deduplication '
 const ID_LENGTH = 900
@@ -37,22 +38,14 @@ export function withKey(add: Add, { id, ttl, keepLastIfActive }: DeduplicationOp
 
 export function adding(link: Link) {
   /** Those that read before they write, by their keys. They would only make each other begin again. */
-  const turns = new Map<string, Promise<unknown>>()
-
-  function inTurn(key: string, work: () => Promise<string>): Promise<string> {
-    const mine = (turns.get(key) ?? Promise.resolve()).then(work, work)
-    const forget = (): void => void (turns.get(key) === mine && turns.delete(key))
-    turns.set(key, mine)
-    mine.then(forget, forget)
-    return mine
-  }
+  const turns = new Turns()
 
   /** Returns a function that adds the job. So all of a bulk are checked before any is added. */
   function prepared(job: JobJson, id: string | undefined): () => Promise<string> {
     const rule = job.opts.deduplication
     const add = rule ? withKey(addOf(job, id), rule) : addOf(job, id)
     if (rule && (rule.extend || rule.replace || rule.keepLastIfActive || rule.reschedule))
-      return () => inTurn(rule.id, () => addByRule(link, job, add, rule))
+      return () => turns.take(rule.id, () => addByRule(link, job, add, rule))
     return async () => (await link.change('send', { add })).id!
   }
 

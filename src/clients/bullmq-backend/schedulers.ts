@@ -7,6 +7,7 @@ import { QueueError } from '../queue-library/errors.ts'
 import { addOf, type Fields, within } from './job-json.ts'
 import type { Conditions, Link } from './link.ts'
 import { rangeOf } from './lookups.ts'
+import { Turns } from './turns.ts'
 
 /** The field of the job that a scheduler waits for. Without that job it would never run again, so nothing cleans it away. */
 export const NEXT_RUN = 'isNextRun'
@@ -80,7 +81,7 @@ export function schedulers(link: Link) {
     }
   }
 
-  return {
+  const calls = {
     async addJobScheduler(id, ofPattern, data, template, given, opts) {
       for (;;) {
         const now = Date.now()
@@ -194,4 +195,12 @@ export function schedulers(link: Link) {
       return all
     },
   } satisfies Partial<IQueueBackend>
+
+  // A change reads before it writes, and begins again if another came between. So an earlier call could undo a later one.
+  const turns = new Turns()
+  return {
+    ...calls,
+    addJobScheduler: (id, ...rest) => turns.take(id, () => calls.addJobScheduler(id, ...rest)),
+    removeJobScheduler: id => turns.take(id, () => calls.removeJobScheduler(id)),
+  } satisfies typeof calls
 }
