@@ -20,6 +20,14 @@ test('a job behind more records than a search reads is not taken for missing', a
 
   await queue.send('again', { id })
   await until('it is in the queue', () => queue.job({ partition: 0, offset: 301 }))
+  const find = async (query: string) => {
+    const url = `${scene.cluster.restUrl}/api/v1/metadata/queues/${queue.name}/job?id=${id}${query}`
+    const { jobs, searchedBackTo } = await served(() => ask('GET', url))
+    return { offsets: jobs.map((job: any) => job.offset), hasReadAllItMay: searchedBackTo !== null }
+  }
+  assert.deepEqual(await find(''), { offsets: [301], hasReadAllItMay: true })
+  assert.deepEqual(await find('&first=true'), { offsets: [301], hasReadAllItMay: false })
+  assert.equal((await queue.job(id))?.value, 'again')
   assert.equal(await queue.remove(id), true)
   assert.equal((await failureOf(queue.remove(id))).code, 'SEARCH_INCOMPLETE')
 

@@ -11,15 +11,19 @@ type Upgrade = {
   readonly library: string
   /** Calls that need a later level than the release has. */
   readonly laterCalls: (connection: present.Connection) => (() => Promise<unknown>)[]
+  /** Checks calls of the present library at the nodes of the release. */
+  readonly beforeUpgrade?: (connection: present.Connection) => Promise<void>
 }
 
 /** Upgrades a cluster node by node, while programs of both releases send jobs, run them, and register schemas. */
-export async function upgradeUnderLoad({ program, library, laterCalls }: Upgrade): Promise<void> {
+export async function upgradeUnderLoad(upgrade: Upgrade): Promise<void> {
+  const { program, library, laterCalls, beforeUpgrade } = upgrade
   await using cluster = await (await Cluster.prepare({ metadata: 3, storage: 3 })).startAll(program)
   await cluster.dmq('queue', 'create', 'mails', '--partitions', '3', '--attempts', '20', '--timeout', '2m')
   const released: typeof present = await import(join(dirname(program), '..', 'src', library, 'index.ts'))
   const urls = cluster.storage.map(({ url }) => url)
   const connections = [released, present].map(({ connect }) => connect({ urls, timeoutMs: 150_000 }))
+  await beforeUpgrade?.(connections[1]!)
 
   const [sent, handled, schemaIds] = [[] as string[], new Set<string>(), new Map<number, number>()]
   let isOver = false

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { installed } from '../../harness/old-release.ts'
 import { LAST_RELEASE } from './releases.ts'
@@ -12,6 +13,10 @@ test(
     upgradeUnderLoad({
       program,
       library: 'clients/queue-library',
+      async beforeUpgrade(dmq) {
+        const reports = await dmq.createQueue('reports')
+        assert.equal((await reports.job(await reports.send('found')))?.value, 'found')
+      },
       laterCalls: dmq => [
         () => dmq.createQueue('later', { track: true }),
         () => dmq.queue('later').send(1, { priority: 1 }),

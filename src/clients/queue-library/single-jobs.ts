@@ -1,4 +1,4 @@
-import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { FindJobQuery, FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
 import type { JobView, LetterView } from '../../shared/protocol/rest/queue-schemas.ts'
 import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
@@ -27,7 +27,12 @@ export class SingleJobs<Value> {
 
   async find(which: WhichJob): Promise<JobInfo<Value> | null> {
     const query = positionOf(which)
-    const found = await this.#call(requestOf(routes.findJobAtStorage, { params: this.#params, query }))
+    const ask = (given: FindJobQuery) =>
+      this.#call(requestOf(routes.findJobAtStorage, { params: this.#params, query: given }))
+    // A node of 0.5 refuses `first`, and searches on for all jobs with the id.
+    const found = await ask('id' in query ? { ...query, first: true } : query).catch(error =>
+      error.code === 'INVALID_REQUEST' && 'id' in query ? ask(query) : Promise.reject(error),
+    )
     if (found.jobs.length > 0) return infoOf(found.jobs[0]!)
     // A node of 0.5 does not say which of its searches has ended early.
     if (!(found.mayHaveMissed ?? found.searchedBackTo != null)) return null

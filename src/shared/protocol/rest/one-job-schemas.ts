@@ -27,7 +27,19 @@ const which = {
 
 export const WhichJob = Type.Object(which, closed)
 export type WhichJob = Static<typeof WhichJob>
-export const FindJobQuery = Type.Object({ ...NameQuery.properties, ...which }, closed)
+export const FindJobQuery = Type.Object(
+  {
+    ...NameQuery.properties,
+    ...which,
+    first: Type.Optional(
+      Type.Boolean({
+        description: 'true: the search ends at the first job with the id, which is the newest',
+      }),
+    ),
+  },
+  closed,
+)
+export type FindJobQuery = Static<typeof FindJobQuery>
 
 export const FoundJob = Type.Object({
   id: Nullable(Type.String({ description: 'null: its record is not shown' })),

@@ -3,7 +3,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
-import type { FoundJob, FoundJobs, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { FindJobQuery, FoundJob, FoundJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { JobView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { shownRecord } from '../../delivery/operators/shown-record.ts'
@@ -63,8 +63,8 @@ export class JobFinder {
     this.#topics = topics
   }
 
-  find({ id, partition, offset, before }: WhichJob): Promise<Found[]> {
-    if (id !== undefined && (partition ?? offset) === undefined) return this.#withId(id, before)
+  find({ id, partition, offset, before, first = false }: FindJobQuery): Promise<Found[]> {
+    if (id !== undefined && (partition ?? offset) === undefined) return this.#withId(id, before, first)
     if (id !== undefined || offset === undefined)
       throw new DmqError('INVALID_REQUEST', 'give either the id of a job, or its partition and offset')
     const { name, rows } = this.#topics.topic
@@ -110,9 +110,10 @@ export class JobFinder {
     return dead.length > 0 || record === undefined ? dead.slice(0, 1) : [this.#done(record)]
   }
 
-  async #withId(id: string, before: string | undefined): Promise<Found[]> {
+  async #withId(id: string, before: string | undefined, isFirstEnough: boolean): Promise<Found[]> {
     const { queue, topic } = this.#topics
     const found = await this.#scheduled(id)
+    if (isFirstEnough && found.length > 0) return found
     const states = await this.#records.jobs.queues.unfinished(queue, topic.name)
     const whole = await this.#wholeRanges([...states.keys()])
     const starts = whole.map(({ partition, start, end }) => {
@@ -122,19 +123,20 @@ export class JobFinder {
     const hasId = (record: TopicRecord): boolean => jobIdOf(record.headers, record) === id
     const isOpen = (record: TopicRecord): boolean =>
       hasId(record) && isUnfinished(states[record.partition]!, record.offset)
-    for (const record of await this.#search(
-      whole.map((range, i) => ({ ...range, start: starts[i]! })),
-      isOpen,
-      JOBS_MAX,
-    )) {
+    const open = whole.map((range, i) => ({ ...range, start: starts[i]! }))
+    const records = await this.#search(open, isOpen, isFirstEnough ? 1 : JOBS_MAX)
+    for (const record of records) {
       const unfinished = await this.#unfinishedAt(record.partition, record.offset, record)
       if (unfinished !== null) found.push(unfinished)
     }
+    // If the first has finished meanwhile, an older one may not have.
+    if (isFirstEnough && records.length > 0)
+      return found.length > 0 ? found : (await this.#withId(id, before, false)).slice(0, 1)
 
     const dead = await this.#dead(
       (letter, record) => jobIdOf(record.headers, letter) === id,
       before,
-      JOBS_MAX,
+      isFirstEnough ? 1 : JOBS_MAX,
     )
     // A job that is being redriven is in the queue before its dead letter is finished.
     const isListed = ({ job }: Found): boolean =>

@@ -2,7 +2,7 @@
 
 import { DmqError } from '../../../shared/base/errors.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { FoundJob, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
@@ -18,7 +18,7 @@ export async function findAny(
   context: StorageContext,
   topics: QueueTopics,
   finder: JobFinder,
-  which: WhichJob,
+  which: FindJobQuery,
 ): Promise<Found[]> {
   const schedule = statusesOf(context.node.image, topics.queue)
   if (schedule === null) return finder.find(which)
