@@ -88,6 +88,16 @@ test('wrong ports: the error names each address, the time, and what urls must be
   }
 })
 
+test("the port for Kafka's clients: the error says which port to give", async () => {
+  const queue = scene.connect({ urls: `http://${scene.cluster.brokers[0]}`, timeoutMs: 1_000 }).queue('any')
+  // On a busy machine the time may end before the node hangs up.
+  const message = await until('the node hangs up', async () => {
+    const { message } = await failureOf(queue.counts())
+    return /hang up/.test(message) ? message : undefined
+  })
+  assert.match(message, /port for Kafka's clients, give the one for REST/)
+})
+
 test('a node that has answered before: the error does not doubt its address', async () => {
   const relay = await scene.relay()
   const queue = scene.connect({ urls: relay.url, timeoutMs: 3_000 }).queue('nowhere')
