@@ -92,8 +92,12 @@ export class RestoredCluster {
   }
 
   /** Sends a request to the controller until it succeeds. */
-  async post(path: string): Promise<void> {
-    const request = { method: 'POST', path: `/api/v1/metadata${path}` }
+  async post(path: string, body?: object): Promise<void> {
+    const request = {
+      method: 'POST',
+      path: `/api/v1/metadata${path}`,
+      ...(body && { body: JSON.stringify(body) }),
+    }
     for (let status = 500; status >= 300; ) {
       await this.until(() => this.world.controller !== null, 'there is a controller')
       const asked = this.world.wire.call(this.#operator, this.world.controller!.nodeId, request, REQUEST_MS)

@@ -1,4 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
+import { RECOVERIES_OUTLAST_MOVES, supports } from '../../src/shared/metadata/features.ts'
 import { countOf } from '../../src/shared/metadata/replication.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import type { ActingReplica } from '../brokers/watched-replicas.ts'
@@ -102,6 +103,7 @@ export class Restores {
     cluster.world.tiers = tierSiteOf(run, bucket)
     bucket.faultShare = chance.pick([0, 0.1])
     await cluster.start(snapshot.voter, snapshot.brokers)
+    if (name === 'restore') await moveBeforeAllAreUp(cluster, chance.fork())
 
     const writer = new TwinWriter(cluster.newClient(), chance.fork(), name)
     const write = (count: number): Promise<void> => {
@@ -148,6 +150,27 @@ export class Restores {
       led.add(key)
     }
   }
+}
+
+/** Begins to move a partition that still waits for the log end of a late broker. */
+async function moveBeforeAllAreUp(cluster: RestoredCluster, chance: Chance): Promise<void> {
+  const { world } = cluster
+  await cluster.until(() => cluster.image?.topic(PLAIN_TWIN) !== undefined, 'the metadata is loaded')
+  const image = cluster.image!
+  const { replicas } = image.partitionsOf(image.topic(PLAIN_TWIN)!)[0]!
+  const spare = world.machines.find(({ id }) => !replicas.includes(id))
+  // Below that level such a move ends the wait, and its logs must replay alike.
+  if (spare === undefined || !supports(image.cluster, RECOVERIES_OUTLAST_MOVES)) return
+
+  const late = chance.pick(world.machines.filter(({ id }) => replicas.includes(id)))
+  world.kill(late)
+  await cluster.until(
+    () => spare.process?.node?.brokerEpoch === cluster.image?.broker(spare.id)?.brokerEpoch,
+    'the new replica has registered',
+  )
+  const target = [spare.id, ...chance.shuffled(replicas).slice(1)]
+  await cluster.post('/reassignments', [{ topic: PLAIN_TWIN, partition: 0, replicas: target }])
+  world.start(late)
 }
 
 function areTwinsInSync({ image, world }: RestoredCluster): boolean {
