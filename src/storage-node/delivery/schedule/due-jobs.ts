@@ -1,6 +1,5 @@
 /** Reads jobs of a schedule, and gives them the form that they have in its target. */
 
-import { RETRIES_TAKE_THEIR_IDS } from '../../../shared/metadata/features.ts'
 import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import {
   contentBytes,
@@ -11,7 +10,14 @@ import {
 import { deliveredForm, dueOf } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { RECORD_OVERHEAD } from './batch-rules.ts'
 import { idHash } from './id-hash.ts'
-import { isSharedRepeatKey, type OwnState, type RepeatState, repeatNameIn, stateIn } from './own-records.ts'
+import {
+  isSharedRepeatKey,
+  isStoredSinceLevel19,
+  type OwnState,
+  type RepeatState,
+  repeatNameIn,
+  stateIn,
+} from './own-records.ts'
 import { runIdOf } from './run-id.ts'
 import type { ScheduleLeader, TableEntry } from './schedule-leader.ts'
 
@@ -81,8 +87,8 @@ export async function readJobsAt(
 
 /** A job that was taken without the headers of its run in mind goes without them, if they would make it too large. */
 function jobOf(schedule: ScheduleLeader, { id, stored, state }: StoredJob, bytesMax: number): KeyAndValue {
-  const isUntilDone =
-    state?.kind === 'unique' && state.forMs === null && schedule.supports(RETRIES_TAKE_THEIR_IDS)
+  // Not by the cluster's level now: a job that was sent before the upgrade may be sent again after it, and must keep its run id.
+  const isUntilDone = state?.kind === 'unique' && state.forMs === null && isStoredSinceLevel19(stored)
   const runId = runIdOf(stored, id[0], isUntilDone ? state : null)
   const stamped = deliveredForm(stored, {
     runId,

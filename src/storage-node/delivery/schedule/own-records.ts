@@ -90,6 +90,11 @@ export function stateIn(record: KeyAndValue): OwnState | null {
   }
 }
 
+/** For a record that has a state. */
+export function isStoredSinceLevel19(record: KeyAndValue): boolean {
+  return JSON.parse(`${headerIn(record, SCHEDULE_HEADERS.state)}`).version !== undefined
+}
+
 /** Null too if the record is of another kind. */
 export function stateOfKind<Kind extends OwnState['kind']>(
   kind: Kind,
