@@ -141,8 +141,10 @@ export class ControllerDesk implements Site {
     this.#sessions.accept(...asUpgrade(offer))
   }
 
-  serve(from: number, request: Request): Promise<Answer> {
+  async serve(from: number, request: Request): Promise<Answer> {
     this.#asked(from, this.nodeId, request)
-    return this.#endpoints.answer(request)
+    const { metadata } = this.process.node!
+    const answer = await this.#endpoints.answer(request)
+    return { ...answer, headers: { 'x-metadata-version': `${metadata.image.version}` } }
   }
 }

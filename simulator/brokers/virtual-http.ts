@@ -22,13 +22,12 @@ export class VirtualHttp {
 
   async send({ url, timeoutMs, ...request }: HttpRequest): Promise<HttpAnswer> {
     const { nodeId, path } = nodeAt(url)
-    const { status, body } = await this.#wire.call(
-      this.#caller,
-      nodeId,
-      { ...request, path, sender: this.#sender?.() },
-      timeoutMs,
-    )
-    return { status, headers: {}, body }
+    const {
+      status,
+      body,
+      headers = {},
+    } = await this.#wire.call(this.#caller, nodeId, { ...request, path, sender: this.#sender?.() }, timeoutMs)
+    return { status, headers, body }
   }
 
   async *stream({ url, idleMs }: { url: string; idleMs: number }): AsyncGenerator<Buffer> {

@@ -26,7 +26,11 @@ export type Request = {
   /** Left out: a client has sent it. */
   readonly sender?: Sender | undefined
 }
-export type Answer = { readonly status: number; readonly body: unknown }
+export type Answer = {
+  readonly status: number
+  readonly body: unknown
+  readonly headers?: Readonly<Record<string, string>>
+}
 
 export type WireParts = {
   readonly timeline: Timeline

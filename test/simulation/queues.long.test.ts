@@ -12,6 +12,15 @@ for (const seed of [3, 780857332])
     assert.ok(counts.jobsAccepted! > 0 && counts.jobsScheduled! > 0)
   })
 
+const UPGRADES = {
+  'a unique job that is sent before and after it keeps its run id': 957849691,
+  'a node that has not heard of it hands out no tracked job as a plain one': 957849768,
+}
+for (const [rule, seed] of Object.entries(UPGRADES))
+  test(`queues beside an upgrade: ${rule}`, async () => {
+    await assertSound({ seed, brokers: 4, features: ['clients', 'queues', 'clones', 'upgrades'] })
+  })
+
 class TrialRun extends QueuesRun {
   turn = 0
 

@@ -1,9 +1,12 @@
 // Tracked jobs among those that a worker receives and acknowledges. Their statuses decide first, and the queue follows.
 
+import { timeoutOf } from '../../../shared/io/clock.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { Beginning, Begun, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
@@ -18,6 +21,8 @@ import { jobIdOf } from './job-id.ts'
 
 /** A job whose status is out of reach comes again after this time. Meanwhile its worker gets others. */
 const UNDECIDED_MS = 1_000
+/** The jobs are locked meanwhile. */
+const CATCH_UP_MS = 500
 
 export type Locked = { readonly job: DeliveredJob; readonly received: ReceivedJob }
 export type Taker = {
@@ -46,8 +51,7 @@ export async function beginTracked(
   all: readonly Locked[],
 ): Promise<{ readonly jobs: ReceivedJob[]; readonly isUndecided: boolean; readonly heldMs: number }> {
   const { group, topic } = taker
-  const schedule = group === topic.name ? statusesOf(context.node.image, group) : null
-  const results = schedule === null ? all.map(forOtherQueue) : await begin(context, schedule, taker, all)
+  const results = await decide(context, taker, all)
   const jobs: ReceivedJob[] = []
   const passed: Acknowledgement[] = []
   for (const [i, { job, received }] of all.entries()) {
@@ -83,6 +87,33 @@ export async function beginTracked(
   if (passed.length > 0) await context.jobs.leaders.acknowledge(group, passed, true)
   const heldMs = results.find(result => typeof result === 'object' && 'heldMs' in result)?.heldMs ?? 0
   return { jobs, isUndecided: passed.some(({ delayMs }) => delayMs === UNDECIDED_MS), heldMs }
+}
+
+async function decide(context: StorageContext, taker: Taker, all: readonly Locked[]): Promise<Begun[]> {
+  const { group, topic } = taker
+  if (group !== topic.name) return all.map(forOtherQueue)
+  const schedule = all.some(({ received }) => hasRun(received))
+    ? await statusesOfRuns(context, group)
+    : statusesOf(context.node.image, group)
+  if (schedule === UNKNOWN) return all.map(locked => (runOf(locked) === null ? 'untracked' : UNKNOWN))
+  return schedule === null ? all.map(forOtherQueue) : begin(context, schedule, taker, all)
+}
+
+/**
+ * For a queue that has runs of tracked jobs. Null: its schedule is gone. A node whose metadata lags may not know the schedule yet,
+ * or the level that it needs, so it asks the controller before it says that.
+ */
+async function statusesOfRuns(
+  { node, broker, clock }: StorageContext,
+  queue: string,
+): Promise<Topic | null | typeof UNKNOWN> {
+  const known = statusesOf(node.image, queue)
+  if (known !== null) return known
+  const timeoutMs = timeoutOf(clock, CATCH_UP_MS)
+  const { body, version } = await node.controller.change(requestOf(routes.describeController), timeoutMs)
+  if (body?.nodeState !== 'LEADER') return UNKNOWN
+  await broker.waitForMetadata(image => image.version >= version, timeoutMs)
+  return statusesOf(node.image, queue) ?? (node.image.version >= version ? null : UNKNOWN)
 }
 
 /** Another queue on the topic runs each job once, and knows nothing of its retries in the first. */
@@ -168,7 +199,8 @@ async function endTracked(
   group: string,
   all: readonly Outcome[],
 ): Promise<(Acknowledgement | AcknowledgeResult)[]> {
-  const schedule = statusesOf(context.node.image, group)
+  const schedule = await statusesOfRuns(context, group)
+  if (schedule === UNKNOWN) return all.map(() => UNKNOWN)
   if (schedule === null) return [...all]
   const endings = all.map(
     ({ hash, partition, offset, lock, type, result, reason, delayMs }): Ending => ({
