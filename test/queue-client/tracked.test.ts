@@ -91,6 +91,24 @@ test('jobs run by priority, those without one first; an urgent job passes a back
   assert.deepEqual(await runAll(queue), sorted)
 })
 
+test('jobs that are in the topic still run when their schedule is deleted', async () => {
+  const queue = await newQueue()
+  await queue.send('orphan')
+  await until('it is in the topic', async () => (await queue.jobs({ state: 'available' })).length === 1)
+  const deleted = await ask(
+    'DELETE',
+    `${scene.cluster.restUrl}/api/v1/metadata/topics/${queue.name}.scheduled`,
+  )
+  assert.ok(deleted.status < 300, JSON.stringify(deleted.body))
+  await until('the node knows that', () =>
+    queue.statuses({ state: 'waiting' }).then(
+      () => false,
+      () => true,
+    ),
+  )
+  assert.deepEqual(await runAll(scene.connect().queue(queue.name)), ['orphan'])
+})
+
 test('a job has its own attempts and backoff, and knows its last attempt; a crash uses none', async () => {
   const queue = await newQueue({ attempts: 2 })
   const id = await queue.send('a', { attempts: 3, backoff: 'fixed', backoffMs: HOUR_MS })
