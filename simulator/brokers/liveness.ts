@@ -170,6 +170,9 @@ export class BrokerLiveness {
       if (!image.isActive(id)) return `broker ${id} is ${broker.status}: ${broker.statusReason}`
       if (process === null) return `broker ${id} has no process`
       if (process.isStopping) return `broker ${id} is still stopping`
+      // Its registration may still tell of a lost disk, which takes partitions their leader.
+      if (process.node?.brokerEpoch !== broker.brokerEpoch)
+        return `broker ${id} is registered by an earlier process`
       const { copy } = process
       if (copy.image.version !== image.version)
         return `broker ${id} has version ${copy.image.version}, the newest is ${image.version}`
