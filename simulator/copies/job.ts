@@ -147,7 +147,9 @@ export class Job {
   }
 
   #rot(): void {
-    const [{ disk }, chance] = [this.#machine, this.#chance]
+    if (this.#places.length === 0) return
+    const { disk } = this.#machine
+    const chance = this.#chance
     const folder = `${FOLDER}/${nameOf(chance.pick(this.#places))}`
     const names = disk.exists(folder) ? disk.list(folder) : []
     if (names.length === 0) return
