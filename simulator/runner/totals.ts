@@ -82,14 +82,12 @@ function columnsOf(figures: readonly (readonly [string, number])[]): string {
 }
 
 /** Returns what went wrong, and the command that shows it again. */
-export function failureText(
-  { seed, failure, features }: RunResult,
-  { nodes, brokers, joins }: Pick<Task, 'nodes' | 'brokers' | 'joins'>,
-): string {
+export function failureText({ seed, failure, features }: RunResult, task: Omit<Task, 'seed'>): string {
+  const { nodes, brokers, joins } = task
+  // A run whose process has died or hung has not told what it drew. With the same choice it draws that again.
+  const choice = features === undefined ? task : { forced: features, allowed: [] }
   const flags = [
-    ...(features === undefined
-      ? []
-      : [`--brokers ${brokers}`, ...flagsOf({ forced: features, allowed: [] })]),
+    ...(brokers === null ? [] : [`--brokers ${brokers}`, ...flagsOf(choice)]),
     ...(joins ? ['--joins'] : []),
     ...(nodes === null ? [] : [`--nodes ${nodes}`]),
   ]
