@@ -33,7 +33,7 @@ export const FindJobQuery = Type.Object(
     ...which,
     first: Type.Optional(
       Type.Boolean({
-        description: 'true: the search ends at the first job with the id, which is the newest',
+        description: 'true: the search ends at the first job with the id that it finds',
       }),
     ),
   },
