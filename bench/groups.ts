@@ -1,21 +1,24 @@
 // How much do consumer groups cost, and how soon do they go on after a change, beside Apache Kafka? npm run bench -- groups [--groups N] ...
 //
 // One broker each, and both protocols: the classic one, and that of KIP-848. Members read nothing. They send a heartbeat every 3 s; members whose changes
-// are timed send one every 100 ms.
-import { readFileSync } from 'node:fs'
+// are timed send one every 100 ms. Commits and idle groups are measured when Kafka is warm.
 import { setTimeout as pause } from 'node:timers/promises'
+import { numberIn } from '../harness/proc.ts'
 import { commits, coordinates, GroupMember, SESSION_MS } from './lib/group-member.ts'
-import { cpuOf, type Target, withTargets } from './lib/kafka-targets.ts'
+import { type Target, withDefaults, withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
+import { type Figures, printRuns } from './lib/rows.ts'
 import { SharedGroupMember } from './lib/shared-group-member.ts'
 import { median } from './lib/stats.ts'
+import { inWarmTurns, WARMING } from './lib/warm-turns.ts'
 
 const values = benchOptions('groups', 'What do consumer groups cost, beside Apache Kafka?', {
   groups: [1_000, 'of three members each, at one broker'],
-  rounds: [5, 'of joining, leaving and falling silent; the median counts'],
+  rounds: [5, 'measurements of each; the median counts'],
   committers: [32, 'groups that commit at the same time, one offset after the other'],
   seconds: [10, 'for which each cost is measured'],
+  warming: WARMING,
 })
 const HEARTBEAT_MS = 3_000
 
@@ -40,9 +43,7 @@ async function untilShared(members: readonly Member[], change: () => unknown): P
   return performance.now() - began
 }
 
-type Times = { readonly joinMs: number; readonly leaveMs: number }
-
-async function timesOf(target: Target, protocol: string): Promise<Times> {
+async function timesOf(target: Target, protocol: string): Promise<Figures> {
   const joinAnother = () => PROTOCOLS[protocol]!(target, `timed ${protocol}`, 100)
   const members = [await joinAnother(), await joinAnother()]
   while (members.some(({ generation }) => generation === 0)) await pause(50)
@@ -57,7 +58,7 @@ async function timesOf(target: Target, protocol: string): Promise<Times> {
   }
 
   for (const member of members) await member.leave(target.port)
-  return { joinMs: median(joins), leaveMs: median(leaves) }
+  return { 'join ms': median(joins), 'leave ms': median(leaves) }
 }
 
 /** Milliseconds from the end of a dead member's session until other members have its partitions. Sessions of the newer protocol take 45 s. */
@@ -86,11 +87,9 @@ async function commitRate({ port, topic }: Target): Promise<number> {
   return counts.reduce((sum, count) => sum + count, 0) / values.seconds
 }
 
-type Cost = { readonly mib: number; readonly cpuPercent: number }
-
-/** Memory and processor time that the groups take while nothing happens. */
-async function costOf(target: Target, protocol: string): Promise<Cost> {
-  const before = memoryOf(target)
+/** Returns, round by round, the processor time and the memory that the groups take while nothing happens. */
+async function idleCostOf(target: Target, protocol: string): Promise<Figures[]> {
+  const mibBefore = numberIn(target.servers[0]!.pid, 'status', 'VmRSS') / 1_024
   const members: Member[] = []
   for (let group = 0; group < values.groups; group++) {
     const three = [0, 1, 2].map(() => PROTOCOLS[protocol]!(target, `${protocol} ${group}`, HEARTBEAT_MS))
@@ -98,40 +97,49 @@ async function costOf(target: Target, protocol: string): Promise<Cost> {
   }
   while (members.some(({ generation }) => generation === 0)) await pause(100)
 
-  const cpu = cpuOf(target)
-  await pause(values.seconds * 1_000)
-  const cpuPercent = (cpuOf(target) - cpu) / 1e4 / values.seconds
-  const mib = memoryOf(target) - before
+  const [runs] = await inWarmTurns(
+    [target],
+    values,
+    () => pause(values.seconds * 1_000),
+    (_, { serverUs, seconds }) => ({ 'CPU %': serverUs / 1e4 / seconds }),
+  )
   for (const member of members) member.kill()
-  return { mib, cpuPercent }
+  return runs!.map(run => ({
+    'CPU %': run['CPU %']!,
+    'more MiB': run.MiB! - mibBefore,
+    'JIT %': run['JIT %']!,
+  }))
 }
 
-function memoryOf({ servers }: Target): number {
-  const [, kib] = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${servers[0]!.pid}/status`, 'utf8'))!
-  return Number(kib) / 1024
+/** Measures one target after the other, since the members of both would share this process. */
+async function compare(
+  title: string,
+  targets: readonly Target[],
+  measure: (target: Target) => Promise<Figures[]>,
+): Promise<void> {
+  const runs: Figures[][] = []
+  for (const target of targets) runs.push(await measure(target))
+  printRuns(title, targets, runs)
 }
 
 console.log(machineLine())
 await withTargets({ brokers: 1, partitions: 1 }, async all => {
-  const kinds = all.slice(0, 2)
-  console.log('\n          commits/s  killed ms  silent ms')
-  for (const target of kinds) {
-    await coordinates(target.port)
-    const deaths = [await deathTime(target, 'kill'), await deathTime(target, 'fallSilent')]
-    const cells = [await commitRate(target), ...deaths].map(figure => figure.toFixed(0).padStart(10))
-    console.log([target.name.padEnd(8), ...cells].join(' '))
+  const targets = withDefaults(all)
+  for (const { port } of targets) await coordinates(port)
+  printRuns(
+    'commits',
+    targets,
+    await inWarmTurns(targets, values, commitRate, rate => ({ 'commits/s': rate })),
+  )
+  await compare('a member dies', targets, async target => [
+    { 'killed ms': await deathTime(target, 'kill'), 'silent ms': await deathTime(target, 'fallSilent') },
+  ])
+  for (const protocol of Object.keys(PROTOCOLS)) {
+    await compare(`rebalances, ${protocol}`, targets, async target => [await timesOf(target, protocol)])
+    await compare(`${values.groups} idle groups, ${protocol}`, targets, target =>
+      idleCostOf(target, protocol),
+    )
   }
-  console.log('\n          protocol  join ms  leave ms  memory MiB  idle CPU %')
-  for (const protocol of Object.keys(PROTOCOLS))
-    for (const target of kinds) {
-      const { joinMs, leaveMs } = await timesOf(target, protocol)
-      const { mib, cpuPercent } = await costOf(target, protocol)
-      const cells = [
-        ...[protocol.padStart(9), joinMs.toFixed(0).padStart(8), leaveMs.toFixed(0).padStart(9)],
-        ...[mib.toFixed(0).padStart(11), cpuPercent.toFixed(1).padStart(11)],
-      ]
-      console.log([target.name.padEnd(8), ...cells].join(' '))
-    }
   console.log(
     `\njoin, leave: until all members have their shares again; killed, silent: the same, after the ${SESSION_MS / 1_000} s of a session`,
   )

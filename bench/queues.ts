@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { root } from '../harness/program.ts'
 import { peerClient } from '../harness/queue-peers.ts'
-import { withTargets } from './lib/kafka-targets.ts'
+import { type Target, withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { bullMqOn, startBullMq } from './lib/queues/bullmq.ts'
@@ -31,6 +31,7 @@ import { slowSyncs } from './lib/queues/slow-sync.ts'
 import { fillTracked, loadTracked, lookUpCost } from './lib/queues/tracked.ts'
 import { built, checkoutOf } from './lib/releases.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
+import { inWarmTurns, WARMING } from './lib/warm-turns.ts'
 
 const ROWS = {
   bullmq,
@@ -69,7 +70,8 @@ const values = benchOptions(
       'a commit or a folder of DMQ, from 0.4 on, that the rows bullmq, processes, volume, unique and scattered measure too',
     ],
     rounds: [5, 'measurements of each system'],
-    warm: [2, 'rounds before those; Java gets five times as many'],
+    warm: [2, 'rounds before those'],
+    warming: WARMING,
     jobs: [30_000, 'in a round; a tenth of them one at a time, and ten times as many at 500 a fetch'],
     finished: [10_000_000, 'jobs that a queue has behind it'],
     scheduled: [1_000_000, 'jobs that wait for a later time'],
@@ -207,7 +209,12 @@ function kafka(): Promise<void> {
     for (const [title, members, maxRecords, measure] of loads) {
       await using ours = new ShareGroup(targets[0]!, { members, maxRecords })
       await using theirs = new ShareGroup(targets[1]!, { members, maxRecords })
-      await compare(`share group, ${title}`, [ours, theirs], measure, 5 * values.warm)
+      const work = (target: Target) => measure(target === targets[0] ? ours : theirs)
+      printRuns(
+        `share group, ${title}`,
+        targets,
+        await inWarmTurns(targets, values, work, figures => figures),
+      )
     }
   })
 }
