@@ -5,15 +5,14 @@
 //
 // In the second table, others write records of 1 KB to another topic meanwhile. In the third, the consumer reads 500 partitions of one broker, of which one gets the records.
 import { setTimeout } from 'node:timers/promises'
-import { readLightly, Session } from '../harness/kafka/light-consumer.ts'
+import { Session } from '../harness/kafka/light-consumer.ts'
 import { writeLightly } from '../harness/kafka/light-producer.ts'
 import { Link, partitionsByPort } from '../harness/kafka/link.ts'
-import { until } from '../harness/until.ts'
 import { listOffsets } from '../src/shared/protocol/kafka/apis/list-offsets.ts'
 import { produce } from '../src/shared/protocol/kafka/apis/produce.ts'
 import { encodeRequest } from '../src/shared/protocol/kafka/headers.ts'
 import { batchWith } from '../src/shared/protocol/kafka/records.ts'
-import { createTopic, type Target, withTargets } from './lib/kafka-targets.ts'
+import { createTopic, type Target, untilServed, withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
@@ -108,14 +107,7 @@ await withTargets({ brokers: values.brokers, partitions: 1 }, async targets => {
   const wide = plain.map(target => ({ ...target, topic: 'wide' }))
   for (const target of wide)
     await createTopic(target, { brokers: values.brokers, partitions: values.brokers * WIDE_PARTITIONS })
-  // Kafka names leaders before they have made their logs.
-  for (const target of wide)
-    await until('all leaders serve', () =>
-      readLightly(target).then(
-        () => true,
-        () => false,
-      ),
-    )
+  for (const target of wide) await untilServed(target)
   await inWarmTurns(
     wide,
     { rounds: 0 },

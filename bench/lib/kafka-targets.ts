@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { installKafka, startKafka } from '../../harness/apache-kafka/kafka.ts'
+import { readLightly } from '../../harness/kafka/light-consumer.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { freePorts } from '../../harness/ports.ts'
 import type { Listening } from '../../harness/server-process.ts'
@@ -165,6 +166,16 @@ export async function createTopic(
   }).finally(() => client.close())
 }
 
+/** Brokers name the leaders of a new topic before those have made its logs, and the light clients do not try again. */
+export async function untilServed(target: Target): Promise<void> {
+  await until(`all leaders serve ${target.topic}`, () =>
+    readLightly(target).then(
+      () => true,
+      () => false,
+    ),
+  )
+}
+
 /** Gives each target a new topic while `work` runs, so that the disk holds the records of one measurement only. */
 export async function withNewTopics(
   targets: readonly Target[],
@@ -175,6 +186,7 @@ export async function withNewTopics(
   const fresh = targets.map(target => ({ ...target, topic: `${target.topic}-${Date.now()}` }))
   for (const { name, port, topic } of fresh)
     await createTopic({ port, topic }, shape, name === SYNCED_KAFKA ? { ...config, ...SYNCED } : config)
+  for (const target of fresh) await untilServed(target)
   await work(fresh)
   for (const { port, topic } of fresh) {
     const client = await RawClient.connect(port)
