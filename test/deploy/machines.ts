@@ -125,7 +125,7 @@ export class Machines {
     const script = `
       for cgroup in ${this.#cgroups.join(' ')}; do mkdir -p $cgroup/${id}; echo $$ > $cgroup/${id}/cgroup.procs; done
       ip netns add ${id}
-      ip link add ${id} master lan up type veth peer name eth0 netns ${id}
+      ip link add ${id} master lan up type veth peer name eth0 address ${macOf(name)} netns ${id}
       ip -n ${id} address add ${addressOf(name)}/24 dev eth0
       ip -n ${id} link set eth0 up
       ip -n ${id} link set lo up
@@ -164,6 +164,11 @@ export class Machines {
 
 function addressOf(name: Name): string {
   return `192.0.2.${NAMES.indexOf(name) + 1}`
+}
+
+/** A replacement keeps it. The others would send to the old one for up to a minute, which can use up all tries of a connect. */
+function macOf(name: Name): string {
+  return `02:00:00:00:00:0${NAMES.indexOf(name) + 1}`
 }
 
 /** Returns the cgroups of this process in the hierarchies that systemd writes to: one with cgroups v2, two in the hybrid layout. */
