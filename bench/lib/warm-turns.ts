@@ -7,9 +7,9 @@ import { cpuOf, type Target } from './kafka-targets.ts'
 import { ticksIn } from './machine.ts'
 import type { Figures } from './rows.ts'
 
-/** Java is warm when its compiler takes less than this share of the processor time, */
+/** Java is warm when its compiler takes less than this share of the processor time. */
 const JIT_SHARE_MAX = 0.06
-/** in this many measurements in a row: it works in bursts. */
+/** The compiler works in bursts, so it must stay below that share for this many measurements in a row. */
 const CALM_ROUNDS = 3
 /** V8's compiler cannot be told from its collector, so every cluster first works for this time. */
 const FIRST_WARMING_MS = 6_000
@@ -103,7 +103,8 @@ export async function inWarmTurns<T>(
   for (const target of targets) {
     const [began, msMin] = [performance.now(), warmed.has(target.servers) ? 0 : FIRST_WARMING_MS]
     warmed.add(target.servers)
-    const calmMin = jitOf(target) > 0 ? CALM_ROUNDS : 1
+    const isJava = jitOf(target) > 0
+    const calmMin = isJava ? CALM_ROUNDS : 1
     for (let [isWarm, calm] = [false, 0]; !isWarm; ) {
       calm = (await measure(target))['JIT %']! > 100 * JIT_SHARE_MAX ? 0 : calm + 1
       isWarm = performance.now() - began >= (calm < calmMin ? 1_000 * warming : msMin)

@@ -166,7 +166,7 @@ function addressOf(name: Name): string {
   return `192.0.2.${NAMES.indexOf(name) + 1}`
 }
 
-/** A replacement keeps it. The others would send to the old one for up to a minute, which can use up all tries of a connect. */
+/** A replaced machine keeps its MAC address. Otherwise the stale ARP entries of the others can make a connection to it time out. */
 function macOf(name: Name): string {
   return `02:00:00:00:00:0${NAMES.indexOf(name) + 1}`
 }
