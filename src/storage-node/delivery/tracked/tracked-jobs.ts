@@ -290,9 +290,14 @@ export class TrackedJobs {
   }
 
   /** `wakes`: the node that is told of the next event; -1: none. */
-  events(after: string | null, wakes: number): Promise<EventsAnswer> {
+  async events(after: string | null, wakes: number): Promise<EventsAnswer> {
+    const { store } = this
+    const since = store.schedule.held.end
     if (wakes >= 0) this.#readers.add(wakes)
-    return eventsAfter(this.store, after)
+    const answer = await eventsAfter(store, after)
+    // A deposed leader does not know its successor's cursors, and would send their readers back to the first event.
+    if (answer.hasGap) await store.confirmed(since)
+    return answer
   }
 
   /** Removes finished jobs while room is needed, the oldest first. */
