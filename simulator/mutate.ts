@@ -23,12 +23,21 @@ if ('wrong' in options) {
   process.stderr.write(`mutate: ${options.wrong}\n`)
   process.exitCode = 2
 } else if (options.help) process.stdout.write(HELP)
-else process.exitCode = runAll(options)
+else {
+  const scratch = mkdtempSync(join(tmpdir(), 'dmq-mutation-'))
+  process.env.NODE_COMPILE_CACHE = join(scratch, 'compiled')
+  try {
+    // Node's compile cache goes by path and content. With one path for all copies, only changed files are compiled again.
+    process.exitCode = runAll(options, join(scratch, 'code'))
+  } finally {
+    rmSync(scratch, { recursive: true })
+  }
+}
 
-function runAll({ chosen, form }: Options): number {
+function runAll({ chosen, form }: Options, folder: string): number {
   const watching = form === 'lines' ? process.stdout : process.stderr
   const outcomes = chosen.map(mutation => {
-    const outcome = mutation.foundBy === undefined ? run(mutation) : notRun(mutation)
+    const outcome = mutation.foundBy === undefined ? run(mutation, folder) : notRun(mutation)
     watching.write(`${lineOf(outcome)}\n`)
     return outcome
   })
@@ -43,9 +52,8 @@ function notRun(mutation: Mutation): Outcome {
   return { mutation, caught: null, seeds: 0, seconds: 0 }
 }
 
-function run(mutation: Mutation): Outcome {
+function run(mutation: Mutation, folder: string): Outcome {
   const began = performance.now()
-  const folder = mkdtempSync(join(tmpdir(), 'dmq-mutation-'))
 
   try {
     copy(folder)
