@@ -21,7 +21,7 @@ export function hasEscaped(outcome: Outcome): boolean {
 export function lineOf(outcome: Outcome): string {
   const { mutation, caught, seeds, seconds } = outcome
   const { bugClass, id, foundBy } = mutation
-  const name = `${bugClass.padEnd(5)}${id.padEnd(83)} `
+  const name = `${bugClass.padEnd(8)}${id.padEnd(83)} `
   if (isOpen(outcome)) return `${name}open: found by ${foundBy} only`
   const verdict =
     caught === null
