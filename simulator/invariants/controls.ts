@@ -36,6 +36,8 @@ const STEADY_SKEW_MS = 10
 export class ControlInvariants {
   readonly attempts: Attempt[] = []
   readonly #rules: ControlRules
+  /** By how much the clocks of schedules were behind those of their nodes, in each stretch of time. */
+  readonly lags: { readonly from: number; readonly to: number; readonly ms: number }[] = []
   /** By offsets: when the removal was confirmed. */
   readonly #removed = new Map<number, number>()
   /** The due times that the schedule has named for the repeating job whose runs may overlap. */
@@ -135,7 +137,7 @@ export class ControlInvariants {
         const before = runs[i - 1]
         if (before === undefined || id === 'overlapping') continue
         const freeAt = id.startsWith('window')
-          ? before[0]!.writtenAt + windowMs
+          ? this.#windowStartOf(before[0]!) + windowMs
           : Math.min(...before.map(({ acceptedAt }) => acceptedAt))
         if (next!.writtenAt < freeAt - 2 * skewMs)
           violated(
@@ -146,5 +148,12 @@ export class ControlInvariants {
       }
     }
     return again
+  }
+
+  /** A window opens after the write, by the schedule's clock. That follows a slow controller, and catches up with the next one. */
+  #windowStartOf({ writtenAt }: Attempt): number {
+    return this.lags
+      .filter(({ to }) => to >= writtenAt)
+      .reduce((start, { from, ms }) => Math.min(start, Math.max(from, writtenAt) - ms), writtenAt)
   }
 }

@@ -46,6 +46,12 @@ export class Controls {
     this.#judge = new ControlInvariants({ ...RULES, skewMs: run.skewMs })
   }
 
+  /** Notes the lag of the schedules' clocks. It may have begun at the last look, and may last until the next one. */
+  look(everyMs: number): void {
+    const lags = this.#run.world.machines.map(({ process }) => process?.broker?.clusterView.clockAheadMs ?? 0)
+    this.#judge.lags.push({ from: this.#now - everyMs, to: this.#now + everyMs, ms: Math.max(...lags) })
+  }
+
   get #now(): number {
     return this.#run.client.epoch
   }

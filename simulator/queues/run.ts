@@ -214,6 +214,7 @@ export class QueuesRun extends ClientsRun {
   #lookLater(): void {
     this.timeline.after(LOOK_EVERY_MS, () => {
       this.senders.look()
+      this.#controls!.look(LOOK_EVERY_MS)
       this.#lookLater()
     })
   }

@@ -21,6 +21,10 @@ for (const [rule, seed] of Object.entries(UPGRADES))
     await assertSound({ seed, brokers: 4, features: ['clients', 'queues', 'clones', 'upgrades'] })
   })
 
+test("queues: the window of a unique job goes by the cluster's clock, which catches up after a slow controller", async () => {
+  await assertSound({ seed: 775364451, brokers: 4, features: ['clients', 'queues', 'upgrades'] })
+})
+
 class TrialRun extends QueuesRun {
   turn = 0
 
