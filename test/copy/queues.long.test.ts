@@ -236,6 +236,49 @@ describe('dmq copy of a queue', () => {
     assert.equal((await configOf(target, 'both'))['share.delivery.count.limit'], '3')
   })
 
+  test("a group's session is copied if the target's bounds allow it, and else named with the bound to change", async () => {
+    const bounds = {
+      'group.share.min.session.timeout.ms': 6_000,
+      'group.share.min.heartbeat.interval.ms': 1_000,
+    }
+    const timing = { 'share.session.timeout.ms': '10000', 'share.heartbeat.interval.ms': '2000' }
+    const timingAtTarget = async () =>
+      Object.entries(await configOf(target, 'brisk')).filter(([name]) => name in timing)
+    await here!.write('PATCH', '/configs', { config: bounds })
+    await here!.create({ name: 'brisk', partitions: 1, attempts: 4 })
+    await here!.write('PATCH', '/configs', { group: 'brisk', config: timing })
+    await source.caughtUp()
+    const line = `${from} --to ${target.url} --topic brisk`
+
+    assert.match(
+      await copy(line),
+      /group brisk: share\.heartbeat\.interval\.ms=2000 and share\.session\.timeout\.ms=10000 are left out: .*group\.share\.min\./,
+    )
+    assert.deepEqual(await timingAtTarget(), [])
+    assert.equal((await configOf(target, 'brisk'))['share.delivery.count.limit'], '4')
+
+    await there!.write('PATCH', '/configs', { config: bounds })
+    assert.doesNotMatch(await copy(line), /left out/)
+    assert.deepEqual(Object.fromEntries(await timingAtTarget()), timing)
+  })
+
+  test("a session that is within Kafka's bounds, but not the target's, does not end the copy", async t => {
+    const max = 'group.share.max.session.timeout.ms'
+    await there!.write('PATCH', '/configs', { config: { [max]: 50_000 } })
+    t.after(() => there!.write('PATCH', '/configs', { config: { [max]: null } }))
+    const before = await busyQueue('patient')
+    await here!.write('PATCH', '/configs', {
+      group: 'patient',
+      config: { 'share.session.timeout.ms': 55_000 },
+    })
+    await source.caughtUp()
+    assert.match(
+      await copy(`${from} --to ${target.url} --topic patient --finish`),
+      /group patient: share\.session\.timeout\.ms=55000 is left out: .*group\.share\.max\.session\.timeout\.ms/,
+    )
+    await assertCopied(there!, 'patient', before)
+  })
+
   test('a share group and a consumer group do not get one id, in either direction', async () => {
     await here!.create({ name: 'taken', partitions: 1 })
     await there!.create({ name: 'shared', partitions: 1 })

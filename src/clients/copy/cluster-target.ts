@@ -5,6 +5,7 @@ import { pool } from '../../shared/base/memory-pool.ts'
 import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'
+import { isGroupTiming } from '../../shared/metadata/group-timing.ts'
 import { isTiered } from '../../shared/metadata/tier-config.ts'
 import { COPY_OF, TIERED } from '../../shared/metadata/topic-config.ts'
 import { RestClient } from '../../shared/protocol/rest/client.ts'
@@ -316,16 +317,28 @@ export class ClusterTarget implements Target {
     const there = own.find(({ kind, name }) => kind === 'group' && name === group)?.config ?? {}
     const differing = Object.keys({ ...there, ...wanted }).filter(name => there[name] !== wanted[name])
     const changed = isLive ? [] : differing.filter(name => name in wanted || name === PAUSED)
-    if (changed.length > 0) {
-      const config = Object.fromEntries(changed.map(name => [name, wanted[name] ?? null]))
-      await this.#call(null, routes.changeConfigs, { body: { group, config } })
-    }
-    return differing
+    const notes = differing
       .filter(name => !changed.includes(name))
       .map(
         name =>
           `${name} is ${there[name] ?? 'not set'} at the target, and ${wanted[name] ?? 'not set'} by the source. It stays; dmq config set --group changes it`,
       )
+    const change = async (names: readonly string[]): Promise<void> => {
+      const config = Object.fromEntries(names.map(name => [name, wanted[name] ?? null]))
+      if (names.length > 0) await this.#call(null, routes.changeConfigs, { body: { group, config } })
+    }
+    await change(changed.filter(name => !isGroupTiming(name)))
+
+    // The target has its own bounds for these. No job depends on them, so a refusal must not end the copy.
+    const timings = changed.filter(isGroupTiming).sort()
+    try {
+      await change(timings)
+    } catch (error) {
+      if (!(error instanceof Refused && error.code === 'INVALID_CONFIG')) throw error
+      const given = timings.map(name => `${name}=${wanted[name]}`).join(' and ')
+      notes.push(`${given} ${timings.length === 1 ? 'is' : 'are'} left out: ${error.message}`)
+    }
+    return notes
   }
 
   async groups(): Promise<CopiedGroup[]> {

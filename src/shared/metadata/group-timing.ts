@@ -49,6 +49,11 @@ function boundsOf({ min, max, rule }: Setting, ofAll: Config): { min: number; ma
   return { min: Number(ofAll[min] ?? rule.min), max: Number(ofAll[max] ?? rule.max) }
 }
 
+/** Whether the range of this config of a group depends on the cluster. */
+export function isGroupTiming(name: string): boolean {
+  return TIMING_SETTINGS.some(({ own }) => own === name)
+}
+
 /** Returns the rule for a config of a group, with the bounds that all brokers have for it, if any. */
 export function boundedRule(name: string, rule: ConfigRule, ofAll: Config): ConfigRule {
   const found = TIMING_SETTINGS.find(({ own }) => own === name)

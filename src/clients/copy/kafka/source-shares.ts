@@ -1,3 +1,4 @@
+import { isGroupTiming } from '../../../shared/metadata/group-timing.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import { SHARE_CONFIG } from '../../../shared/metadata/share-config.ts'
 import { apiVersions } from '../../../shared/protocol/kafka/apis/api-versions.ts'
@@ -75,7 +76,10 @@ async function configOf(
   const set = configs.flatMap(({ name, value, configSource }) =>
     value === null || configSource === SOURCE.default ? [] : [[name, value] as const],
   )
-  const lacking = set.filter(([name, value]) => 'fault' in checkOwnConfig('group', name, value))
+  // Only the target knows its bounds for sessions and heartbeats.
+  const lacking = set.filter(
+    ([name, value]) => !isGroupTiming(name) && 'fault' in checkOwnConfig('group', name, value),
+  )
   return {
     config: Object.fromEntries(set.filter(one => !lacking.includes(one))),
     notes: lacking.map(([name, value]) => `${name}=${value} is left out: DMQ does not take it`),
