@@ -7,12 +7,12 @@ type Given = { readonly id?: string | undefined; readonly unique?: string | unde
  * Returns how a tracked job takes its id, or what is wrong. The id is taken for as long as that of any other job would be, but no
  * two unfinished jobs have the same.
  */
-export function idRuleOf({ id, unique }: Given): Pick<ChangeOf<'add'>, 'replaces' | 'unless'> | string {
+export function idRuleOf({ id, unique }: Given): Pick<ChangeOf<'add'>, 'replaces' | 'reserves'> | string {
   if (id === undefined) return unique === undefined ? {} : 'unique needs an id, by which jobs are told apart'
-  if (unique === undefined) return { replaces: ['delayed', 'completed', 'failed'] }
-  if (unique === 'untilDone') return { replaces: ['completed', 'failed'] }
+  if (unique === undefined) return { replaces: ['delayed', 'completed', 'failed'], reserves: 'no' }
+  if (unique === 'untilDone') return { replaces: ['completed', 'failed'], reserves: unique }
   const forMs = delayIn(unique)
   if (typeof forMs === 'string')
     return `unique is ${JSON.stringify(unique)}; expected a time such as 24h, or untilDone`
-  return { replaces: ['completed', 'failed'], unless: { note: `unique ${id}`, forMs } }
+  return { replaces: ['completed', 'failed'], reserves: forMs }
 }

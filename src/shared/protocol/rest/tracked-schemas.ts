@@ -114,6 +114,12 @@ const Add = object('adds a job, unless one with its id is still known', {
       description: 'a job with this id in one of these states is removed first. One in a backoff is not',
     }),
   ),
+  reserves: optional(
+    Type.Union([Type.Integer({ minimum: 0, maximum: DELAY_MS_MAX }), Type.Enum(['untilDone', 'no'])], {
+      description:
+        'milliseconds: the id is reserved for that long from when the job is due. With that or untilDone, nothing is added while the id is reserved. no: the job frees its id',
+    }),
+  ),
   keepCompleted: optional(Keep),
   keepFailed: optional(Keep),
   fields: optional(Fields),
@@ -223,7 +229,12 @@ export const Change = Type.Object(
         ),
       }),
     ),
-    removeNotes: optional(object('deletes the first notes', { from: many.from })),
+    removeNotes: optional(
+      object('deletes the first notes', {
+        from: many.from,
+        prefix: optional(text('only those whose names begin with it', 1_000)),
+      }),
+    ),
     publish: optional(object('adds an event', { event: text('its name', 1_000), fields: optional(Fields) })),
     count: optional(
       object('moves the counter from which jobs get their ids', {

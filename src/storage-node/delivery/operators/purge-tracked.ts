@@ -1,7 +1,8 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { RESERVATIONS } from '../tracked/reservations.ts'
 import { statusesOf } from '../tracked/statuses-of.ts'
 import type { TrackedClient } from '../tracked/tracked-client.ts'
 
@@ -20,7 +21,7 @@ const PURGED = {
   dead: [{ state: 'failed' }],
 } as const satisfies Record<string, readonly ChangeOf<'removeAll'>[]>
 
-/** Removes the tracked jobs that a purge means. Completed ones stay. */
+/** Removes the tracked jobs that a purge means. Completed ones stay. A purge of all frees the ids too. */
 export async function purgeTracked(
   broker: Broker,
   tracked: TrackedClient,
@@ -32,14 +33,14 @@ export async function purgeTracked(
   if (schedule === null) return
   const end = clock.monotonic() + PURGE_MS
   const before = Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
-  for (const filter of PURGED[which])
+  const steps = PURGED[which].map(
+    filter =>
+      (from: number): Change => ({ removeAll: { ...filter, before, from } }),
+  )
+  if (which === 'all') steps.push(from => ({ removeNotes: { prefix: RESERVATIONS, from } }))
+  for (const pageAt of steps)
     for (let from = 0, left = 1; left > 0; ) {
-      const changed = await tracked.change(
-        schedule,
-        queue,
-        { changes: [{ removeAll: { ...filter, before, from } }] },
-        true,
-      )
+      const changed = await tracked.change(schedule, queue, { changes: [pageAt(from)] }, true)
       const result = changed === UNKNOWN || clock.monotonic() > end ? undefined : changed.results[0]
       if (result?.count === undefined)
         throw new DmqError(

@@ -16,6 +16,7 @@ import {
 } from '../../queues/tracked/status.ts'
 import { end } from './attempts.ts'
 import { note, publish, removeNotes } from './notes.ts'
+import { free, reservationOf } from './reservations.ts'
 import { isOwnHeader, RUN_BYTES } from './run-record.ts'
 import {
   dataRecord,
@@ -141,6 +142,9 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
   if (own !== undefined)
     return refusal('INVALID_REQUEST', `the header ${own.name} is set by the queue; leave it out`)
   if (job.value === null) return refusal('INVALID_REQUEST', 'the value is null; expected the job')
+  const { reserves } = job
+  if (reserves !== undefined && job.unless !== undefined)
+    return refusal('INVALID_REQUEST', 'give either reserves or unless')
   const when = byClusterClock(transaction, job)
   const fault =
     timeFault(transaction, when) ?? keyFault(transaction, job) ?? fieldsFault('event', job.eventFields)
@@ -155,7 +159,8 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     transaction.tell({ event: 'duplicated', id })
     return { id, duplicateOf: 'id' }
   }
-  const holder = job.unless && (await transaction.note(job.unless.note))
+  const heeded = reserves === undefined || reserves === 'no' ? job.unless?.note : reservationOf(id)
+  const holder = heeded === undefined ? undefined : await transaction.note(heeded)
   if (holder !== undefined) {
     transaction.tell({
       event: 'duplicated',
@@ -198,6 +203,7 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
       keepCompleted,
       keepFailed,
       note: unless?.note,
+      reservesMs: typeof reserves === 'number' ? reserves : undefined,
     },
     job.fields,
   )
@@ -209,6 +215,7 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     withdraw(transaction, known)
     await forget(transaction, known)
   }
+  if (reserves === 'no') await free(transaction, id)
   if (unless !== undefined) {
     const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
     transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })

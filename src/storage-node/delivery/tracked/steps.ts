@@ -7,6 +7,7 @@ import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { isFinished, type Keep, type Status, stateOf, withNewRun } from '../../queues/tracked/status.ts'
 import { keyOf, tombstone } from './keys.ts'
+import { reserve } from './reservations.ts'
 import type { Transaction } from './transaction.ts'
 
 /** Returns why nothing more can be stored now; null: it can. `isNew`: it would take another row. */
@@ -59,7 +60,7 @@ export function runAnew(
   isNew = false,
 ): Status {
   const turn = transaction.nextTurn()
-  const next = withNewRun(status, transaction.runOf(turn), turn, dueAt)
+  const next = reserve(transaction, withNewRun(status, transaction.runOf(turn), turn, dueAt))
   const { id } = status
   transaction.put(next)
   if (dueAt !== undefined) transaction.tell({ event: 'delayed', id, dueAt })

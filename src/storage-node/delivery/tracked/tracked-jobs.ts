@@ -20,6 +20,7 @@ import { apply, remove } from './changes.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { keyOf } from './keys.ts'
 import { fullUntil } from './rate-window.ts'
+import { free, reservationOf } from './reservations.ts'
 import { Routine } from './routine.ts'
 import { Settler } from './settler.ts'
 import { dueAtOf, type RoomCheck, refusal, runAnew } from './steps.ts'
@@ -240,13 +241,20 @@ export class TrackedJobs {
     return answer
   }
 
-  /** Removes those of these jobs that wait for their first run. It is committed with the caller's next append. Resolves with false if it is not done. */
+  /**
+   * Frees these ids, and removes those of their jobs that wait for their first run. It is committed with the caller's next append.
+   * Resolves with false if it is not done.
+   */
   cancel(ids: readonly string[]): Promise<boolean> {
-    const cancelling = this.store.writeEach(
-      ids.filter(id => this.store.rowOf('status', id)?.list === 'delayed'),
+    const { store } = this
+    const cancelling = store.writeEach(
+      ids.filter(
+        id => store.rowOf('status', id)?.list === 'delayed' || store.rowOf('note', reservationOf(id)),
+      ),
       async (transaction, id) => {
         const status = await transaction.status(id)
         if (status !== undefined && isScheduled(status)) await remove(transaction, status, { id })
+        await free(transaction, id)
       },
     )
     return unlessNotNow(

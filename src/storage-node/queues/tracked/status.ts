@@ -78,6 +78,8 @@ export type Status = {
   readonly fields?: Readonly<Record<string, string>> | undefined
   /** The note that is deleted when the job is finished or removed. */
   readonly note?: string | undefined
+  /** How long its id is to stay reserved. Left out once that time has begun. */
+  readonly reservesMs?: number | undefined
 }
 
 const STATES = {

@@ -1,0 +1,109 @@
+// An id is reserved and freed by the same rules, whether its job is tracked or not.
+
+import assert from 'node:assert/strict'
+import { after, afterEach, before, describe, test } from 'node:test'
+import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
+import { HOUR_MS, PATIENTLY, Scene } from './scene.ts'
+
+let scene: Scene
+before(async () => {
+  scene = await Scene.start()
+})
+afterEach(() => scene.clear())
+after(() => scene?.[Symbol.asyncDispose]())
+
+async function isStored(queue: Queue<unknown>, options: SendOptions = { unique: '2h' }): Promise<boolean> {
+  let isDuplicate = false
+  await queue.send(1, { id: 'a', ...options, onDuplicate: () => (isDuplicate = true) })
+  return !isDuplicate
+}
+
+/** Lets the time pass, and finishes all jobs that are due by then. */
+async function runAfter(queue: Queue<unknown>, hours: number): Promise<void> {
+  if (hours > 0) await scene.cluster.advance(hours * HOUR_MS)
+  await using _ = queue.work(() => {})
+  await scene.cluster.drained(queue.name, PATIENTLY)
+}
+
+for (const track of [false, true])
+  describe(track ? 'tracked jobs' : 'jobs that are not tracked', () => {
+    const newQueue = async () => scene.connect().queue(await scene.newQueue(), { track })
+
+    test('the time of unique begins when the delay ends', async () => {
+      const queue = await newQueue()
+      await isStored(queue, { unique: '2h', delay: '5h' })
+      await runAfter(queue, 5)
+      await runAfter(queue, 1)
+      assert.equal(await isStored(queue), false)
+      await runAfter(queue, 1.5)
+      assert.equal(await isStored(queue), true)
+    })
+
+    test('the reservation follows a job that is rescheduled', async () => {
+      const queue = await newQueue()
+      await isStored(queue, { unique: '2h', delay: '50h' })
+      await queue.reschedule('a', { delay: '1h' })
+      await runAfter(queue, 1)
+      assert.equal(await isStored(queue), false)
+      await runAfter(queue, 2.5)
+      assert.equal(await isStored(queue), true)
+    })
+
+    test('untilDone heeds the time that an earlier send has reserved', async () => {
+      const queue = await newQueue()
+      await isStored(queue)
+      await runAfter(queue, 0)
+      assert.equal(await isStored(queue, { unique: 'untilDone' }), false)
+    })
+
+    const ways: Record<string, (queue: Queue<unknown>) => Promise<unknown>> = {
+      'a cancel': queue => queue.cancel('a'),
+      'a purge': queue => queue.purge(),
+      'a send without unique': async queue => {
+        await isStored(queue, {})
+        await runAfter(queue, 0)
+      },
+    }
+    for (const [way, free] of Object.entries(ways))
+      for (const isDelayed of [true, false])
+        test(`${way} frees the id of a ${isDelayed ? 'delayed' : 'finished'} job`, async () => {
+          const queue = await newQueue()
+          await isStored(queue, { unique: '2h', ...(isDelayed && { delay: '1h' }) })
+          if (!isDelayed) await runAfter(queue, 0)
+          assert.equal(await isStored(queue), false)
+          await free(queue)
+          assert.equal(await isStored(queue), true)
+        })
+
+    test('a purge of the scheduled jobs frees their ids, and no others', async () => {
+      const queue = await newQueue()
+      await isStored(queue)
+      await runAfter(queue, 0)
+      const later = { id: 'b', unique: '2h', delay: '1h' }
+      await isStored(queue, later)
+      await queue.purge({ state: 'scheduled' })
+      assert.deepEqual([await isStored(queue), await isStored(queue, later)], [false, true])
+    })
+
+    test('remove frees the id of a delayed job, but not of one that has reached the queue', async () => {
+      const queue = await newQueue()
+      await isStored(queue, { unique: '2h', delay: '1h' })
+      assert.equal(await queue.remove('a'), true)
+      assert.equal(await isStored(queue), true)
+      await runAfter(queue, 0)
+      await queue.remove('a')
+      assert.equal(await isStored(queue), false)
+    })
+
+    test('a new leader begins the time of a job that was delayed before', async () => {
+      const queue = await newQueue()
+      await isStored(queue, { unique: '2h', delay: '5h' })
+      await scene.cluster.broker(1).kill()
+      await scene.cluster.broker(1).start()
+      assert.equal(await isStored(queue), false)
+      await runAfter(queue, 5)
+      assert.equal(await isStored(queue), false)
+      await runAfter(queue, 2.5)
+      assert.equal(await isStored(queue), true)
+    })
+  })
