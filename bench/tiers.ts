@@ -284,7 +284,7 @@ async function segments(): Promise<void> {
       await node!.end('SIGKILL')
       node!.start()
       const startMs = await timed(takesRecords)
-      const [client, before] = [await RawClient.connect(port), await bucketRequests(node!)]
+      const client = await RawClient.connect(port)
       const oldest = { topic: 'old', partition: 0, fetchOffset: 0 }
       const readMs = await timed(() => batchesAt(client, oldest))
       client.close()
@@ -292,7 +292,6 @@ async function segments(): Promise<void> {
         'ms from start to a write': startMs,
         MiB: numberIn(node!.pid, 'status', 'VmRSS') / 1024,
         'ms for the oldest record': readMs,
-        'its requests': (await bucketRequests(node!)) - before,
       }
     }
     rows.push([`${count} segments`, measure])
