@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { CLUSTER_KEY, main, root } from '../../harness/program.ts'
+import { connect } from '../../src/clients/queue-library/index.ts'
 import { Network, read, write } from './network.ts'
 import { tool } from './tools.ts'
 
@@ -90,4 +91,13 @@ for (const file of ['compose.yml', 'compose-three.yml'])
     assert.deepEqual(await read(network.client([`localhost:${ports[0].published}`], published), 't', 1), [
       'hello',
     ])
+
+    // This process knows none of the servers' names, as a program outside Docker. Three queues have their leaders on several servers.
+    await using dmq = connect({ urls: `http://${network.address(0)}:8081` })
+    for (const queueName of ['a', 'b', 'c']) {
+      const queue = await dmq.createQueue<number>(queueName, { partitions: 1 })
+      queue.work(({ value }) => value * 2)
+      for (const value of [1, 2])
+        assert.equal(await queue.result(await queue.send(value, { track: true })), value * 2)
+    }
   })
