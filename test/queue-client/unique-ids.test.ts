@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
+import { ask } from '../../harness/http.ts'
 import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
 import { HOUR_MS, PATIENTLY, Scene } from './scene.ts'
 
@@ -107,3 +108,52 @@ for (const track of [false, true])
       assert.equal(await isStored(queue), true)
     })
   })
+
+describe('the change freeIds, with which a purge frees the ids of tracked jobs', () => {
+  const newQueue = async () => scene.connect().queue(await scene.newQueue(), { track: true })
+
+  async function change({ name }: Queue<unknown>, ...changes: object[]) {
+    const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${name}/tracked/change`
+    const { status, body } = await ask('POST', url, { changes })
+    assert.equal(status, 200, JSON.stringify(body))
+    return body.results[0]
+  }
+
+  async function duplicatesAmong(queue: Queue<unknown>, ids: readonly string[]): Promise<string[]> {
+    const duplicates: string[] = []
+    await queue.sendMany(
+      ids.map(id => ({ value: 1, id, unique: '2h', onDuplicate: () => duplicates.push(id) })),
+    )
+    return duplicates
+  }
+
+  test('it misses no id when other notes go between its pages, and leaves those of clients', async () => {
+    const queue = await newQueue()
+    const ids = Array.from({ length: 2_500 }, (_, i) => `${i}`)
+    const notes = ids.slice(0, 40).map(name => ({ note: { name, value: 'kept', forMs: HOUR_MS } }))
+    await duplicatesAmong(queue, ids)
+    await change(queue, ...notes)
+    await queue.purge({ state: 'available' })
+
+    let pages = 0
+    for (let result = { count: 1, passed: 0 }; result.count > 0; pages++) {
+      result = await change(queue, { freeIds: { before: Number.MAX_SAFE_INTEGER, from: result.passed } })
+      await change(queue, { note: { name: `${pages}`, value: null } })
+    }
+    assert.ok(pages > 2)
+    assert.deepEqual(await duplicatesAmong(queue, ids), [])
+    const kept = await change(queue, { add: { value: '1', unless: { note: '39' } } })
+    assert.deepEqual(kept, { id: 'kept', duplicateOf: 'note' })
+  })
+
+  test('it leaves the id of a job that was sent after the purge began', async () => {
+    const queue = await newQueue()
+    await duplicatesAmong(queue, ['early'])
+    const before = Math.ceil((await queue.status('early'))!.addedAt)
+    await scene.cluster.advance(60_000)
+    await duplicatesAmong(queue, ['late'])
+    await runAfter(queue, 0)
+    await change(queue, { freeIds: { before } })
+    assert.deepEqual(await duplicatesAmong(queue, ['early', 'late']), ['late'])
+  })
+})

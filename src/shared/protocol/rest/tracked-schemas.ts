@@ -229,10 +229,11 @@ export const Change = Type.Object(
         ),
       }),
     ),
-    removeNotes: optional(
-      object('deletes the first notes', {
-        from: many.from,
-        prefix: optional(text('only those whose names begin with it', 1_000)),
+    removeNotes: optional(object('deletes the first notes', { from: many.from })),
+    freeIds: optional(
+      object('frees the next reserved ids. While `count` of its result is not 0, more may be left', {
+        before: time('only those of jobs that were added up to this time'),
+        from: optional(whole('the `passed` of the last response')),
       }),
     ),
     publish: optional(object('adds an event', { event: text('its name', 1_000), fields: optional(Fields) })),
@@ -291,7 +292,7 @@ export const ChangeResult = Type.Object({
   state: optional(State),
   at: optional(time('when an attempt has ended')),
   count: optional(whole('of log lines, or of the jobs that are left to do')),
-  passed: optional(whole('jobs that were looked at, and stay')),
+  passed: optional(whole('jobs that were looked at, and stay. For freeIds: where to go on')),
   cursor: optional(Type.String({ description: 'of an event that was published' })),
   ids: optional(Type.Array(Type.String(), { description: 'of the jobs that were moved or removed' })),
   error: optional(

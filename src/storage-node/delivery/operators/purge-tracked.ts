@@ -2,7 +2,6 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { RESERVATIONS } from '../tracked/reservations.ts'
 import { statusesOf } from '../tracked/statuses-of.ts'
 import type { TrackedClient } from '../tracked/tracked-client.ts'
 
@@ -37,7 +36,7 @@ export async function purgeTracked(
     filter =>
       (from: number): Change => ({ removeAll: { ...filter, before, from } }),
   )
-  if (which === 'all') steps.push(from => ({ removeNotes: { prefix: RESERVATIONS, from } }))
+  if (which === 'all') steps.push(from => ({ freeIds: { before, from } }))
   for (const pageAt of steps)
     for (let from = 0, left = 1; left > 0; ) {
       const changed = await tracked.change(schedule, queue, { changes: [pageAt(from)] }, true)

@@ -163,6 +163,8 @@ export class Queues {
     // The schedule comes first, or it could deliver a job into the queue that was just emptied.
     if (scheduleTopic !== undefined) await clearSchedule(this.#broker, scheduleTopic)
     await this.#ask(messages.startQueue, { group, movesToEnd: 'all' })
+    // Jobs that were sent meanwhile have lost their records too.
+    await purgeTracked(this.#broker, this.#tracked, group, 'all')
   }
 
   async #drop(group: string, state: 'available' | 'waiting'): Promise<void> {

@@ -16,7 +16,7 @@ import {
 } from '../../queues/tracked/status.ts'
 import { end } from './attempts.ts'
 import { note, publish, removeNotes } from './notes.ts'
-import { free, reservationOf } from './reservations.ts'
+import { free, freeIds, reservationOf } from './reservations.ts'
 import { isOwnHeader, RUN_BYTES } from './run-record.ts'
 import {
   dataRecord,
@@ -65,6 +65,7 @@ export async function apply(
   if (change.removeAll) return removeAll(transaction, change.removeAll)
   if (change.note) return note(transaction, change.note, noRoom)
   if (change.removeNotes) return removeNotes(transaction, change.removeNotes)
+  if (change.freeIds) return freeIds(transaction, change.freeIds)
   if (change.publish) return publish(transaction, change.publish, noRoom)
   if (change.count) {
     transaction.counters = {

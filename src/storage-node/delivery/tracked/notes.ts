@@ -2,7 +2,7 @@
 
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import { keyOf, tombstone } from './keys.ts'
+import { isOfKind, tombstone } from './keys.ts'
 import { fieldsFault, type RoomCheck } from './steps.ts'
 import type { Transaction } from './transaction.ts'
 import { pageOf } from './views.ts'
@@ -32,12 +32,11 @@ export function publish(
 
 export async function removeNotes(
   transaction: Transaction,
-  { from = 0, prefix = '' }: ChangeOf<'removeNotes'>,
+  { from = 0 }: ChangeOf<'removeNotes'>,
 ): Promise<ChangeResult> {
   const { store } = transaction
   const lists = ['notes', 'sortedNotes'] as const
   const total = store.table.count('notes') + store.table.count('sortedNotes')
-  const start = keyOf('note', prefix)
   let seen = from
   let passed = from
   for (const row of pageOf(store.table, lists, { from, limit: TRACKED_LIMITS.page })) {
@@ -45,7 +44,7 @@ export async function removeNotes(
     seen += 1
     // The last requests of clients lie in the same list.
     const key = (await store.recordAt(row.offset))?.key
-    if (key?.subarray(0, start.length).equals(start)) transaction.add(tombstone(Buffer.from(key)))
+    if (key != null && isOfKind(key, 'note')) transaction.add(tombstone(Buffer.from(key)))
     else passed += 1
   }
   return { count: Math.max(0, total - seen), passed }

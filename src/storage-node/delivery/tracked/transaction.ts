@@ -25,6 +25,8 @@ export type StoredNote = {
   readonly value: string
   readonly expiresAt: number | null
   readonly sortKey: number | null
+  /** Only in the reservation of an id: when its job was added. */
+  readonly addedAt?: number
 }
 export type Trim = Keep & { readonly list: 'completed' | 'failed' }
 

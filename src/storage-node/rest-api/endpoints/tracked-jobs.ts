@@ -14,6 +14,7 @@ import { awaitQuota } from './quota.ts'
 const AUDITED: Readonly<Partial<Record<keyof Change, string>>> = {
   remove: 'remove tracked jobs',
   removeAll: 'remove tracked jobs',
+  freeIds: 'free the ids of tracked jobs',
   move: 'move tracked jobs',
   moveAll: 'move tracked jobs',
 }
