@@ -40,10 +40,18 @@ def write():
     producer.flush()
 
 
+def write_and_report():
+    """A fatal error of the producer ends this thread, which would look like a cluster that does not answer."""
+    try:
+        write()
+    except Exception as error:
+        failures.add(f"the writer has ended: {error!r}")
+
+
 def start():
     global writer, is_writing
     is_writing = True
-    writer = threading.Thread(target=write, daemon=True)
+    writer = threading.Thread(target=write_and_report, daemon=True)
     writer.start()
 
 
