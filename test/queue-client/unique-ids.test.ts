@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
+import { until } from '../../harness/until.ts'
 import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
 import { HOUR_MS, PATIENTLY, Scene } from './scene.ts'
 
@@ -146,6 +147,17 @@ describe('the change freeIds, with which a purge frees the ids of tracked jobs',
     assert.deepEqual(kept, { id: 'kept', duplicateOf: 'note' })
   })
 
+  test('it gets past a whole page of notes that expire at one time and stay', async () => {
+    const queue = await newQueue()
+    const notes = Array.from({ length: 1_000 }, (_, i) => ({
+      note: { name: `${i}`, value: '', forMs: HOUR_MS },
+    }))
+    await duplicatesAmong(queue, ['a'])
+    await change(queue, ...notes)
+    await queue.purge()
+    assert.deepEqual(await duplicatesAmong(queue, ['a']), [])
+  })
+
   test('it leaves the id of a job that was sent after the purge began', async () => {
     const queue = await newQueue()
     await duplicatesAmong(queue, ['early'])
@@ -156,4 +168,16 @@ describe('the change freeIds, with which a purge frees the ids of tracked jobs',
     await change(queue, { freeIds: { before } })
     assert.deepEqual(await duplicatesAmong(queue, ['early', 'late']), ['late'])
   })
+})
+
+test('a job cannot both reserve its id and hold a note', async () => {
+  const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${await scene.newQueue()}/tracked/change`
+  const add = { id: 'a', value: '1', reserves: HOUR_MS, unless: { note: 'b' } }
+  const { body } = await until('the schedule is served', async () => {
+    const answer = await ask('POST', url, { changes: [{ add }] })
+    return answer.status === 200 && answer
+  })
+  assert.deepEqual(body.results, [
+    { error: { code: 'INVALID_REQUEST', message: 'give either reserves or unless' } },
+  ])
 })
