@@ -16,7 +16,7 @@ import {
 } from '../../queues/tracked/status.ts'
 import { end } from './attempts.ts'
 import { note, publish, removeNotes } from './notes.ts'
-import { free, freeIds, reservationOf } from './reservations.ts'
+import { freeId, freeIds, reservationOf } from './reservations.ts'
 import { isOwnHeader, RUN_BYTES } from './run-record.ts'
 import {
   dataRecord,
@@ -216,7 +216,7 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     withdraw(transaction, known)
     await forget(transaction, known)
   }
-  if (reserves === 'no') await free(transaction, id)
+  if (reserves === 'no') await freeId(transaction, id)
   if (unless !== undefined) {
     const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
     transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })

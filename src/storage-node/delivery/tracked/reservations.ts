@@ -25,7 +25,7 @@ export function reserve(transaction: Transaction, status: Status): Status {
     : { ...status, note: name }
 }
 
-export async function free(transaction: Transaction, id: string): Promise<void> {
+export async function freeId(transaction: Transaction, id: string): Promise<void> {
   const name = reservationOf(id)
   if ((await transaction.note(name)) !== undefined) transaction.setNote(name, null)
 }

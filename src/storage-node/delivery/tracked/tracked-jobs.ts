@@ -20,7 +20,7 @@ import { apply, remove } from './changes.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { keyOf } from './keys.ts'
 import { fullUntil } from './rate-window.ts'
-import { free, reservationOf } from './reservations.ts'
+import { freeId, reservationOf } from './reservations.ts'
 import { Routine } from './routine.ts'
 import { Settler } from './settler.ts'
 import { dueAtOf, type RoomCheck, refusal, runAnew } from './steps.ts'
@@ -254,7 +254,7 @@ export class TrackedJobs {
       async (transaction, id) => {
         const status = await transaction.status(id)
         if (status !== undefined && isScheduled(status)) await remove(transaction, status, { id })
-        await free(transaction, id)
+        await freeId(transaction, id)
       },
     )
     return unlessNotNow(
