@@ -92,7 +92,7 @@ for (const file of ['compose.yml', 'compose-three.yml'])
       'hello',
     ])
 
-    // This process knows none of the servers' names, as a program outside Docker. Three queues have their leaders on several servers.
+    // This process knows none of the servers' names, as a program outside Docker. With three queues, some are likely to be led elsewhere.
     await using dmq = connect({ urls: `http://${network.address(0)}:8081` })
     for (const queueName of ['a', 'b', 'c']) {
       const queue = await dmq.createQueue<number>(queueName, { partitions: 1 })
