@@ -138,7 +138,7 @@ function commandsOf(command: Command, name = 'dmq'): string[] {
   ]
 }
 
-/** Returns the exports of `dmq/testing` or `dmq/queue`, and the members of its types. */
+/** Returns the exports of `dmq/testing`, `dmq-queue` or `dmq-bullmq`, and the members of its types. */
 function library(entry: string, room: string, files: readonly string[]): string[] {
   return files.flatMap(file => {
     const source = readFileSync(join(root, 'src', room, `${file}.ts`), 'utf8').replaceAll(
@@ -147,6 +147,9 @@ function library(entry: string, room: string, files: readonly string[]): string[
     )
     return source.split(/^(?=export )/m).flatMap(part => {
       const [, name] = /^export (?:async function|function|type|interface|const) (\w+)/.exec(part) ?? []
+      const [, listed] = /^export (?:type )?\{([^}]*)\}/.exec(part) ?? []
+      if (listed !== undefined)
+        return (listed.match(/\w+(?=\s*(,|$))/g) ?? []).map(one => `${entry} ${file} ${one}`)
       if (name === undefined)
         return (part.match(/(?<=\bas )\w+|(?<=^export )default/g) ?? []).map(one => `${entry} ${file} ${one}`)
       const members =
