@@ -37,8 +37,8 @@ export function folderBackup(held: readonly Subject[]): Subject {
     async read(scene) {
       await using target = await restored(scene, scene.path('backup'))
       const contents: Record<string, unknown> = {}
-      for (const { name, since, read } of held)
-        if (since <= scene.release.level) contents[name] = await read(target)
+      for (const { name, since, read, readRestored = read } of held)
+        if (since <= scene.release.level) contents[name] = await readRestored(target)
       return contents
     },
   }

@@ -4,12 +4,12 @@ import { connect } from '../../../src/clients/queue-library/index.ts'
 import { SCHEDULES_KEEP_STATE, TOPICS_ARE_QUEUES } from '../../../src/shared/metadata/features.ts'
 import type { Scene, Subject } from './scene.ts'
 
-const HOUR_MS = 3_600_000
+export const HOUR_MS = 3_600_000
 const PATIENTLY = ['--timeout', '2m']
 
-const connectTo = (scene: Scene) => connect({ urls: scene.storage.url, timeoutMs: 150_000 })
+export const connectTo = (scene: Scene) => connect({ urls: scene.storage.url, timeoutMs: 150_000 })
 
-async function take(scene: Scene, queue: string, count: number): Promise<any[]> {
+export async function take(scene: Scene, queue: string, count: number): Promise<any[]> {
   const jobs: any[] = []
   await until(`${count} jobs of ${queue}`, async () => {
     const request = { max: count - jobs.length, waitMs: 1_000, lockMs: 12 * HOUR_MS, worker: 'slow' }
@@ -24,7 +24,7 @@ async function acknowledge(scene: Scene, queue: string, outcomes: object): Promi
   assert.deepEqual(lost, [])
 }
 
-async function configsOf(scene: Scene, ...queues: string[]): Promise<unknown[]> {
+export async function configsOf(scene: Scene, ...queues: string[]): Promise<unknown[]> {
   return (await scene.get('/configs')).own.filter(({ name }: any) => queues.includes(name))
 }
 

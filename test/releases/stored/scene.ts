@@ -20,6 +20,8 @@ export type Subject = {
   write(scene: Scene): Promise<void>
   /** Changes nothing. Later releases may add fields to what it returns. */
   read(scene: Scene): Promise<unknown>
+  /** In the place of `read` for a restored backup, if the restore itself changes something. */
+  readRestored?(scene: Scene): Promise<unknown>
   /** Shows that what is stored still works. It may change anything of its own. */
   use?(scene: Scene): Promise<void>
 }
