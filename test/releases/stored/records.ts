@@ -6,7 +6,11 @@ import { readAll } from '../../../harness/kafka/read-all.ts'
 import { createTopic } from '../../../harness/kafka-cluster.ts'
 import { allEvicted, EVICTING } from '../../../harness/tiers.ts'
 import { until } from '../../../harness/until.ts'
-import { RECORDS_ARE_HELD, TOPICS_HAVE_TIERS } from '../../../src/shared/metadata/features.ts'
+import {
+  BUCKETS_ARE_TIED,
+  RECORDS_ARE_HELD,
+  TOPICS_HAVE_TIERS,
+} from '../../../src/shared/metadata/features.ts'
 import type { Scene, Subject } from './scene.ts'
 
 const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' }
@@ -124,6 +128,8 @@ export const tiers: Subject = {
   },
   read: scene => linesOf(scene, 'tiered', 10),
   async use(scene) {
+    // The cluster remembers the path of its bucket, and each run unpacks that in another folder.
+    if (scene.release.level >= BUCKETS_ARE_TIED) await scene.dmq('tier', 'move', '--timeout', '2m')
     await produce(scene, { topic: 'tiered', messages: [{ value: '10', timestamp: `${scene.now}` }] })
     await allEvicted(scene.cluster, 'tiered')
     assert.deepEqual(await readAll(scene.kafkaPort, 'tiered'), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
