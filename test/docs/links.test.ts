@@ -65,6 +65,7 @@ const NAMED_BY_RELEASES = [
   'internals/sync',
   'operating/backup-and-recovery',
   'operating/containers',
+  'operating/metadata-recovery',
   'operating/securing',
   'operating/sizing',
   'operating/stolen',
@@ -74,6 +75,7 @@ const NAMED_BY_RELEASES = [
   'reference/limits',
   'reference/metrics',
   'reference/options',
+  'using/from-bullmq',
   'using/queues',
 ]
 

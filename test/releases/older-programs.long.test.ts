@@ -106,6 +106,7 @@ for (const [earlier, signal] of [
   ['1bce9ae', 'SIGKILL'],
   ['92e5dea', 'SIGKILL'],
   ['d3448b3', 'SIGKILL'],
+  ['b0eede1', 'SIGKILL'],
 ] as const)
   describe(`back to ${earlier}, before the level is raised`, () => {
     const { program, skip } = installed(earlier)
