@@ -207,6 +207,16 @@ test('another process renews and finishes a job by its id and token, and a wrong
   assert.equal(await library(name).result(id), 2)
 })
 
+test('remove: an active job stays, and its worker can finish it', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  const { id } = await queue.add('a', {})
+  const job = await app.worker(name, null, { lockDuration: HOUR_MS }).getNextJob('mine')
+  assert.deepEqual([await queue.remove(id), await queue.getJobState(id)], [0, 'active'])
+  await job.moveToCompleted('done', 'mine', false)
+  assert.deepEqual([await queue.remove(id), await queue.getJobState(id)], [1, 'unknown'])
+})
+
 test('a crash uses no attempt, and a job that stalls too often fails', async () => {
   const name = newName()
   const queue = app.queue(name)
