@@ -42,10 +42,10 @@ export class DeliveryScene extends QueueScene {
     await this.cluster.nodes.reached((await this.write('GET', '/configs')).version)
   }
 
-  async records(topic: string): Promise<RecordLine[]> {
+  async records(topic: string, query = ''): Promise<RecordLine[]> {
     return until(`the records of ${topic}`, async () => {
       const text = await (
-        await fetch(`${this.cluster.storage[0]!.url}/api/v1/storage/records/${topic}`)
+        await fetch(`${this.cluster.storage[0]!.url}/api/v1/storage/records/${topic}?${query}`)
       ).text()
       const lines = text
         .trim()

@@ -13,8 +13,10 @@ import { workShared } from '../../harness/kafka/share-worker.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { TRACKED_PREFIX } from '../../src/shared/protocol/kafka/scheduled-record.ts'
 import { Application } from '../bullmq/application.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
+import { DeliveryScene } from './delivery-scene.ts'
 import { QueueScene } from './queue-scene.ts'
 
 const connectTo = (cluster: InnerCluster) =>
@@ -54,6 +56,38 @@ test('statuses, logs, results, priorities and the place of a reader of events su
   }
   const { prioritized, completed } = (await queue.counts()).tracked!
   assert.deepEqual([prioritized, completed], [5_997, 3])
+})
+
+test('a removed job stays removed at a new leader if compaction has dropped its tombstone since the last snapshot', async t => {
+  await using cluster = await InnerCluster.start()
+  await using connection = connectTo(cluster)
+  const scene = new DeliveryScene(cluster)
+  const queue = await connection.createQueue<number>('mails', { partitions: 1, track: true })
+  const config = { 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '0' }
+  await scene.known(scene.write('PATCH', '/topics/mails.scheduled', { config }))
+  const lastOffsetOf = async (name: string) => {
+    const key = `${TRACKED_PREFIX}${name}`
+    const records = await scene.records('mails.scheduled', `limit=100000&filter=${encodeURIComponent(key)}`)
+    return records.findLast(record => record.key === key)?.offset
+  }
+  const [lastSnapshot, lastStatus] = [() => lastOffsetOf('s'), () => lastOffsetOf('Sremoved')]
+  // So many that the leader writes a snapshot.
+  const count = 6_000
+  await queue.send(0, { id: 'removed', delay: '300d' })
+  await queue.sendMany(Array.from({ length: count }, (_, value) => ({ value, delay: '300d' })))
+  const snapshot = await until('the schedule has a snapshot', lastSnapshot)
+  assert.ok((await lastStatus())! < snapshot, 'the snapshot has the job')
+
+  // On a disk that is nearly full, the leader does not replace the snapshot that the compaction makes outdated.
+  t.mock.getter(cluster.nodes.running[0]!.broker, 'writeFault', () => 'the disk is nearly full')
+  await queue.remove('removed')
+  await until('no record of the job is left', async () => {
+    await scene.advance(2 * HOUR_MS)
+    return (await lastStatus()) === undefined
+  })
+  assert.equal(await lastSnapshot(), snapshot)
+  await scene.bounce(1, ['mails', 'mails.scheduled'])
+  assert.equal((await scene.atStorage('POST', '/queues/mails/tracked/read', {})).counts.delayed, count)
 })
 
 test('a share consumer gets tracked jobs by priority, and no removed one; their statuses follow', async () => {
