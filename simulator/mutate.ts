@@ -4,19 +4,24 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { MUTATIONS } from './mutations/all.ts'
 import type { Edit, Mutation } from './mutations/mutation.ts'
+import { runTestFile } from './mutations/named-test.ts'
 import { HELP, type Options, readOptions } from './mutations/options.ts'
 import { hasEscaped, jsonOf, lineOf, type Outcome, summaryOf, tablesOf } from './mutations/outcome.ts'
 import type { RunResult } from './run.ts'
 
 /**
  * npm run mutate [-- PART_OF_A_NAME ...]: plants each bug in a copy of the code, one at a time, and runs the simulator on it
- * until it is caught. Fails if one escapes, or cannot be planted because the code has changed. --help tells the rest.
+ * until it is caught, or else the test that it names. Fails if one escapes, or cannot be planted because the code has changed.
+ * --help tells the rest.
  */
 const SEEDS_MAX = 300
 const FIRST_SEED = 1
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 const root = dirname(import.meta.dirname)
 const COPIED = ['src', 'simulator', 'harness', 'package.json', 'tsconfig.json']
+const COPIED_FOR_TESTS = [...COPIED, 'test', 'scripts', 'bin']
+/** The files of tests that have passed without a bug. Several bugs may name one. */
+const passing = new Set<string>()
 
 const options = readOptions(process.argv.slice(2), MUTATIONS)
 if ('wrong' in options) {
@@ -37,7 +42,7 @@ else {
 function runAll({ chosen, form }: Options, folder: string): number {
   const watching = form === 'lines' ? process.stdout : process.stderr
   const outcomes = chosen.map(mutation => {
-    const outcome = mutation.foundBy === undefined ? run(mutation, folder) : notRun(mutation)
+    const outcome = run(mutation, folder)
     watching.write(`${lineOf(outcome)}\n`)
     return outcome
   })
@@ -48,25 +53,23 @@ function runAll({ chosen, form }: Options, folder: string): number {
   return outcomes.some(hasEscaped) ? 1 : 0
 }
 
-function notRun(mutation: Mutation): Outcome {
-  return { mutation, caught: null, seeds: 0, seconds: 0 }
-}
-
 function run(mutation: Mutation, folder: string): Outcome {
+  const { foundBy } = mutation
   const began = performance.now()
 
   try {
-    copy(folder)
+    copy(folder, foundBy === undefined ? COPIED : COPIED_FOR_TESTS)
+    if (foundBy !== undefined) checkPasses(folder, foundBy)
     for (const edit of mutation.edits) plant(folder, mutation, edit)
-    const { caught, seeds } = simulate(folder, mutation)
+    const { caught, seeds } = foundBy === undefined ? simulate(folder, mutation) : test(folder, foundBy)
     return { mutation, caught, seeds, seconds: (performance.now() - began) / 1000 }
   } finally {
     rmSync(folder, { recursive: true })
   }
 }
 
-function copy(folder: string): void {
-  for (const name of COPIED) {
+function copy(folder: string, names: readonly string[]): void {
+  for (const name of names) {
     mkdirSync(dirname(join(folder, name)), { recursive: true })
     cpSync(join(root, name), join(folder, name), { recursive: true })
   }
@@ -82,6 +85,20 @@ function plant(folder: string, { id }: Mutation, { file, find, replace }: Edit):
     path,
     source.replace(find, () => replace),
   )
+}
+
+/** A test that fails anyway would seem to catch every bug. */
+function checkPasses(folder: string, file: string): void {
+  if (passing.has(file)) return
+  const { hasPassed, output } = runTestFile(folder, file)
+  if (!hasPassed) throw new Error(`${file} fails without a planted bug:\n${output}`)
+  passing.add(file)
+}
+
+function test(folder: string, file: string): { caught: string | null; seeds: null } {
+  const { hasPassed, failed, output } = runTestFile(folder, file)
+  if (!hasPassed && failed === null) throw new Error(`${file} ended without a result:\n${output}`)
+  return { caught: failed, seeds: null }
 }
 
 function simulate(

@@ -135,7 +135,7 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
   },
   ...Array.from({ length: BUG_PARTS }, (_, i) => ({
     name: `bugs-${i + 1}`,
-    about: 'planted bugs, which the simulator must find',
+    about: 'planted bugs, which the simulator or a named test must find',
     command: `npm run --silent mutate -- --shard ${i + 1}/${BUG_PARTS}`,
   })),
   {

@@ -19,7 +19,10 @@ import { SCHEMAS_BUGS } from './schemas.ts'
 import { SNAPSHOTS_BUGS } from './snapshots.ts'
 import { TIERS_BUGS } from './tiers.ts'
 
-/** All planted bugs. The simulator must catch each within a bounded number of seeds: otherwise it would not catch the real one either. */
+/**
+ * All planted bugs. The simulator must catch each within a bounded number of seeds, or else the test that the bug names must:
+ * otherwise nothing would catch the real one either.
+ */
 export const MUTATIONS: readonly Mutation[] = [
   ...ELECTIONS_BUGS,
   ...COMMIT_BUGS,

@@ -1,4 +1,4 @@
-import { type Mutation, open } from './mutation.ts'
+import { foundByTest, type Mutation } from './mutation.ts'
 
 const LEADERSHIP = 'src/shared/metadata/leadership.ts'
 const REASSIGNMENT = 'src/shared/metadata/reassignment.ts'
@@ -29,7 +29,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     '',
   ),
   // A proof is gone for good once it was taken. Only a disk that is put back from a copy shows an old one.
-  open(
+  foundByTest(
     'test/unit/shared/metadata/commands/register-broker.test.ts',
     mutation(
       'any proof of a clean stop will do, however old',
@@ -39,7 +39,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     ),
   ),
   // The controller asks twice before it gives such a verdict: in 300 seeds no old verdict met a new process.
-  open(
+  foundByTest(
     'test/unit/shared/metadata/commands/update-broker-status.test.ts',
     mutation(
       'an old verdict fences the next process of the broker',
@@ -129,7 +129,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'this.#free = limit - Math.min(0, copyingMoves(image))',
   ),
   // Shows only if a broker is removed while a move waits for it: 300 seeds had no such case.
-  open(
+  foundByTest(
     'test/unit/shared/metadata/commands/waiting-moves.test.ts',
     mutation(
       'moves that wait for a broker outlast its removal',
@@ -183,7 +183,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     '',
   ),
   // Shows only if an answer is lost, and a member lags, just before the metadata tells the outcome: 300 seeds had no such case.
-  open(
+  foundByTest(
     'test/unit/storage-node/partition/replica.test.ts',
     mutation(
       'a proposal of unknown fate is forgotten',
@@ -228,7 +228,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'leader.endOffset',
   ),
   // Needs a cut between two answers that are under way: the simulator has caught it, but not within 300 seeds.
-  open(
+  foundByTest(
     'test/unit/storage-node/broker/replicas.test.ts',
     mutation(
       'a late answer is taken for a gap of the leader',
@@ -245,7 +245,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'for (const { key, offset } of records.filter(({ value }) => value !== null))',
   ),
   // Needs a replica that is away during two compactions: the simulator has caught it, but not within 300 seeds.
-  open(
+  foundByTest(
     'test/unit/storage-node/broker/tombstones.test.ts',
     mutation(
       'a tombstone is removed while another replica has an older record of its key',
@@ -267,7 +267,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'await this.file.writeDurably(memory, position).catch(() => {})',
   ),
   // Shows only if the power fails in the moment before the journal is flushed: the simulator has caught it, but not within 300 seeds.
-  open(
+  foundByTest(
     'test/unit/storage-node/records/journal-recovery.test.ts',
     mutation(
       'what the process before this one has failed to sync counts as durable',

@@ -1,4 +1,4 @@
-import { type Mutation, open } from './mutation.ts'
+import { foundByTest, type Mutation } from './mutation.ts'
 
 const GROUP_SHARD = 'src/storage-node/coordinators/groups/group-shard.ts'
 const REWRITER = 'src/storage-node/records/compaction/rewriter.ts'
@@ -44,7 +44,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'return holder !== null',
   ),
   // Shows only if a commit is held up until its member has given up the partition: three seeds of such groups had no such case.
-  open(
+  foundByTest(
     'test/unit/storage-node/groups/consumer/consumer-group.test.ts',
     mutation(
       'offsets are taken from members that have lost the partitions',
@@ -92,7 +92,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     "if (state === 'Empty') this.#abortLater",
   ),
   // Shows only if the request is held up until its transaction has ended in that partition, and its client has asked nothing since.
-  open(
+  foundByTest(
     'test/kafka/transactions.long.test.ts',
     mutation(
       'a write that comes late begins a transaction that nobody ends',
@@ -108,7 +108,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'records.forEach(record => applyRecord(record, this.#of(id).committed))',
   ),
   // Shows only if a partition goes to another member while the silent one before it can still commit: 40 seeds had no such case.
-  open(
+  foundByTest(
     'test/kafka/transactions.long.test.ts',
     mutation(
       'offsets are told that a transaction may still change',

@@ -1,5 +1,5 @@
 import { CORE, REPLICATION, RESTORE } from './files.ts'
-import { type Mutation, mutation, open } from './mutation.ts'
+import { foundByTest, type Mutation, mutation } from './mutation.ts'
 
 const MEMBERSHIP = 'src/metadata-node/raft/membership.ts'
 const QUORUM = 'src/metadata-node/raft/quorum.ts'
@@ -30,7 +30,7 @@ export const MEMBERSHIP_BUGS: readonly Mutation[] = [
   const voters = [...own, ...learners]`,
   ),
   // The simulator needed 7,449 seeds to find it.
-  open(
+  foundByTest(
     'test/unit/metadata-node/raft/golden.test.ts',
     mutation(
       'a learner that nobody can be elected without does not run',

@@ -15,7 +15,7 @@ export type Mutation = {
   readonly scenario?: Feature | 'joins'
   /** Further features that its seeds may draw. */
   readonly draws?: readonly Feature[]
-  /** A test of the core that finds the bug. The simulator does not find it within the limit, which is a hole to close. */
+  /** Set for a bug that the simulator misses within its seeds: the file of tests that finds it, and is run in its place. */
   readonly foundBy?: string
 }
 
@@ -36,6 +36,6 @@ export function mutation(
   return { id, bugClass, edits: [{ file, find, replace }] }
 }
 
-export function open(foundBy: string, planted: Mutation): Mutation {
-  return { ...planted, foundBy }
+export function foundByTest(file: string, planted: Mutation): Mutation {
+  return { ...planted, foundBy: file }
 }

@@ -8,11 +8,13 @@ export type Options = {
 }
 
 export const HELP = `Plants each known bug in a copy of the code, one at a time, and runs the simulator on it until one of its runs fails.
-Exits with 1 if a bug escapes, or cannot be planted because the code has changed.
+For a bug that names a file of tests, it runs that instead: the file must pass without the bug, and fail with it.
+Exits with 1 if a bug escapes, or cannot be planted because the code has changed, or if its test fails without it.
 
 Usage: npm run mutate -- [OPTION ...] [PART ...]
 
   PART         only bugs whose case and name contain it, or another PART, such as "T19 " or "snapshot" (default: all)
+  --by-test    only bugs that name a file of tests
   --shard I/N  only every Nth of these bugs, from the Ith on
   --table      the result as tables in Markdown, on standard output: of consensus, of the whole system
   --json       the result as JSON on standard output
@@ -39,7 +41,13 @@ function parse(args: readonly string[], all: readonly Mutation[]): Options {
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: { table: flag, json: flag, help: flag, shard: { type: 'string', default: '1/1' } },
+    options: {
+      table: flag,
+      json: flag,
+      help: flag,
+      'by-test': flag,
+      shard: { type: 'string', default: '1/1' },
+    },
   })
   if (values.table && values.json) throw new Error('--table and --json are both given; expected one of them')
 
@@ -58,6 +66,7 @@ function parse(args: readonly string[], all: readonly Mutation[]): Options {
   return {
     chosen: all
       .filter(mutation => positionals.length === 0 || wanted.has(mutation))
+      .filter(({ foundBy }) => !values['by-test'] || foundBy !== undefined)
       .filter((_, i) => i % shards! === shard! - 1),
     form: values.table ? 'table' : values.json ? 'json' : 'lines',
     help: values.help,

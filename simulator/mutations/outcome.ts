@@ -1,40 +1,36 @@
 import type { Mutation } from './mutation.ts'
 
-/** Result of a planted bug. A bug with a `foundBy` is open, and was not run. */
+/** Result of a planted bug. */
 export type Outcome = {
   readonly mutation: Mutation
-  /** The invariant that caught it; null: it escaped, or is open. */
+  /** The invariant that caught it, or the name of the first test that failed. Null: it escaped. */
   readonly caught: string | null
-  readonly seeds: number
+  /** Null: its file of tests was run, and not the simulator. */
+  readonly seeds: number | null
   readonly seconds: number
 }
 
-export function isOpen({ mutation }: Outcome): boolean {
-  return mutation.foundBy !== undefined
-}
-
-export function hasEscaped(outcome: Outcome): boolean {
-  return outcome.caught === null && !isOpen(outcome)
+export function hasEscaped({ caught }: Outcome): boolean {
+  return caught === null
 }
 
 /** Returns one line, for people who watch. */
 export function lineOf(outcome: Outcome): string {
-  const { mutation, caught, seeds, seconds } = outcome
-  const { bugClass, id, foundBy } = mutation
-  const name = `${bugClass.padEnd(8)}${id.padEnd(83)} `
-  if (isOpen(outcome)) return `${name}open: found by ${foundBy} only`
-  const verdict =
-    caught === null
-      ? `ESCAPED ${seeds} seeds`
-      : `${caught.padEnd(9)} after ${String(seeds).padStart(3)} seeds`
-  return `${name}${verdict} (${seconds.toFixed(1)} s)`
+  const { mutation, seconds } = outcome
+  return `${mutation.bugClass.padEnd(8)}${mutation.id.padEnd(83)} ${verdictOf(outcome)} (${seconds.toFixed(1)} s)`
+}
+
+function verdictOf({ mutation: { foundBy }, caught, seeds }: Outcome): string {
+  if (foundBy !== undefined) return caught === null ? `ESCAPED ${foundBy}` : `test      ${foundBy}: ${caught}`
+  return caught === null
+    ? `ESCAPED ${seeds} seeds`
+    : `${caught.padEnd(9)} after ${String(seeds).padStart(3)} seeds`
 }
 
 export function summaryOf(outcomes: readonly Outcome[]): string {
-  const run = outcomes.filter(outcome => !isOpen(outcome))
-  const caught = run.filter(outcome => !hasEscaped(outcome))
-  const open = outcomes.length - run.length
-  return `${caught.length} of ${run.length} planted bugs were caught${open === 0 ? '' : `, ${open} open`}`
+  const caught = outcomes.filter(outcome => !hasEscaped(outcome))
+  const byTest = caught.filter(({ mutation }) => mutation.foundBy !== undefined).length
+  return `${caught.length} of ${outcomes.length} planted bugs were caught${byTest === 0 ? '' : `, ${byTest} of them by a test`}`
 }
 
 /** Returns tables in Markdown. Bugs of the whole system have a table of their own, and so have bugs that clients suffer from, and those of each scenario. */
@@ -46,19 +42,17 @@ export function tablesOf(outcomes: readonly Outcome[], seedsMax: number): string
 
 function table(outcomes: readonly Outcome[], seedsMax: number): string {
   const rows = outcomes.map(({ mutation: { id, bugClass, foundBy }, caught, seeds }) => {
-    const elsewhere = foundBy === undefined ? '' : `; by \`${foundBy}\``
-    const found = caught === null ? `not within ${seedsMax} seeds${elsewhere} | |` : `${caught} | ${seeds} |`
-    return `| ${id} | ${bugClass} | ${found}\n`
+    const bySeeds = caught === null ? `not within ${seedsMax} seeds | |` : `${caught} | ${seeds} |`
+    const byTest = `${caught === null ? 'not by ' : ''}\`${foundBy}\` | |`
+    return `| ${id} | ${bugClass} | ${foundBy === undefined ? bySeeds : byTest}\n`
   })
   return `| planted | case | caught by | seeds |\n|---|---|---|---|\n${rows.join('')}`
 }
 
 export function jsonOf(outcomes: readonly Outcome[], seedsMax: number): string {
-  const planted = outcomes.map(outcome => {
-    const { mutation, caught, seeds, seconds } = outcome
+  const planted = outcomes.map(({ mutation, caught, seeds, seconds }) => {
     const { id, bugClass, foundBy = null } = mutation
-    const ran = isOpen(outcome) ? { seeds: null, seconds: null } : { seeds, seconds }
-    return { name: id, case: bugClass, caughtBy: caught, ...ran, foundBy }
+    return { name: id, case: bugClass, caughtBy: caught, seeds, seconds, foundBy }
   })
   const escaped = outcomes.filter(hasEscaped).length
   return `${JSON.stringify({ seedsMax, escaped, planted }, null, 2)}\n`

@@ -1,4 +1,4 @@
-import { type Mutation, open } from './mutation.ts'
+import { foundByTest, type Mutation } from './mutation.ts'
 
 function mutation(id: string, file: string, find: string, replace: string): Mutation {
   return {
@@ -18,7 +18,7 @@ export const SCHEMAS_BUGS: readonly Mutation[] = [
     'if (confirms) await this.#confirm()',
     'if (confirms) this.led()',
   ),
-  open(
+  foundByTest(
     'test/unit/storage-node/registry/log.test.ts',
     mutation(
       'a change is appended behind one that is not committed yet',
@@ -27,7 +27,7 @@ export const SCHEMAS_BUGS: readonly Mutation[] = [
       'false',
     ),
   ),
-  open(
+  foundByTest(
     'test/unit/storage-node/registry/log.test.ts',
     mutation(
       'a node does not read anew when it has missed tombstones',
@@ -36,7 +36,7 @@ export const SCHEMAS_BUGS: readonly Mutation[] = [
       'false',
     ),
   ),
-  open(
+  foundByTest(
     'test/schemas/moving.long.test.ts',
     mutation(
       'the highest id is forgotten with its schema',

@@ -1,5 +1,5 @@
 import { REPLICATION, RESTORE, SNAPSHOTTING } from './files.ts'
-import { type Mutation, mutation, open } from './mutation.ts'
+import { foundByTest, type Mutation, mutation } from './mutation.ts'
 
 /** Bugs in snapshots. */
 export const SNAPSHOTS_BUGS: readonly Mutation[] = [
@@ -10,7 +10,7 @@ export const SNAPSHOTS_BUGS: readonly Mutation[] = [
     'if (core.log.termAt(id.index) !== id.term) {',
     'if (core.log.lastIndex < id.index) {',
   ),
-  open(
+  foundByTest(
     'test/unit/metadata-node/raft/snapshot.test.ts',
     mutation(
       'a snapshot voids a log that agrees with it and is longer',

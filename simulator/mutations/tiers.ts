@@ -1,4 +1,4 @@
-import { type Mutation, mutation, open } from './mutation.ts'
+import { foundByTest, type Mutation, mutation } from './mutation.ts'
 
 const FOLDER = 'src/storage-node/broker/tiers'
 const LEADER = `${FOLDER}/tier-leader.ts`
@@ -86,7 +86,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     '(first?.ref ?? row.last)?.number',
     'first?.ref.number',
   ),
-  open(
+  foundByTest(
     UNIT_TEST,
     mutation(
       'objects are deleted by a list whose footer is lost',
@@ -117,7 +117,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     '(this.remote.row !== null && agrees(this.held, row))',
     'this.remote.row === null || agrees(this.held, row)',
   ),
-  open(
+  foundByTest(
     UNIT_TEST,
     mutation(
       'an adoption takes the highest key unchecked',
@@ -127,7 +127,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
       'true',
     ),
   ),
-  open(
+  foundByTest(
     UNIT_TEST,
     mutation(
       'an adoption skips each segment that differs from the log',
@@ -137,7 +137,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
       '!contradicts(held, found.footer)',
     ),
   ),
-  open(
+  foundByTest(
     'test/tiers/faults.long.test.ts',
     mutation(
       'the log start stays behind that of the tier',

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { MUTATIONS } from '../../simulator/mutations/all.ts'
@@ -13,6 +13,11 @@ test('every planted bug has its place in the code as it is now, exactly one', ()
       assert.equal(found, 1, `"${id}" looks for this in ${file}:\n${find}`)
     }
   }
+})
+
+test('every file of tests that a planted bug names exists', () => {
+  for (const { id, foundBy } of MUTATIONS)
+    assert.ok(foundBy === undefined || existsSync(join(root, foundBy)), `"${id}" names ${foundBy}`)
 })
 
 test('no two planted bugs have the same name', () => {
