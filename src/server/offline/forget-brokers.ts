@@ -1,6 +1,7 @@
 import { registrationOf } from '../../shared/metadata/broker.ts'
 import type { Command } from '../../shared/metadata/command.ts'
 import type { Image } from '../../shared/metadata/image.ts'
+import { NOT_STARTED_IN_CLONE } from '../../shared/metadata/recovery.ts'
 
 /**
  * Yields the commands after which the metadata of a clone no longer leads to the brokers of its original. Each must be applied
@@ -25,7 +26,7 @@ export function* forgetBrokers(image: Image, time: number): Generator<Command> {
       brokerId,
       brokerEpoch,
       status: 'OFFLINE',
-      reason: 'it has not started since dmq clone',
+      reason: NOT_STARTED_IN_CLONE,
     }
   }
 }

@@ -32,6 +32,7 @@ export function* recoveryCommands(
   // The first new epoch is the time, in seconds: also if the same backup is put back twice, no epoch is given out twice.
   const firstEpoch = Math.max(0, Math.floor(time / 1_000) - FIRST_SECOND)
   yield* firstAllowed(image, [
+    ...(clone ? [{ type: 'RaiseLeaderEpochsCommand', time, firstEpoch, allWait: true } as const] : []),
     { type: 'RaiseLeaderEpochsCommand', time, firstEpoch },
     { type: 'RaiseLeaderEpochsCommand', time, leap: EPOCHS_LEFT_OUT },
   ])

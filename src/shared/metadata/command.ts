@@ -33,6 +33,7 @@ import { type Decision, type Moment, type Rejection, reject } from './decision.t
 import {
   ACCESS_CAN_BE_REVOKED,
   BUCKETS_ARE_TIED,
+  CLONES_ELECT_NOBODY_UNCLEANLY,
   CLONES_KEEP_THEIR_TIERS,
   DAMAGE_IS_PER_PARTITION,
   LEVELS_OF_COMMANDS,
@@ -138,6 +139,7 @@ export function beforeItsLevel({ cluster }: Image, command: Pick<Command, 'type'
 }
 
 function leastLevel(command: Pick<Command, 'type'>): number {
+  if ('allWait' in command) return CLONES_ELECT_NOBODY_UNCLEANLY
   if ('tiesTo' in command || 'movesTo' in command) return BUCKETS_ARE_TIED
   if ('goesForward' in command || 'deletesNewer' in command || 'isExtension' in command)
     return CLONES_KEEP_THEIR_TIERS

@@ -6,6 +6,7 @@ import { levelOf } from '../features.ts'
 import { timingFault } from '../group-timing.ts'
 import type { Image } from '../image.ts'
 import { type ClusterSettings, MIN_INSYNC, minIsrSetting } from '../min-isr.ts'
+import { whileRecovering } from '../recovery.ts'
 import { underRules } from '../replication.ts'
 import { changedPartitions, revised, rulesOf } from './partitions-of-broker.ts'
 
@@ -54,6 +55,11 @@ function underNewMinimum(image: Image, after: ClusterSettings, moment: Moment): 
   return changedPartitions(
     image,
     topics.flatMap(({ rows }) => [...rows]),
-    partition => revised(partition, underRules(partition, rules.get(partition.topicId)!), moment),
+    partition =>
+      revised(
+        partition,
+        underRules(partition, whileRecovering(rules.get(partition.topicId)!, image.cluster, partition)),
+        moment,
+      ),
   )
 }

@@ -12,6 +12,7 @@ import type { Image } from '../image.ts'
 import { bitOf } from '../leadership.ts'
 import { type ClusterSettings, minIsrSetting } from '../min-isr.ts'
 import { beginMove, cancelMove, copiesLost, keepsData, originalReplicas } from '../reassignment.ts'
+import { uncleanWaitsSince, whileRecovering } from '../recovery.ts'
 import {
   type Loss,
   membersOf,
@@ -48,6 +49,7 @@ export function brokerLeaves(
     leaves: active && loss === 'none' ? null : { loss, others: without(image, brokerId) },
     after: active ? withBroker(image, broker) : null,
     time: moment.time,
+    uncleanWaitsSince: uncleanWaitsSince(image.cluster),
   }
 
   const rows = new RowSet(except)
@@ -103,7 +105,13 @@ export function lossOfAll({ cluster }: Image): Loss {
  */
 export function brokerRemoved(image: Image, brokerId: number, moment: Moment): Change[] {
   const leaves = { loss: lossOfAll(image), others: without(image, brokerId) }
-  const departure = { brokerId, leaves, after: null, time: moment.time }
+  const departure = {
+    brokerId,
+    leaves,
+    after: null,
+    time: moment.time,
+    uncleanWaitsSince: uncleanWaitsSince(image.cluster),
+  }
   const next = partitionRemoved(image, brokerId, moment)
   const toGo = [...image.moves.waiting].filter(([, { target }]) => target.includes(brokerId))
   return [
@@ -208,8 +216,9 @@ export function changedPartitions(
   return changes
 }
 
-export function rulesFor(image: Image, { topicId }: Partition, brokers: Brokers): Rules {
-  return rulesOf(image.topicById(topicId)!.config, image.cluster, brokers)
+export function rulesFor(image: Image, partition: Partition, brokers: Brokers): Rules {
+  const rules = rulesOf(image.topicById(partition.topicId)!.config, image.cluster, brokers)
+  return whileRecovering(rules, image.cluster, partition)
 }
 
 export function rulesOf(

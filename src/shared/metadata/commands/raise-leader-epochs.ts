@@ -20,6 +20,8 @@ export type RaiseLeaderEpochsCommand = {
   | {
       /** The first epoch that may be given out. ISRs may be too old as well, so that no replica may lead by them (`recovery.ts`). */
       readonly firstEpoch: number
+      /** Set in a clone. Its disks are from different moments, so the last leader is no better a choice than any other replica. */
+      readonly allWait?: true
     }
 )
 
@@ -31,7 +33,8 @@ export function decide(image: Image, command: RaiseLeaderEpochsCommand, { time }
     const topic = image.topic(name)!
     // A topic that allows unclean elections keeps its leaders. Otherwise any live replica would be elected at once, and
     // the last leader is the better choice.
-    const keepsLeaders = 'leap' in command || uncleanElectionAllowed(image.configOf(topic))
+    const keepsLeaders =
+      'leap' in command || (!command.allWait && uncleanElectionAllowed(image.configOf(topic)))
     return changedPartitions(image, topic.rows, partition => ({
       ...(keepsLeaders ? partition : withoutLeader(partition)),
       leaderEpoch: raised(partition.leaderEpoch),

@@ -3,6 +3,7 @@ import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
 import { levelOf, TOPICS_TAKE_KAFKAS_VALUES } from '../features.ts'
 import type { Image } from '../image.ts'
+import { whileRecovering } from '../recovery.ts'
 import { underRules } from '../replication.ts'
 import { scheduleTopicFault } from '../schedule-topic.ts'
 import { isTiered, tierConfigFault } from '../tier-config.ts'
@@ -53,7 +54,7 @@ function underNewConfig(image: Image, before: Topic, after: Topic, moment: Momen
   const rules = rulesOf(after.config, image.cluster, image)
   if (rules.minIsr === old.minIsr && rules.unclean === old.unclean) return []
   return changedPartitions(image, after.rows, partition =>
-    revised(partition, underRules(partition, rules), moment),
+    revised(partition, underRules(partition, whileRecovering(rules, image.cluster, partition)), moment),
   )
 }
 

@@ -1,4 +1,4 @@
-import type { Loss } from '../leadership.ts'
+import { type Loss, NOBODY } from '../leadership.ts'
 import { requiredIsr } from '../min-isr.ts'
 import type { Rules } from '../replication.ts'
 import type { ChangedRows } from './changed-rows.ts'
@@ -18,6 +18,8 @@ export type Departure = {
   /** Brokers after the change, if these may bring new leaders. Null: they bring none. */
   readonly after: Brokers | null
   readonly time: number
+  /** {@link uncleanWaitsSince} */
+  readonly uncleanWaitsSince: number | null
 }
 
 /** Masks for each replica list with the broker: members that may lead, and those of them that are not draining. */
@@ -87,7 +89,9 @@ export class RowDeparture {
     state.read(page, at)
     electorate.replicas = this.#lists.at(list)
     electorate.minIsr = requiredIsr(this.#topics.minIsr[topic]!, electorate.replicas.length)
-    electorate.unclean = this.#topics.unclean[topic] === 1
+    electorate.unclean =
+      this.#topics.unclean[topic] === 1 &&
+      (state.leader !== NOBODY || page.modifiedAt[at] !== this.#departure.uncleanWaitsSince)
 
     const { leaves } = this.#departure
     if (leaves !== null) {

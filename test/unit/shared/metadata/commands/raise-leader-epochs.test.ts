@@ -84,3 +84,35 @@ test('whoever recovers the same backup again gets later epochs', () => {
   })
   assert.deepEqual(epochs, [5_000, 6_000, 6_001])
 })
+
+test('in a clone, a topic that allows unclean elections waits for its longest log too', () => {
+  const machine = new Machine().withBrokers(1, 2, 3).withTopic(
+    'careless',
+    [
+      [1, 2],
+      [1, 2],
+    ],
+    { 'unclean.leader.election.enable': 'true' },
+  )
+  machine.accept({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': 20 } })
+  machine.accept({ type: 'RaiseLeaderEpochsCommand', firstEpoch: 5_000, allWait: true })
+  machine.accept(moved('careless', [2, 3]))
+  machine.accept({
+    type: 'UpdateTopicConfigCommand',
+    topicName: 'careless',
+    config: { 'min.insync.replicas': '2' },
+  })
+  for (const status of ['OFFLINE', 'ONLINE'] as const) machine.setStatus(2, status)
+  assert.deepEqual(
+    [0, 1].map(id => machine.partition('careless', id).leader),
+    [null, null],
+  )
+
+  machine.accept({
+    type: 'ElectLeadersCommand',
+    electionType: 'UNCLEAN',
+    partitions: [{ topic: 'careless', partition: 1, leader: 2 }],
+  })
+  machine.setStatus(2, 'OFFLINE')
+  assert.equal(machine.partition('careless', 1).leader, 1, 'afterwards its config holds again')
+})
