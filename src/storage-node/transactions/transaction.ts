@@ -59,10 +59,20 @@ export type Beginning = {
   readonly timeoutMs: number
   /** Producer id for a new owner, if {@link needsNewId}. */
   readonly newId: number
+  /** Set in a clone: when it was made. */
+  readonly clonedAt?: number | undefined
 }
 
-export function needsNewId(known: Transaction | null): boolean {
-  return known === null || known.producerEpoch >= EPOCH_MAX
+/**
+ * In a clone, a partition may be from a later snapshot than the coordinator, and know later epochs of the old producer id. It would
+ * fence the next producer, or drop its records as duplicates. So a transactional id from before `clonedAt` gets a new one.
+ */
+export function needsNewId(known: Transaction | null, clonedAt?: number): boolean {
+  return (
+    known === null ||
+    known.producerEpoch >= EPOCH_MAX ||
+    (clonedAt !== undefined && known.startedAt < clonedAt)
+  )
 }
 
 /**
@@ -71,7 +81,7 @@ export function needsNewId(known: Transaction | null): boolean {
  */
 export function owned(
   known: Transaction | null,
-  { claim, timeoutMs, newId }: Beginning,
+  { claim, timeoutMs, newId, clonedAt }: Beginning,
   now: number,
 ): Decision {
   const fresh = {
@@ -82,15 +92,18 @@ export function owned(
     nextId: null,
   } as const
 
-  assert(newId >= 0 || !needsNewId(known), 'the caller has fetched a producer id where one is needed')
+  assert(
+    newId >= 0 || !needsNewId(known, clonedAt),
+    'the caller has fetched a producer id where one is needed',
+  )
   if (known === null) return { ...fresh, producerId: newId, producerEpoch: 0, startedAt: now, previous: null }
   if (isEnding(known)) return 'CONCURRENT_TRANSACTIONS'
   if (claim !== null && known.previous !== null && isSame(claim, known.previous)) return known
   if (claim !== null && !isSame(claim, known)) return 'PRODUCER_FENCED'
   if (known.state === 'Ongoing') return abortedByUs(known, now)
 
-  const owner = needsNewId(known)
-    ? { producerId: newId, producerEpoch: 0 }
+  const owner = needsNewId(known, clonedAt)
+    ? { producerId: newId, producerEpoch: 0, startedAt: Math.max(known.startedAt, clonedAt ?? 0) }
     : { producerId: known.producerId, producerEpoch: known.producerEpoch + 1 }
   return { ...known, ...fresh, ...owner, previous: claim }
 }

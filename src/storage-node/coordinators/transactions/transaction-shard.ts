@@ -39,6 +39,8 @@ export type TransactionShardParts = {
   readonly markers: MarkerSender
   /** False: this node takes no further transactional id. */
   readonly mayAdd: (id: string) => boolean
+  /** {@link Beginning.clonedAt} */
+  readonly clonedAt: () => number | undefined
 }
 
 /** Reason why a request for a transaction fails: the rules forbid it, or its result cannot be written here and now. */
@@ -120,8 +122,11 @@ export class TransactionShard implements Shard {
   /** Gives the id to a producer. Earlier producers with this id are fenced. */
   async own(id: string, beginning: Omit<Beginning, 'newId'>): Promise<OwnerOrFault> {
     if (!this.#all.has(id) && !this.#parts.mayAdd(id)) return 'POLICY_VIOLATION'
-    const owner = await this.#decideWithId(id, (known, now, newId) =>
-      owned(known, { ...beginning, newId }, now),
+    const clonedAt = this.#parts.clonedAt()
+    const owner = await this.#decideWithId(
+      id,
+      (known, now, newId) => owned(known, { ...beginning, newId, clonedAt }, now),
+      clonedAt,
     )
     // A transaction that another producer has left open is aborted first.
     return typeof owner !== 'string' && isEnding(owner) ? this.own(id, beginning) : owner
@@ -158,13 +163,14 @@ export class TransactionShard implements Shard {
   async #decideWithId(
     id: string,
     decide: (known: Transaction | null, now: number, newId: number) => Decision,
+    clonedAt?: number,
   ): Promise<Transaction | TransactionFault | 'COORDINATOR_LOAD_IN_PROGRESS'> {
-    const isNew = needsNewId(this.#all.get(id)?.transaction ?? null)
+    const isNew = needsNewId(this.#all.get(id)?.transaction ?? null, clonedAt)
     const newId = isNew ? await this.#parts.producerIds.next() : -1
     if (newId === null) return 'COORDINATOR_LOAD_IN_PROGRESS'
     // Meanwhile another producer may have used up the epochs of the old id. Then this producer has to ask again, and gets a new id.
     return this.#decide(id, (known, now) =>
-      newId < 0 && needsNewId(known) ? 'CONCURRENT_TRANSACTIONS' : decide(known, now, newId),
+      newId < 0 && needsNewId(known, clonedAt) ? 'CONCURRENT_TRANSACTIONS' : decide(known, now, newId),
     )
   }
 

@@ -159,3 +159,12 @@ test('a transaction in the last epoch is ended in the one that is left for fenci
   assert.equal(decidedWithEpoch(over, last, { isCommitted: true, newId: 9 }, 5), over, 'its answer was lost')
   assert.equal(kept(extended(over, next, partitions(1), 5)).state, 'Ongoing')
 })
+
+test('in a clone, a transactional id from before it gets a new producer id, once', () => {
+  const inClone = (known: Transaction, newId: number) =>
+    kept(owned(known, { claim: null, timeoutMs: TIMEOUT_MS, newId, clonedAt: 100 }, 200))
+  const aborted = completed(inClone(ongoing(), 8), 200)
+  const first = inClone(aborted, 8)
+  assert.deepEqual(ownerOf(first), { producerId: 8, producerEpoch: 0 })
+  assert.deepEqual(ownerOf(inClone(first, -1)), { producerId: 8, producerEpoch: 1 })
+})

@@ -68,7 +68,12 @@ class Coordinators {
     }
     const markers = { send } as unknown as MarkerSender
     const parts = { clock: this.#clock, producerIds: this.#producerIds, markers }
-    const shard = new TransactionShard({ mayAdd: () => true, ...parts, log: this.#log() })
+    const shard = new TransactionShard({
+      mayAdd: () => true,
+      clonedAt: () => undefined,
+      ...parts,
+      log: this.#log(),
+    })
     await shard.loading
     return shard
   }
