@@ -153,6 +153,7 @@ import {
   handleCommitTier,
   handleDescribeTiers,
   handleNoteTierSwept,
+  handlePreviewClaim,
 } from './topics/tiers.ts'
 import { handleDescribeTopicConfigs } from './topics/topic-configs.ts'
 import { handleDescribeTopic, handleListTopics } from './topics/topics.ts'
@@ -210,6 +211,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleTieBucket,
   handleDescribeTiers,
   handleClaimTiers,
+  handlePreviewClaim,
   handleMoveTiers,
   changesAt(() => METADATA),
   handleRegisterBroker,

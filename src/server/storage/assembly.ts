@@ -7,6 +7,8 @@ import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
 import { Broker } from '../../storage-node/broker/broker.ts'
 import { LedFigures } from '../../storage-node/broker/led-figures.ts'
+import { DeletedLogs } from '../../storage-node/broker/restores/deleted-logs.ts'
+import { RollbackNote } from '../../storage-node/broker/restores/rollback-note.ts'
 import { type Coordinators, startCoordinators } from '../../storage-node/coordinators/coordinators.ts'
 import { Jobs } from '../../storage-node/delivery/jobs.ts'
 import { MetadataNodes } from '../../storage-node/node/metadata-nodes.ts'
@@ -113,7 +115,13 @@ export class AssembledNode {
     const broker = this.#newBroker()
     this.broker = broker
     const { expiryClock } = world
-    this.health = new RecordsHealth({ broker, records: recovered.records, space: this.#space, expiryClock })
+    this.health = new RecordsHealth({
+      broker,
+      records: recovered.records,
+      space: this.#space,
+      expiryClock,
+      lostTransactions: () => this.coordinators.lostTransactions.all,
+    })
     this.coordinators = this.#startCoordinators()
     this.registry = new Registry({
       broker,
@@ -143,10 +151,15 @@ export class AssembledNode {
     const { options, world, recovered, events } = this.#parts
     const { rewriter } = world
     const { observer } = events
+    const { brokerId, image } = this.node
+    const folder = recordsFolder(options.self.folder)
+    const hasLogs = [...recovered.records.logs].length > 0
     return new Broker({
       clusterView: this.node,
       records: recovered.records,
       keptLogs: recovered.keptLogs,
+      deletedLogs: new DeletedLogs(world.disk, folder),
+      rollbackNote: new RollbackNote({ disk: world.disk, folder, brokerId, image, hasLogs }),
       clock: world.clock,
       expiryClock: world.cleanupClock ?? world.expiryClock,
       dialer: world.network.toBrokers,

@@ -5,18 +5,23 @@ import type { StorageHealth } from '../../shared/protocol/rest/storage-health.ts
 import { NAMED_IN_HEALTH } from '../../shared/protocol/rest/storage-health.ts'
 import type { Broker } from '../../storage-node/broker/broker.ts'
 import type { LocalPartition } from '../../storage-node/broker/local-partition.ts'
+import type { TierFault } from '../../storage-node/broker/tiers/duties.ts'
+import { UNLISTED } from '../../storage-node/broker/tiers/remote-log.ts'
 import type { TieredPartition } from '../../storage-node/broker/tiers/tiered-partition.ts'
+import type { LostTransaction } from '../../storage-node/coordinators/transactions/lost-transactions.ts'
 import type { Records } from '../../storage-node/records/records.ts'
 import { DiskForecast } from './disk-forecast.ts'
 import type { RecordsSpace } from './records-space.ts'
 
 /** A look goes through all replicas. */
 const LOOK_MS = 5_000
+const CATCHES_UP = 'its leader is comparing its log with the bucket'
 
 export type RecordsHealthParts = {
   readonly broker: Broker
   readonly records: Pick<Records, 'awaitedError'>
   readonly space: RecordsSpace
+  readonly lostTransactions: () => readonly LostTransaction[]
   /** Clock by which records grow old. */
   readonly expiryClock: Clock
 }
@@ -80,6 +85,8 @@ export class RecordsHealth {
       ...(delayed.length === 0 ? {} : { delayed }),
       ...this.#tierHealth(),
       ...this.#leftObjects(),
+      ...this.#keptLogs(),
+      ...this.#lostTransactions(),
     }
   }
 
@@ -98,29 +105,71 @@ export class RecordsHealth {
     }
   }
 
-  #tierHealth(): Pick<StorageHealth, 'tier' | 'waitsForBucket'> {
-    const failing = [...this.#parts.broker.tiers.all].filter(({ fault }) => fault !== null)
-    if (failing.length === 0) return {}
-    const waiting = failing.filter(({ whyNotLeading }) => whyNotLeading !== null)
+  #keptLogs(): Pick<StorageHealth, 'keptLogs'> {
+    const { all } = this.#parts.broker.keptLogs
+    const logs = all
+      .values()
+      .take(NAMED_IN_HEALTH)
+      .map(({ topicId, partition, start, end }) => ({
+        partition: this.#nameOf(topicId, partition),
+        from: start,
+        to: end,
+      }))
+    return all.size === 0 ? {} : { keptLogs: { count: all.size, logs: [...logs] } }
+  }
+
+  #lostTransactions(): Pick<StorageHealth, 'lostTransactions'> {
+    const lostTransactions = this.#parts
+      .lostTransactions()
+      .slice(0, NAMED_IN_HEALTH)
+      .map(({ topic, partition, producerId, first }) => ({
+        partition: `${topic}-${partition}`,
+        producerId,
+        firstOffset: first,
+      }))
+    return lostTransactions.length === 0 ? {} : { lostTransactions }
+  }
+
+  #tierHealth(): Pick<StorageHealth, 'tier' | 'waitsForBucket' | 'outOfReach'> {
+    const { tiers, clock } = this.#parts.broker
+    const justNow = (reason: string): TierFault => ({ reason, since: clock.epoch() })
+    const waitsForBucket = this.#faultOf(({ isElected, fault }) =>
+      isElected ? (fault ?? justNow(CATCHES_UP)) : null,
+    )
+    const outOfReach = this.#faultOf(({ servesFromBucket, remote }) => {
+      if (!servesFromBucket) return null
+      return remote.fault ?? tiers.probe.fault ?? (remote.hasUnlisted ? justNow(UNLISTED) : null)
+    })
+    const failing = this.#faultOf(({ fault }) => fault)
     const sum = (figure: (tier: TieredPartition) => number): number =>
-      failing.reduce((all, tier) => all + figure(tier), 0)
-    const bytes = {
+      [...tiers.all].reduce((all, tier) => all + (tier.fault === null ? 0 : figure(tier)), 0)
+    const tier = failing && {
+      ...failing,
       lagBytes: sum(({ lag }) => lag.bytes),
       localBytes: sum(({ held }) => held.bytes),
       remoteBytes: sum(({ held }) => held.tierRow?.bytes ?? 0),
     }
     return {
-      tier: { ...this.#faultOf(failing), ...bytes },
-      ...(waiting.length > 0 && { waitsForBucket: this.#faultOf(waiting) }),
+      ...(tier && { tier }),
+      ...(waitsForBucket && { waitsForBucket }),
+      ...(outOfReach && { outOfReach }),
     }
   }
 
-  #faultOf(failing: readonly TieredPartition[]): NonNullable<StorageHealth['waitsForBucket']> {
-    const { image } = this.#parts.broker.clusterView
-    const { reason, since } = failing[0]!.fault!
+  /** Null: no tiered partition has such a fault. */
+  #faultOf(
+    faultOf: (tier: TieredPartition) => TierFault | null,
+  ): NonNullable<StorageHealth['outOfReach']> | null {
+    const failing = [...this.#parts.broker.tiers.all].filter(tier => faultOf(tier) !== null)
+    if (failing.length === 0) return null
+    const { reason, since } = faultOf(failing[0]!)!
     const partitions = failing
       .slice(0, NAMED_IN_HEALTH)
-      .map(({ held }) => `${image.topicById(held.topicId)?.name}-${held.id}`)
+      .map(({ held }) => this.#nameOf(held.topicId, held.id))
     return { count: failing.length, partitions, reason: reason.slice(0, 1_000), since }
+  }
+
+  #nameOf(topicId: string, partition: number): string {
+    return `${this.#parts.broker.clusterView.image.topicById(topicId)?.name ?? topicId}-${partition}`
   }
 }

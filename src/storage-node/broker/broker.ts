@@ -1,5 +1,6 @@
 import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import { LazyTimers } from '../../shared/io/lazy-timers.ts'
 import type { Hello, Session, SessionDialer, SessionEvents } from '../../shared/io/session.ts'
@@ -8,6 +9,7 @@ import type { Image } from '../../shared/metadata/image.ts'
 import { membersOf } from '../../shared/metadata/replication.ts'
 import type { Partition } from '../../shared/metadata/table/partition-table.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
+import type { LogTraces } from '../../shared/protocol/rest/log-traces.ts'
 import type { Rewriter } from '../records/compaction/rewriter.ts'
 import type { Records } from '../records/records.ts'
 import { CompactedEnds } from './cleanup/compacted-ends.ts'
@@ -33,6 +35,7 @@ import { CopyLimit } from './replication/copy-limit.ts'
 import { IsrKeeper } from './replication/isr-keeper.ts'
 import { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import { REPLICA_FETCH, ReplicaSession } from './replication/replica-session.ts'
+import { type TracesParts, tracesOf } from './restores/traces.ts'
 import { type TierOptions, Tiers, WITHOUT_BUCKET } from './tiers/tiers.ts'
 
 /** Time between two calls of {@link Records.runDueWork}. */
@@ -48,10 +51,8 @@ export type BrokerSpace = {
   hasReserveFor(bytes: number): boolean
 }
 
-export type BrokerParts = {
-  readonly clusterView: ClusterView
+export type BrokerParts = TracesParts & {
   readonly records: Records
-  readonly keptLogs: KeptLogs
   readonly clock: Clock
   /** Clock for the ages of records, members and transactions; left out: the same as `clock`. Tests let it leap. */
   readonly expiryClock?: Clock
@@ -219,6 +220,11 @@ export class Broker {
 
   get keptLogs(): KeptLogs {
     return this.#parts.keptLogs
+  }
+
+  /** {@link tracesOf} */
+  tracesOf(places: readonly TopicPartition[]): LogTraces {
+    return tracesOf(places, this.#replicas, this.#parts)
   }
 
   get clock(): Clock {
@@ -425,6 +431,7 @@ export class Broker {
   /** Closes the records. Clients that write or read from now on are told to look for another leader. */
   async stop(): Promise<void> {
     this.#isStopping = true
+    this.#replicas.stop()
     this.#isrs.stop()
     this.#upkeep.cancel()
     this.retention.stop()

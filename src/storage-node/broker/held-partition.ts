@@ -13,6 +13,7 @@ import {
   isTransactional,
   NO_PRODUCER,
 } from '../../shared/protocol/kafka/record-batch.ts'
+import type { InSyncOffsets } from '../partition/in-sync-offsets.ts'
 import { type IsrProposal, type LogEnds, type Member, Replica } from '../partition/replica.ts'
 import type { EpochEnd } from '../records/leader-epochs.ts'
 import type { PartitionLog } from '../records/partition-log.ts'
@@ -103,6 +104,8 @@ export class HeldPartition implements LocalPartition, LogEnds {
   fetcher: Fetcher | null = null
   /** Null: its topic has never been tiered. */
   tier: TieredPartition | null = null
+  /** Null: this process does not serve, so its metadata may be older than its log. */
+  inSyncOffsets: InSyncOffsets | null = null
   #isTruncating = false
   /** Only a leader with records has them. */
   #arrivals: Arrivals | null = null

@@ -1,23 +1,22 @@
 import type { Clock } from '../../shared/io/clock.ts'
+import { awaitsReplicas } from '../../shared/metadata/recovery.ts'
 import type { Partition } from '../../shared/metadata/table/partition-table.ts'
 import type { Changed } from '../node/copy/changed-partitions.ts'
+import { inSyncOffsets } from '../partition/in-sync-offsets.ts'
 import type { PartitionLog } from '../records/partition-log.ts'
 import type { Records } from '../records/records.ts'
 import { ByPartition } from './by-partition.ts'
-import type { KeptLogs } from './cleanup/kept-logs.ts'
-import type { ClusterView } from './cluster-view.ts'
 import type { RecordEvents } from './events.ts'
 import { HeldPartition, type HeldPartitionParts } from './held-partition.ts'
 import type { ReplicaFetcher } from './replication/replica-fetcher.ts'
+import { deletedLogOf, type TracesParts } from './restores/traces.ts'
 import type { Tiers } from './tiers/tiers.ts'
 
 /** Maximum number of replicas that are looked at in one turn of the event loop. */
 const SLICE = 500
 
-export type ReplicasParts = {
-  readonly clusterView: ClusterView
+export type ReplicasParts = TracesParts & {
   readonly records: Records
-  readonly keptLogs: KeptLogs
   readonly clock: Clock
   readonly expiryClock: Clock
   readonly events: RecordEvents
@@ -47,6 +46,7 @@ export class Replicas {
   /** Replicas that are to be looked at, one at each step. */
   #queue: Iterator<void>[] = []
   #isWorking = false
+  #isStopped = false
   #deleted = 0
 
   constructor(parts: ReplicasParts) {
@@ -69,6 +69,12 @@ export class Replicas {
     return this.#isWorking
   }
 
+  /** True if each log belongs to a replica of the present metadata or is kept, and would be so after a restart. */
+  get isChecked(): boolean {
+    const { clusterView, keptLogs } = this.#parts
+    return clusterView.serves && !this.#isWorking && !this.#isCheckDue && keptLogs.isSaved
+  }
+
   of = (topicId: string, partition: number): HeldPartition | undefined => this.#held.get(topicId, partition)
 
   /** Returns the replica of a partition of the newest metadata. If the replica has not followed that yet, it does so now. */
@@ -80,7 +86,9 @@ export class Replicas {
 
   /** Called when the copy of the metadata has changed, or this process may serve now. */
   metadataChanged(): void {
-    const { serves, changedPartitions } = this.#parts.clusterView
+    const { serves, changedPartitions, image } = this.#parts.clusterView
+    this.#parts.rollbackNote.metadataChanged(image)
+    if (serves) this.#parts.deletedLogs.settle(image)
     const changed = changedPartitions.take()
     const hasStrays = this.#keepStrayLogs()
     if (changedPartitions.takeGoneBack()) this.#parts.keptLogs.wentBack()
@@ -99,6 +107,7 @@ export class Replicas {
     this.#parts.changed()
     this.#isWorking = this.#queue.length > 0
     if (this.#isWorking) return this.#parts.clock.afterPending(() => this.#work())
+    this.#parts.keptLogs.save()
     if (this.#deleted > 0) this.#parts.events.deleted({ partitions: this.#deleted })
     this.#deleted = 0
   }
@@ -137,6 +146,7 @@ export class Replicas {
   #follow(partition: Partition): HeldPartition {
     const { clusterView, clock } = this.#parts
     const held = this.of(partition.topicId, partition.id) ?? this.#hold(partition)
+    held.inSyncOffsets = clusterView.serves ? inSyncOffsets(held.inSyncOffsets, partition, held) : null
     // The replica is looked at again when its log has been cut.
     if (held.isTruncating) return held
     const mayLead = this.#parts.tiers.follow(held, partition)
@@ -149,7 +159,7 @@ export class Replicas {
   #hold(partition: Partition): HeldPartition {
     const { topicId, id } = partition
     const { records, clusterView, clock, expiryClock, damaged, observer } = this.#parts
-    const log = this.#found.get(topicId, id) ?? null
+    const log = this.#found.get(topicId, id) ?? this.#takeBackIfAwaited(partition)
     this.#found.delete(topicId, id)
 
     const truncated = (): void => this.#lookAgain(topicId, id)
@@ -162,6 +172,15 @@ export class Replicas {
     if (log !== null && log.segments.damaged.length > 0)
       damaged(held, 'a segment was found damaged before this start')
     return held
+  }
+
+  /** The controller makes this node a replica of a waiting partition if its kept log is the longest. Any other move begins a new log. */
+  #takeBackIfAwaited(partition: Partition): PartitionLog | null {
+    const { clusterView, keptLogs } = this.#parts
+    const log = keptLogs.of({ topicId: partition.topicId, partition: partition.id })
+    if (log === undefined || !awaitsReplicas(clusterView.image, partition)) return null
+    keptLogs.takeBack(log)
+    return log
   }
 
   #lookAgain(topicId: string, id: number): void {
@@ -180,17 +199,35 @@ export class Replicas {
   }
 
   #deleteIfGone(topicId: string, id: number): void {
-    const { clusterView, records, keptLogs, events } = this.#parts
+    const { clusterView, records, keptLogs, deletedLogs, events } = this.#parts
     const { image, brokerId, serves } = clusterView
     const row = image.topicById(topicId)?.rows[id]
-    if (!serves || (row !== undefined && image.partition(row).replicas.includes(brokerId))) return
+    const partition = row === undefined ? null : image.partition(row)
+    if (!serves || partition?.replicas.includes(brokerId)) return
 
+    const held = this.of(topicId, id)
+    const inSync =
+      held && partition ? inSyncOffsets(held.inSyncOffsets, partition, held) : held?.inSyncOffsets
     const log = this.#release(topicId, id)
-    if (log === undefined) return
-    if (this.#isCheckDue && log.durableEnd > 0) return keptLogs.add(log)
+    const mayBeNeeded = this.#isCheckDue || (partition !== null && awaitsReplicas(image, partition))
+    if (log !== undefined && log.durableEnd > 0 && mayBeNeeded) return keptLogs.add(log)
 
-    records.delete(log).catch(error => events.notDeleted({ error }))
+    // After a move, the note of an empty log proves that there was nothing to lose.
+    const isNoted = !mayBeNeeded && (log !== undefined || (held !== undefined && partition !== null))
+    const { recoveredAt = 0 } = image.cluster
+    const noted =
+      isNoted &&
+      deletedLogs.add({ topicId, partition: id, ...deletedLogOf(log, inSync ?? null), recoveredAt })
+    if (log === undefined) return
+    Promise.resolve(noted)
+      .then(() => (this.#isStopped ? undefined : records.delete(log)))
+      .catch(error => events.notDeleted({ error }))
     this.#deleted += 1
+  }
+
+  /** The next process deletes the logs whose notes are still being written. */
+  stop(): void {
+    this.#isStopped = true
   }
 
   /** Ends the replica of a partition. Returns its log; undefined: it has none. */

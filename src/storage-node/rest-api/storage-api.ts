@@ -17,7 +17,7 @@ import { SessionEndpoints } from '../../shared/rest/session-endpoints.ts'
 import { serveCallStreams } from '../../shared/rest/stream/call-streams.ts'
 import type { StorageContext } from './context.ts'
 import { handleStoreAuditEvents } from './endpoints/audit-events.ts'
-import { handleCheckBucket } from './endpoints/bucket.ts'
+import { handleCheckBucket, handleCountDeletions } from './endpoints/bucket.ts'
 import {
   handleCommitForGroup,
   handleDeleteCoordinatedGroup,
@@ -32,7 +32,7 @@ import { handleCoordinatedGroups, handleLedTopics, handleVersionTimes } from './
 import { handleInSync } from './endpoints/in-sync.ts'
 import { handleAcknowledgeJobs, handleReceiveInOrder, handleReceiveJobs } from './endpoints/jobs.ts'
 import { handleDeleteKeptLogs, handleListKeptLogs } from './endpoints/kept-logs.ts'
-import { handleLogEnds } from './endpoints/log-ends.ts'
+import { handleLogEnds, handleSearchBucket } from './endpoints/log-ends.ts'
 import { handleLedLogs } from './endpoints/logs.ts'
 import { handleReceiveMetadata } from './endpoints/metadata.ts'
 import { handleFindJob, handleRemoveJob, handleRetryJob, handleShowOutcomes } from './endpoints/one-job.ts'
@@ -98,7 +98,9 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handlePositions,
   handleLedLogs,
   handleCheckBucket,
+  handleCountDeletions,
   handleLogEnds,
+  handleSearchBucket,
   handleLedTopics,
   handleCoordinatedGroups,
   handleVersionTimes,

@@ -25,6 +25,8 @@ export const TIER_LIMITS = {
   readMs: 30_000,
   /** Time between two looks at the tiered partitions. */
   lookMs: 1_000,
+  /** Time between two attempts to read the bucket, on a node that leads evicted records. */
+  probeMs: 15_000,
   /** Time until work that has failed is tried again. */
   retryMs: 5_000,
   /** Time until replicas are asked again for records that the bucket has lost. */

@@ -6,7 +6,7 @@ import { nodeClock } from '../../../src/shared/io/node-clock.ts'
 import { NO_TIER } from '../../../src/shared/metadata/tier.ts'
 import { baseOffsetOf } from '../../../src/shared/protocol/kafka/record-batch.ts'
 import { newestSegment } from '../../../src/storage-node/broker/tiers/adoption.ts'
-import { deleteExpired } from '../../../src/storage-node/broker/tiers/sweeps.ts'
+import { expiredObjects } from '../../../src/storage-node/broker/tiers/sweeps.ts'
 import { ChunkCache } from '../../../src/storage-node/tiers/chunk-cache.ts'
 import { keyOf, nameIn } from '../../../src/storage-node/tiers/keys.ts'
 import { TIER_LIMITS } from '../../../src/storage-node/tiers/limits.ts'
@@ -142,9 +142,8 @@ test('no object is deleted that a damaged footer may list', async () => {
   const tier = await new Tier().add(6)
   for (const number of [5, 6]) tier.flip(number, -20)
   const parts = { store: tier.newStore(), clusterView: { clusterId: 'c', image: { cluster: {} } } }
-  await deleteExpired({ topicId: 't', partition: 0 }, { ...tier.row, start: 8 }, parts as never, key =>
-    tier.bucket.remove(key),
-  )
+  const expired = expiredObjects({ topicId: 't', partition: 0 }, { ...tier.row, start: 8 }, parts as never)
+  for await (const { key } of expired) await tier.bucket.remove(key)
   assert.deepEqual(
     [...tier.bucket.objects.keys()].map(key => nameIn(key)!.number),
     [5, 6],

@@ -1,73 +1,91 @@
-import type { LogEndsAnswer } from '../../../shared/protocol/rest/log-schemas.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
+import { sleep } from '../../../shared/io/clock.ts'
+import type { ReplicasChange } from '../../../shared/metadata/commands/alter-replicas.ts'
+import { RECOVERIES_OUTLAST_MOVES, supports } from '../../../shared/metadata/features.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { isWaiting } from '../../../shared/metadata/reassignment.ts'
 import type { StorageAsker } from '../../node/storage-requests.ts'
-import { askAboutLogs, askStorage } from '../../node/storage-requests.ts'
-import type { TopicPartitionName } from '../leader-elections.ts'
+import type { Controller } from '../controller.ts'
+import { submitInParts } from '../in-parts.ts'
+import { ownWrite } from '../proposer.ts'
+import { nameOf, partitionAt, type ReportedPartition, reportsOn } from './log-reports.ts'
+import { longestLog } from './recovery-verdict.ts'
 
-/** A storage node that hangs holds up no election for longer. */
-const TIMEOUT_MS = 2_000
+/** A broker takes a kept log back as soon as the metadata reaches it. */
+const TAKE_BACK_MS = 100
+const TAKE_BACK_ATTEMPTS = 20
 
-type LogEnd = LogEndsAnswer['logs'][number]
-type End = LogEnd & { readonly brokerId: number }
+export type ElectionParts = StorageAsker & { readonly controller: Controller }
 
 /**
- * Finds the live replicas that would lose the fewest records if they led: those whose last record is of the latest leader epoch, and then those whose log
- * is longest (KIP-966, unclean recovery). Returns the broker for each partition by `topic-partition`.
- *
- * @param needed Replicas that have to answer, or their partition is left out.
+ * Finds the live replicas that would lose the fewest records if they led, for an unclean election that an operator has asked for. Returns the
+ * broker for each partition by `topic-partition`. A broker that keeps a longer log is made a replica first.
  */
 export async function longestLogs(
-  context: StorageAsker,
-  partitions: readonly TopicPartitionName[],
-  needed: 'any' | 'all' = 'any',
+  context: ElectionParts,
+  partitions: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, number>> {
-  const asked = holdersOf(context, partitions).map(([id, held]) => endsAt(context, id, held))
-  const ends = Map.groupBy((await Promise.all(asked)).flat(), nameOf)
   const best = new Map<string, number>()
-  for (const place of partitions) {
-    const some = ends.get(nameOf(place)) ?? []
-    const least = needed === 'any' ? 1 : replicasOf(context, place).length
-    if (some.length >= least) best.set(nameOf(place), some.reduce(further).brokerId)
+  let left = partitions
+  for (let attempt = 1; left.length > 0; attempt++) {
+    const reported = await reportsOn(context, left)
+    for (const one of reported) {
+      const longest = longestLog(canTakeBack(context.metadata.image) ? one.reports : withoutKept(one))
+      if (longest !== null) best.set(nameOf(one), longest.brokerId)
+    }
+    const kept = reported.filter(({ reports }) => longestLog(reports)?.isKept)
+    if (kept.length === 0 || !canTakeBack(context.metadata.image)) break
+    if (attempt === TAKE_BACK_ATTEMPTS) throw notTakenBack(kept[0]!)
+    await takeBackLogs(context, kept)
+    await sleep(context.clock, TAKE_BACK_MS)
+    left = kept
   }
   return best
 }
 
-function nameOf({ topic, partition }: TopicPartitionName): string {
-  return `${topic}-${partition}`
+function withoutKept({ reports }: ReportedPartition): ReportedPartition['reports'] {
+  return reports.map(({ kept: _, ...report }) => report)
 }
 
-function further(one: End, other: End): End {
-  return isFurther(other, one) ? other : one
-}
-
-function isFurther(one: End, other: End): boolean {
-  const epochs = (one.epoch ?? -1) - (other.epoch ?? -1)
-  return epochs === 0 ? one.end > other.end : epochs > 0
-}
-
-function replicasOf({ metadata: { image } }: StorageAsker, { topic, partition }: TopicPartitionName) {
-  const row = image.topic(topic)?.rows[partition]
-  return row === undefined ? [] : image.partition(row).replicas
-}
-
-/** Returns each live broker with the partitions that it has a replica of. */
-function holdersOf(context: StorageAsker, partitions: readonly TopicPartitionName[]) {
-  const replicas = partitions.flatMap(({ topic, partition }) =>
-    replicasOf(context, { topic, partition }).map(brokerId => ({ brokerId, topic, partition })),
+function notTakenBack(one: ReportedPartition): DmqError {
+  const { brokerId } = longestLog(one.reports)!
+  return new DmqError(
+    'COORDINATOR_NOT_AVAILABLE',
+    `broker ${brokerId} keeps the longest log of ${nameOf(one)}, and has not become its replica yet. Try again`,
   )
-  const live = replicas.filter(({ brokerId }) => context.metadata.image.isActive(brokerId))
-  return [...Map.groupBy(live, ({ brokerId }) => brokerId)]
 }
 
-async function endsAt(
-  context: StorageAsker,
-  brokerId: number,
-  held: readonly TopicPartitionName[],
-): Promise<End[]> {
-  const places = held.map(({ topic, partition }) => ({ topic, partition }))
-  const ends = await askAboutLogs(places, body =>
-    askStorage(context, brokerId, requestOf(routes.logEnds, { body }), TIMEOUT_MS),
-  )
-  return ends.map(end => ({ ...end, brokerId }))
+/** Below that level a move ends the wait of a partition, so the broker would begin a new log. */
+export function canTakeBack({ cluster }: Image): boolean {
+  return supports(cluster, RECOVERIES_OUTLAST_MOVES)
+}
+
+/** Moves a replica of each partition to the broker that keeps its longest log. */
+export async function takeBackLogs(
+  { metadata, controller }: ElectionParts,
+  partitions: readonly ReportedPartition[],
+): Promise<void> {
+  const changes = partitions.flatMap(one => moveToKeeper(metadata.image, one))
+  if (changes.length === 0) return
+  await submitInParts(controller.duties.proposer, ownWrite('recovery'), changes, some => ({
+    type: 'AlterReplicasCommand',
+    cause: 'MANUAL',
+    changes: some,
+  }))
+}
+
+/** The keeper takes the place of the replica with the shortest log, which stays until the partition has a leader. */
+function moveToKeeper(image: Image, { topic, partition: id, reports }: ReportedPartition): ReplicasChange[] {
+  const partition = partitionAt(image, { topic, partition: id })
+  const keeper = longestLog(reports)!.brokerId
+  if (partition === null || partition.replicas.includes(keeper)) return []
+  const place = { topic, partition: id, partitionEpoch: partition.partitionEpoch }
+  // A move that waits for its turn cannot be replaced, so it is cancelled first.
+  if (isWaiting(partition)) return [{ ...place, replicas: null }]
+  const endAt = (brokerId: number): number => reports.find(one => one.brokerId === brokerId)?.log?.end ?? -1
+  const target = partition.reassignment?.target ?? partition.replicas
+  const shortest = target.reduceRight((least, one) => (endAt(one) < endAt(least) ? one : least))
+  const others = target.filter(one => one !== shortest && image.broker(one) !== undefined)
+  return [{ ...place, replicas: [keeper, ...others] }]
 }

@@ -1,9 +1,15 @@
+import { messageOf } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { ownFolderIn, ownsBucket, tierRowOf } from '../../../shared/metadata/tier.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { askStorage } from '../../node/storage-requests.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
+
+/** A broker lists the objects of all partitions that it leads. */
+const PREVIEW_MS = 600_000
 
 export const handleCommitTier = metadataEndpoint(routes.commitTier, async (context, call) => {
   const { brokerId, brokerEpoch, topicId, partition, leaderEpoch, from, isExtension, tier } = call.body
@@ -39,6 +45,25 @@ export const handleClaimTiers = metadataEndpoint(routes.claimTiers, async (conte
     ...(call.query.deleteNewer === true && { deletesNewer: true }),
   }))
   return new Answer(204)
+})
+
+export const handlePreviewClaim = metadataEndpoint(routes.previewClaim, async (context, { query }) => {
+  const { image } = context.metadata
+  const withObjects = image.tiers.all().filter(({ tier }) => tier.number > 0).length
+  const total = { objects: 0, bytes: 0, uncountedPartitions: withObjects, faults: [] as string[] }
+  const ask = (brokerId: number): Promise<unknown> =>
+    askStorage(context, brokerId, requestOf(routes.countTierDeletions, { query }), PREVIEW_MS).then(
+      ({ objects, bytes, partitions }) => {
+        total.objects += objects
+        total.bytes += bytes
+        total.uncountedPartitions = Math.max(0, total.uncountedPartitions - partitions)
+      },
+      error => total.faults.push(`broker ${brokerId}: ${messageOf(error)}`),
+    )
+  await Promise.all(
+    image.brokers().flatMap(({ brokerId }) => (image.isActive(brokerId) ? ask(brokerId) : [])),
+  )
+  return total
 })
 
 export const handleDescribeTiers = metadataEndpoint(

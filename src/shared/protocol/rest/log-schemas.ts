@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { closed, described, Id, Nullable, Text, Time } from './fields.ts'
+import { LogEndFields, LogTraces } from './log-traces.ts'
 import { CompactionDelaySchema } from './storage-health.ts'
 
 /** Content of the partition logs of a cluster. Only storage nodes know it: they are asked whenever a client wants to know. */
@@ -68,13 +69,8 @@ export const LogsAnswer = Type.Object({
 export type LogsAnswer = Static<typeof LogsAnswer>
 
 export const LogEndsAnswer = Type.Object({
-  logs: Type.Array(
-    Type.Object({
-      ...PartitionName,
-      end: Offset,
-      epoch: Nullable(Type.Integer({ description: 'the leader epoch of the last record; null: not known' })),
-    }),
-  ),
+  logs: Type.Array(Type.Object({ ...PartitionName, ...LogEndFields })),
+  traces: Type.Optional(LogTraces),
 })
 export type LogEndsAnswer = Static<typeof LogEndsAnswer>
 

@@ -15,6 +15,14 @@ export const CompactionDelaySchema = Type.Object({
 })
 export type CompactionDelayView = Static<typeof CompactionDelaySchema>
 
+/** The first few partitions of `count`, with the cause of the first. */
+const PartitionsFault = Type.Object({
+  count: Type.Integer(),
+  partitions: Type.Array(Short, Some),
+  reason: Short,
+  since: Type.Number(),
+})
+
 /** What a storage node says of its records in each heartbeat, as `health.records`. All that is well is left out. */
 const StorageHealth = Type.Object({
   fault: Type.Optional(Type.Object({ reason: Short, copies: Type.Boolean() })),
@@ -48,13 +56,21 @@ const StorageHealth = Type.Object({
     }),
   ),
   /** Partitions that this node is to lead, and cannot before it has got something from the bucket. */
-  waitsForBucket: Type.Optional(
+  waitsForBucket: Type.Optional(PartitionsFault),
+  /** Partitions that this node leads, and whose evicted records it cannot read. */
+  outOfReach: Type.Optional(PartitionsFault),
+  keptLogs: Type.Optional(
     Type.Object({
       count: Type.Integer(),
-      partitions: Type.Array(Short, Some),
-      reason: Short,
-      since: Type.Number(),
+      logs: Type.Array(Type.Object({ partition: Short, from: Type.Integer(), to: Type.Integer() }), Some),
     }),
+  ),
+  /** Transactions whose outcome nobody knows. Consumers with `read_committed` wait behind them. */
+  lostTransactions: Type.Optional(
+    Type.Array(
+      Type.Object({ partition: Short, producerId: Type.Integer(), firstOffset: Type.Integer() }),
+      Some,
+    ),
   ),
   /** Why the objects of a deleted topic stay in the bucket. */
   undeleted: Type.Optional(Type.Object({ reason: Short, since: Type.Number() })),

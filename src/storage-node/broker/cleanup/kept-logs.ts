@@ -1,8 +1,11 @@
 import { basename, join } from 'node:path'
 import { isOfSystem } from '../../../shared/base/errors.ts'
 import type { Disk } from '../../../shared/io/disk.ts'
+import { goesFurther, type LogEnd } from '../../../shared/protocol/rest/log-traces.ts'
 import type { PartitionLog } from '../../records/partition-log.ts'
 import type { Records } from '../../records/records.ts'
+import type { LogOwner } from '../../records/records-parts.ts'
+import { ByPartition } from '../by-partition.ts'
 
 const NAME = 'kept.json'
 /** Stands for a recovery epoch before all others, so that every log is checked again. */
@@ -29,6 +32,8 @@ export type KeptLogsParts = {
 export class KeptLogs {
   readonly #parts: KeptLogsParts
   readonly #logs = new Set<PartitionLog>()
+  /** Made when it is needed, and dropped with each change. */
+  #byPartition: ByPartition<PartitionLog> | null = null
   #checkedIn: number
   #isSaved: boolean
 
@@ -47,19 +52,35 @@ export class KeptLogs {
     return this.#logs
   }
 
+  /** True if the next process would find the same logs kept. */
+  get isSaved(): boolean {
+    return this.#isSaved
+  }
+
+  /** Returns the kept log of a partition that goes furthest. */
+  of({ topicId, partition }: LogOwner): PartitionLog | undefined {
+    if (this.#logs.size === 0) return undefined
+    this.#byPartition ??= furthestOf(this.#logs)
+    return this.#byPartition.get(topicId, partition)
+  }
+
   add(log: PartitionLog): void {
     this.#logs.add(log)
+    this.#byPartition = null
     this.#isSaved = false
   }
 
   takeBack(log: PartitionLog): void {
     this.#logs.delete(log)
+    this.#byPartition = null
+    this.#isSaved = false
   }
 
   /** Deletes all kept logs. Resolves when their files are gone. */
   async deleteAll(): Promise<void> {
     const logs = [...this.#logs]
     this.#logs.clear()
+    this.#byPartition = null
     await Promise.all(logs.map(log => this.#parts.records.delete(log)))
   }
 
@@ -111,4 +132,15 @@ export class KeptLogs {
 
 function nameOf({ segments }: PartitionLog): string {
   return basename(segments.folder)
+}
+
+function furthestOf(logs: Iterable<PartitionLog>): ByPartition<PartitionLog> {
+  const endOf = ({ end, lastEpoch: epoch }: PartitionLog): LogEnd => ({ end, epoch })
+  const furthest = new ByPartition<PartitionLog>()
+  for (const log of logs) {
+    const other = furthest.get(log.topicId, log.partition)
+    if (other === undefined || goesFurther(endOf(log), endOf(other)))
+      furthest.set(log.topicId, log.partition, log)
+  }
+  return furthest
 }

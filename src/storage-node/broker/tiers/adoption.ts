@@ -1,10 +1,9 @@
 // How a local log compares with the bucket.
 
-import type { SegmentRef, TierRow } from '../../../shared/metadata/tier.ts'
+import { adoptionOf, type SegmentRef, type TierRow } from '../../../shared/metadata/tier.ts'
 import { type EpochStart, LeaderEpochs } from '../../records/leader-epochs.ts'
 import type { Footer } from '../../tiers/footer.ts'
 import { folderOf, type ListedSegment, nameIn, newestFirst } from '../../tiers/keys.ts'
-import { rangesWithin } from '../../tiers/offset-ranges.ts'
 import { nullIfDamaged } from '../../tiers/segment-tree.ts'
 import type { TierStore } from '../../tiers/tier-store.ts'
 import type { ClusterView } from '../cluster-view.ts'
@@ -40,30 +39,14 @@ export function inheritedIn(row: TierRow, formerFolders: readonly string[]): Rec
   return { ...Object.fromEntries(formerFolders.map(folder => [folder, row.number])), ...row.inherited }
 }
 
-/**
- * Returns the row of a snapshot for its clone. The disks and the metadata were not copied at the same instant, so the row may list
- * records that the log never had. It then ends where the disk begins, and the leader uploads the rest again.
- */
-export function restoredRow(held: HeldPartition, row: TierRow, formerFolders: readonly string[]): TierRow {
-  const inherited = inheritedIn(row, formerFolders)
-  if (agrees(held, row)) return { ...row, inherited }
-
-  const end = Math.min(row.end, held.localStart)
-  const start = Math.min(row.start, end)
-  const share = (figure: number): number =>
-    start === end ? 0 : Math.round((figure * (end - start)) / (row.end - start))
-  return {
-    ...row,
-    inherited,
-    start,
-    end,
-    last: start === end ? null : row.last,
-    lastEpoch: held.epochAt(end - 1) ?? -1,
-    bytes: share(row.bytes),
-    records: share(row.records),
-    recordsEnd: Math.min(row.recordsEnd, end),
-    givenUp: rangesWithin(row.givenUp, { from: start, to: end }),
-  }
+/** Returns the offset up to which the log has the records of a tier with these leader epochs. They are all committed. */
+export function commonEnd(held: HeldPartition, epochs: readonly EpochStart[], tierEnd: number): number {
+  const ends = epochs.map(({ epoch }, i) => {
+    const here = held.endOfEpoch(epoch)
+    const isShared = here?.epoch === epoch && held.epochAt(here.end - 1) === epoch
+    return isShared ? Math.min(here.end, epochs[i + 1]?.start ?? tierEnd, tierEnd) : 0
+  })
+  return ends.reduce((most, end) => Math.max(most, end), 0)
 }
 
 /**
@@ -137,6 +120,25 @@ export async function segmentAtLocalStart(
   return null
 }
 
+/** Returns the first successor of the row's segments that reaches an offset; if none does, the one that goes furthest. */
+export async function segmentReaching(
+  end: number,
+  held: HeldPartition,
+  row: TierRow,
+  { store, clusterView }: TierParts,
+): Promise<FoundSegment | null> {
+  let furthest: FoundSegment | null = null
+  // Only the nearest original has gone on with this history.
+  const isClone = adoptionOf(clusterView.image.cluster) !== 'own'
+  const folder = isClone ? clusterView.image.cluster.tiers!.formerIds[0]! : clusterFoldersOf(clusterView)[0]!
+  for await (const name of store.list(folderOf(folder, ownerOf(held)), row.number + 1)) {
+    const found = await opened(name, store)
+    if (found !== null && found.footer.span.to > (furthest?.footer.span.to ?? row.end)) furthest = found
+    if (furthest !== null && furthest.footer.span.to >= end) break
+  }
+  return furthest
+}
+
 /**
  * Metadata that was put back may be from before the cluster chose its folder. Other clones of its name have such folders too, but their
  * records have other leader epochs.
@@ -149,7 +151,7 @@ async function* knownAndForgottenFolders(clusterView: ClusterView, store: TierSt
 }
 
 /** Null: it is damaged. */
-async function opened(segment: ListedSegment, store: TierStore): Promise<FoundSegment | null> {
+export async function opened(segment: ListedSegment, store: TierStore): Promise<FoundSegment | null> {
   const ref = await store.refOf(segment).catch(nullIfDamaged)
   const footer = ref && (await store.footer(ref).catch(nullIfDamaged))
   return footer && { ref: ref!, footer }

@@ -1,6 +1,6 @@
 import { type DeletedTier, ownsBucket } from '../../../shared/metadata/tier.ts'
 import { Duties, type TierFault } from './duties.ts'
-import { deleteTopicObjects, reportUnknownTopics, sparesOriginal, sweeping } from './sweeps.ts'
+import { deleteAll, objectsOfTopic, reportUnknownTopics, sparesOriginal, sweepRulesOf } from './sweeps.ts'
 import type { TierParts } from './tier-parts.ts'
 
 /** Deletes the objects of deleted topics. The active broker with the lowest id does it; two at once would do no harm. */
@@ -33,11 +33,16 @@ export class DeletedTopics {
     return this.#topics.values().find(({ duty }) => duty.fault !== null)?.duty.fault ?? null
   }
 
+  /** True if this node is the one that deletes them. */
+  get isMine(): boolean {
+    const { image, serves, brokerId } = this.#parts.clusterView
+    return serves && image.brokers().find(one => image.isActive(one.brokerId))?.brokerId === brokerId
+  }
+
   async sweep(): Promise<void> {
     const { clusterView, expiryClock, limits } = this.#parts
     const { image } = clusterView
-    const first = image.brokers().find(({ brokerId }) => image.isActive(brokerId))
-    const isMine = clusterView.serves && first?.brokerId === clusterView.brokerId
+    const { isMine } = this
     const deleted = isMine && ownsBucket(image.cluster) ? (image.cluster.tiers?.deleted ?? []) : []
     const marked = new Set(deleted.map(({ topicId }) => topicId))
     for (const topicId of this.#topics.keys()) if (!marked.has(topicId)) this.#topics.delete(topicId)
@@ -57,7 +62,7 @@ export class DeletedTopics {
   }
 
   #sweepOne(deleted: DeletedTier): Promise<void> {
-    const { clusterView, expiryClock, limits, controller, isStopped } = this.#parts
+    const { expiryClock, limits, controller, isStopped } = this.#parts
     const topic = this.#topics.get(deleted.topicId) ?? {
       duty: this.#newDuties(),
       firstSweptAt: null,
@@ -65,11 +70,12 @@ export class DeletedTopics {
     }
     this.#topics.set(deleted.topicId, topic)
     return topic.duty.run('sweep', async () => {
-      const spares = sparesOriginal(deleted, clusterView)
+      const rules = sweepRulesOf(this.#parts)
+      const spares = sparesOriginal(deleted, rules)
       if (topic.waitsForPermission && spares) return
       const { firstSweptAt } = topic
       if (firstSweptAt !== null && expiryClock.monotonic() - firstSweptAt < limits.sweepAgainMs) return
-      await sweeping(this.#parts, remove => deleteTopicObjects(deleted, this.#parts, remove))
+      await deleteAll(this.#parts, objectsOfTopic(deleted, rules))
       // The marker stays until `dmq tier claim --delete-newer`, after which both sweeps are made.
       topic.waitsForPermission = spares
       if (spares) return

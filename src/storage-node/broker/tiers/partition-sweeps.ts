@@ -1,7 +1,7 @@
 import { ownsBucket, type TierRow } from '../../../shared/metadata/tier.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
-import { deleteExpired, deleteUnlisted, newerObjects, sweeping } from './sweeps.ts'
-import type { NewerObjects, TierParts } from './tier-parts.ts'
+import { deleteAll, expiredObjects, newerObjects, sweepRulesOf, unlistedObjects } from './sweeps.ts'
+import type { ObjectCount, TierParts } from './tier-parts.ts'
 
 /** Decides when the leader of a partition looks through its objects. */
 export class PartitionSweeps {
@@ -12,7 +12,7 @@ export class PartitionSweeps {
   /** The row whose expired objects are gone. */
   #swept: Pick<TierRow, 'start' | 'last'> | null = null
   /** In a clone, what its original had uploaded after the snapshot at the last look. */
-  newer: NewerObjects = { objects: 0, bytes: 0 }
+  newer: ObjectCount = { objects: 0, bytes: 0 }
 
   constructor(owner: LogOwner, parts: TierParts) {
     this.#owner = owner
@@ -57,17 +57,16 @@ export class PartitionSweeps {
       if (isDue) await findMissing()
       if (isDue) await this.#countNewer(row)
       if (!deletes) return
-      await sweeping(this.#parts, async remove => {
-        await deleteExpired(this.#owner, row, this.#parts, remove)
-        if (isDue || isSwitchedOff) await deleteUnlisted(this.#owner, row, this.#parts, remove)
-      })
+      const rules = sweepRulesOf(this.#parts)
+      const unlisted = isDue || isSwitchedOff ? [unlistedObjects(this.#owner, row, rules)] : []
+      await deleteAll(this.#parts, expiredObjects(this.#owner, row, rules), ...unlisted)
       this.#swept = row
     })
     if (isDue) this.#searched = now
   }
 
   async #countNewer(row: TierRow): Promise<void> {
-    const newer = await newerObjects(this.#owner, row, this.#parts)
+    const newer = await newerObjects(this.#owner, row, sweepRulesOf(this.#parts))
     if (newer.objects > 0 && this.newer.objects === 0) this.#parts.events.newer({ ...this.#owner, ...newer })
     this.newer = newer
   }

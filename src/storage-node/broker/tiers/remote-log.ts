@@ -82,6 +82,12 @@ export class RemoteLog {
     return clock.monotonic() - (this.#outage?.at ?? 0) < 2 * limits.readMs ? this.#outage : null
   }
 
+  /** True if the log has evicted records that the row does not list. */
+  get hasUnlisted(): boolean {
+    const { start, localStart } = this.#held
+    return Math.max(start, this.#row?.end ?? 0, this.#row?.droppedEnd ?? 0) < localStart
+  }
+
   get isLoading(): boolean {
     return this.#oldestLoad !== undefined
   }
@@ -240,8 +246,8 @@ export class RemoteLog {
   }
 }
 
+export const UNLISTED = `these records were evicted, and the metadata does not list them in the bucket yet. After dmq recover or dmq clone, the topic needs ${TIERED}=true and a leader`
+
 function unlisted(): UnavailableRecords {
-  return new UnavailableRecords(
-    `these records were evicted, and the metadata does not list them in the bucket yet. After dmq recover or dmq clone, the topic needs ${TIERED}=true and a leader`,
-  )
+  return new UnavailableRecords(UNLISTED)
 }

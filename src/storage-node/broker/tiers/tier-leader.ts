@@ -14,7 +14,6 @@ import {
   type FoundSegment,
   inheritedIn,
   newestSegment,
-  restoredRow,
   segmentAtLocalStart,
 } from './adoption.ts'
 import { type LogState, stateBefore, stateOfLog, withUpload } from './log-upload.ts'
@@ -101,11 +100,10 @@ export class TierLeader {
     return this.#commit(row, { ...row, givenUp: mergedRanges([...row.givenUp, ...lost]) })
   }
 
+  /** Takes the row of a snapshot whole. The log may be from an earlier moment, or empty, and then goes on at the row's end. */
   restore(row: TierRow): Promise<void> {
-    return this.#commit(
-      row,
-      restoredRow(this.#held, row, this.#parts.clusterView.image.cluster.tiers!.formerIds),
-    )
+    const { formerIds } = this.#parts.clusterView.image.cluster.tiers!
+    return this.#commit(row, { ...row, inherited: inheritedIn(row, formerIds) })
   }
 
   /** Makes the list reach to the local start, by a segment that the row does not know. False: the bucket has none. */

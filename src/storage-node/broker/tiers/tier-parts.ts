@@ -10,7 +10,7 @@ import type { HeldPartition } from '../held-partition.ts'
 import type { Peers } from '../peers.ts'
 import type { BucketTie } from './bucket-tie.ts'
 
-export type NewerObjects = { readonly objects: number; readonly bytes: number }
+export type ObjectCount = { readonly objects: number; readonly bytes: number }
 
 export type TierEvents = {
   /** Called when work on a partition fails for a new reason. It is tried again. */
@@ -23,7 +23,7 @@ export type TierEvents = {
   /** A replica has uploaded again what the bucket had lost. */
   replaced(event: LogOwner & OffsetRange): void
   /** The original of this clone has uploaded objects after the snapshot. They stay. */
-  newer(event: LogOwner & NewerObjects): void
+  newer(event: LogOwner & ObjectCount): void
   /** The bucket has objects of a topic that the metadata does not know. They stay. */
   unknown(event: { readonly location: string }): void
 }

@@ -1,12 +1,14 @@
 import { adoptionOf, isAdopted, type OffsetRange, type TierRow } from '../../../shared/metadata/tier.ts'
 import { isTiered, localRetention, takesUploads } from '../../../shared/metadata/tier-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { EpochStart } from '../../records/leader-epochs.ts'
 import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
 import { mergedRanges, rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
 import { Replacements } from '../../tiers/replacements.ts'
 import { DamagedObject } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { agrees, contradicts } from './adoption.ts'
+import { agrees, commonEnd, contradicts } from './adoption.ts'
+import { BucketSearch } from './bucket-search.ts'
 import { Duties, type TierFault } from './duties.ts'
 import { Expiry, type Kept } from './expiry.ts'
 import { LostObjects } from './lost-objects.ts'
@@ -14,7 +16,7 @@ import { PartitionSweeps } from './partition-sweeps.ts'
 import { RemoteLog } from './remote-log.ts'
 import { Reuploads } from './reuploads.ts'
 import { TierLeader } from './tier-leader.ts'
-import { foldersOf, type NewerObjects, ownerOf, type TierParts } from './tier-parts.ts'
+import { foldersOf, type ObjectCount, ownerOf, type TierParts } from './tier-parts.ts'
 import {
   type EvictionBasis,
   isUploadDue,
@@ -40,6 +42,7 @@ export class TieredPartition {
   readonly held: HeldPartition
   readonly remote: RemoteLog
   readonly reuploads: Reuploads
+  readonly search: BucketSearch
   readonly #parts: TierParts
   readonly #expiry: Expiry
   readonly #replacements: Replacements
@@ -70,6 +73,7 @@ export class TieredPartition {
     })
     this.#replacements = replacements
     this.reuploads = new Reuploads(held, parts)
+    this.search = new BucketSearch(held, parts)
     this.#lost = new LostObjects(held, { ...parts, replacements, probe: offset => this.remote.probe(offset) })
     this.remote = new RemoteLog(held, {
       ...parts,
@@ -85,6 +89,10 @@ export class TieredPartition {
     return isTiered(this.#config)
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
   get fault(): TierFault | null {
     return this.#duties.fault ?? this.remote.fault
   }
@@ -94,13 +102,23 @@ export class TieredPartition {
     return this.#role === 'elected' ? (this.fault?.reason ?? null) : null
   }
 
+  /** True if this replica is to lead, and does not serve yet. */
+  get isElected(): boolean {
+    return this.#role === 'elected'
+  }
+
+  /** True if consumers need the bucket to read this partition from its start, and this node serves them. */
+  get servesFromBucket(): boolean {
+    return this.held.isLeader && this.held.start < this.held.localStart
+  }
+
   /** The offsets that the bucket has lost, as far as this node knows. */
   get lost(): readonly OffsetRange[] {
     return this.#lost.ranges
   }
 
   /** In a clone, what its original has uploaded after the snapshot. Only the leader knows. */
-  get newer(): NewerObjects | null {
+  get newer(): ObjectCount | null {
     return this.held.isLeader && this.#sweeps.newer.objects > 0 ? this.#sweeps.newer : null
   }
 
@@ -203,6 +221,7 @@ export class TieredPartition {
     const { events, uploads } = this.#parts
     switch (step.kind) {
       case 'restore':
+        this.#learnCommitted(row, [{ epoch: row.lastEpoch, start: row.end - 1 }])
         return leader.restore(row)
       case 'adopt':
         await leader.adopt(row, step.folder, givesUpLast)
@@ -250,6 +269,7 @@ export class TieredPartition {
       throw new UnavailableRecords(`the leader has yet to upload the state of the log at offset ${row.end}`)
     const producers = await store.part(row.last.key, footer.producers)
     this.#needsSeal = false
+    if (row.inherited !== undefined) await this.#saveLocalRecords(row, footer.epochs)
     if (this.#isClosed || isStopped() || this.held.isTruncating || !isWanted()) return
     await this.held.resume({
       logStart: Math.min(logStart, row.end),
@@ -259,6 +279,20 @@ export class TieredPartition {
     })
     if (!this.#isClosed) this.#raiseStart()
     events.resumed({ ...ownerOf(this.held), end: row.end })
+  }
+
+  /** The original of a clone may have deleted objects since the snapshot. The log that is about to be emptied then has the only copy. */
+  async #saveLocalRecords(row: TierRow, epochs: readonly EpochStart[]): Promise<void> {
+    const end = this.#learnCommitted(row, epochs)
+    if (end > this.held.localStart) await this.#uploadLacking(row, end)
+  }
+
+  /** A snapshot has an old high watermark, and only committed records are uploaded again. Returns the end of those that the tier lists. */
+  #learnCommitted(row: TierRow, epochs: readonly EpochStart[]): number {
+    const { held } = this
+    const end = commonEnd(held, epochs, row.end)
+    if (end > held.replica.committed) held.learned(end)
+    return end
   }
 
   // Lost objects.
@@ -320,6 +354,12 @@ export class TieredPartition {
 
   /** Throws unless this very node finds the records before `end` in the bucket. It uploads again what the bucket has lost. */
   async #verify(row: TierRow, end: number): Promise<void> {
+    const [left] = await this.#uploadLacking(row, end)
+    if (left !== undefined) throw new DamagedObject(`no object in the bucket has offset ${left.from}`)
+  }
+
+  /** Uploads the records of the disk before `end` that the bucket has lost. Returns those that it still lacks. */
+  async #uploadLacking(row: TierRow, end: number): Promise<OffsetRange[]> {
     const reasons: string[] = []
     const lacking = await this.#parts.evictions.run(async () => {
       const unlisted = await this.#expiry.unlisted(row, end, reason => reasons.push(reason))
@@ -327,12 +367,12 @@ export class TieredPartition {
       const damaged = rangesWithin(this.lost, { from: this.held.localStart, to: end })
       return [...(await this.#replacements.lacking(unlisted)), ...damaged]
     })
-    if (lacking.length === 0) return
+    if (lacking.length === 0) return []
     for (const range of lacking) this.#lost.met(range, reasons[0] ?? 'no object of the list has them')
     await this.reuploads.upload(lacking)
-    const [left] = await this.#replacements.lacking(mergedRanges(lacking))
-    if (left !== undefined) throw new DamagedObject(`no object in the bucket has offset ${left.from}`)
-    for (const range of lacking) this.#lost.sound(range)
+    const left = await this.#replacements.lacking(mergedRanges(lacking))
+    for (const range of left.length === 0 ? lacking : []) this.#lost.sound(range)
+    return left
   }
 
   /** Returns where the log should begin by a retention over both tiers. While that cannot be told, it stays. */
@@ -346,12 +386,17 @@ export class TieredPartition {
   }
 
   async #sweep(): Promise<void> {
+    const row = this.sweptRow
+    if (row !== null) await this.#sweeps.run(row, () => this.#lost.search())
+  }
+
+  /** The row by which this node deletes objects; null: it deletes none now. */
+  get sweptRow(): TierRow | null {
     const { held } = this
     const { row } = this.remote
-    if (row === null || !held.isLeader || this.#parts.store.location === null) return
-    if (row.number === 0 && row.inherited === undefined) return
+    if (row === null || !held.isLeader || this.#parts.store.location === null) return null
+    if (row.number === 0 && row.inherited === undefined) return null
     // An object that looks like an orphan may be the one that the list lacks.
-    if (Math.max(row.end, row.droppedEnd, held.start) < held.localStart) return
-    await this.#sweeps.run(row, () => this.#lost.search())
+    return Math.max(row.end, row.droppedEnd, held.start) < held.localStart ? null : row
   }
 }

@@ -1,4 +1,4 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { DmqError, messageOf } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { ObjectStore } from '../../../shared/io/bucket.ts'
 import type { Timer } from '../../../shared/io/clock.ts'
@@ -6,13 +6,18 @@ import type { Partition } from '../../../shared/metadata/table/partition-table.t
 import { NO_TIER } from '../../../shared/metadata/tier.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { TierDeletions } from '../../../shared/protocol/rest/routes/tiers.ts'
+import type { LogOwner } from '../../records/records-parts.ts'
+import { UnreadableRecords } from '../../records/unreadable-records.ts'
 import { ChunkCache } from '../../tiers/chunk-cache.ts'
 import { CHECKS_FOLDER } from '../../tiers/keys.ts'
 import { TIER_LIMITS, type TierLimits } from '../../tiers/limits.ts'
 import { FOOTERS_SHARE, TierStore } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { Peers } from '../peers.ts'
+import { BucketProbe } from './bucket-probe.ts'
 import { BucketTie } from './bucket-tie.ts'
+import { type Claim, previewClaim } from './claim-preview.ts'
 import { DeletedTopics } from './deleted-topics.ts'
 import { Duties } from './duties.ts'
 import { ownFolderOf, type TierParts } from './tier-parts.ts'
@@ -55,6 +60,8 @@ export class Tiers {
   readonly store: TierStore
   readonly cache: ChunkCache
   readonly deletedTopics: DeletedTopics
+  readonly probe: BucketProbe
+  readonly #held: TiersParts['held']
   readonly #parts: TierParts
   readonly #duties: Duties<'chooseFolder'>
   readonly #all = new Set<TieredPartition>()
@@ -84,6 +91,8 @@ export class Tiers {
     // Uploads report the same failure.
     this.#duties = new Duties({ expiryClock: parts.expiryClock, retryMs: limits.retryMs, failed: () => {} })
     this.deletedTopics = new DeletedTopics(this.#parts)
+    this.probe = new BucketProbe(this.#all, this.#parts)
+    this.#held = held
     peers.serve(messages.bucketTrouble, async ({ topicId, partition }) => {
       const tier = held(topicId, partition)?.tier
       const cause = tier?.remote.fault?.reason ?? null
@@ -130,6 +139,21 @@ export class Tiers {
     )
   }
 
+  /** {@link BucketSearch.begin} */
+  searchBucket({ topicId, partition }: LogOwner, end: number): void {
+    this.#held(topicId, partition)?.tier?.search.begin(end)
+  }
+
+  /** {@link previewClaim}. Throws RECORDS_UNREADABLE. */
+  countDeletions(claim: Claim): Promise<TierDeletions> {
+    const deleted = this.deletedTopics.isMine
+      ? (this.#parts.clusterView.image.cluster.tiers?.deleted ?? [])
+      : []
+    return previewClaim(claim, { partitions: [...this.#all], deleted }, this.#parts).catch(error => {
+      throw error instanceof UnreadableRecords ? new DmqError('RECORDS_UNREADABLE', error.message) : error
+    })
+  }
+
   release({ tier }: HeldPartition): void {
     if (tier !== null && this.#all.delete(tier)) tier.close()
   }
@@ -150,6 +174,7 @@ export class Tiers {
 
   /** Resolves when all that is due is done, or has failed. */
   async runDueWork(): Promise<void> {
+    this.probe.runDueWork()
     await Promise.all([
       this.#chooseFolder(),
       this.deletedTopics.sweep(),

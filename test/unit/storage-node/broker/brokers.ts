@@ -13,6 +13,8 @@ import type { ClusterView } from '../../../../src/storage-node/broker/cluster-vi
 import { type HeldPartition, heldOf } from '../../../../src/storage-node/broker/held-partition.ts'
 import type { BrokerLimits } from '../../../../src/storage-node/broker/limits.ts'
 import type { LocalPartition } from '../../../../src/storage-node/broker/local-partition.ts'
+import { DeletedLogs } from '../../../../src/storage-node/broker/restores/deleted-logs.ts'
+import { RollbackNote } from '../../../../src/storage-node/broker/restores/rollback-note.ts'
 import type { Records } from '../../../../src/storage-node/records/records.ts'
 import { Machine } from '../../shared/metadata/machine.ts'
 import { openRecordsOn, SMALL } from '../records/store.ts'
@@ -102,6 +104,14 @@ export class Brokers {
       clusterView: this.#viewOf(brokerId),
       records,
       keptLogs: new KeptLogs({ disk: this.keptLists, folder, records }),
+      deletedLogs: new DeletedLogs(this.keptLists, folder),
+      rollbackNote: new RollbackNote({
+        disk: this.keptLists,
+        folder,
+        brokerId,
+        image: this.machine.image,
+        hasLogs: true,
+      }),
       clock: nodeClock,
       ...(brokerId === 1 && { space: this.spaceOfFirst }),
       // No replica ever counts as lagging: otherwise a test could pass only because the check for such replicas wakes

@@ -5,6 +5,7 @@ import { StorageFeaturesSchema } from '../feature-schemas.ts'
 import { CoordinatedGroups, CoordinatedGroupsQuery, LedTopics, LedTopicsQuery } from '../figure-schemas.ts'
 import { PositionsAnswer, PositionsBody } from '../group-schemas.ts'
 import { KeptLogList, LogEndsAnswer, LogsAnswer, LogsBody, LostRanges } from '../log-schemas.ts'
+import { BucketSearchBody } from '../log-traces.ts'
 import { ALL_NODES, clusterRight, evenIfOpen, METADATA_NODES, rights, topicRight } from '../needs.ts'
 import { VersionTimes } from '../overview-schemas.ts'
 import { storageRoute } from '../route.ts'
@@ -127,6 +128,20 @@ export const logEnds = storageRoute({
     summary: 'Of partitions that this node has a replica of, led here or not: how far their logs go.',
     body: LogsBody,
     response: { 200: LogEndsAnswer },
+  },
+})
+
+export const searchBucket = storageRoute({
+  name: 'searchBucket',
+  method: 'POST',
+  path: '/bucket-searches',
+  needs: evenIfOpen(METADATA_NODES),
+  isIdempotent: true,
+  audit: 'none',
+  schema: {
+    summary: 'After a restore: begins to look in the bucket for committed records that no disk has.',
+    body: BucketSearchBody,
+    response: { 204: { type: 'null', description: 'the searches have begun' } },
   },
 })
 

@@ -1,4 +1,4 @@
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { closed, Id, Nullable, open, Text, Version } from '../fields.ts'
 import { clusterRight, evenIfOpen, METADATA_NODES, STORAGE_NODES } from '../needs.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
@@ -113,6 +113,51 @@ export const describeTiers = metadataRoute({
   },
 })
 
+const deleteNewer = Type.Optional(
+  Type.Boolean({ description: 'also delete what the original of a clone has uploaded after the snapshot' }),
+)
+const Deletions = {
+  objects: Type.Integer({ description: 'the objects that would be deleted' }),
+  bytes: Type.Integer({ description: 'their size' }),
+}
+const TierDeletions = Type.Object({
+  ...Deletions,
+  partitions: Type.Integer({ description: 'the partitions with objects that this node has looked at' }),
+})
+export type TierDeletions = Static<typeof TierDeletions>
+
+export const countTierDeletions = storageRoute({
+  name: 'countTierDeletions',
+  method: 'GET',
+  path: '/bucket-deletions',
+  needs: evenIfOpen(METADATA_NODES),
+  schema: {
+    summary: 'Counts the objects that this node would delete after a claim.',
+    querystring: Type.Object({ deleteNewer }, closed),
+    response: { 200: TierDeletions },
+  },
+})
+
+export const previewClaim = metadataRoute({
+  name: 'previewClaim',
+  method: 'GET',
+  path: '/tiers/claim',
+  needs: clusterRight('DESCRIBE'),
+  schema: {
+    summary: 'Counts the objects that a claim would delete now. It changes nothing.',
+    querystring: Type.Object({ deleteNewer }, closed),
+    response: {
+      200: Type.Object({
+        ...Deletions,
+        uncountedPartitions: Type.Integer({
+          description: 'those whose leaders are missing, or cannot tell yet',
+        }),
+        faults: Type.Array(Type.String(), { description: 'why some brokers have not counted' }),
+      }),
+    },
+  },
+})
+
 export const claimTiers = metadataRoute({
   name: 'claimTiers',
   method: 'POST',
@@ -121,17 +166,7 @@ export const claimTiers = metadataRoute({
   isIdempotent: true,
   schema: {
     summary: 'Lets a recovered or cloned cluster delete objects again. No other cluster may need them.',
-    querystring: Type.Object(
-      {
-        ...WriteQuery.properties,
-        deleteNewer: Type.Optional(
-          Type.Boolean({
-            description: 'also delete what the original of a clone has uploaded after the snapshot',
-          }),
-        ),
-      },
-      closed,
-    ),
+    querystring: Type.Object({ ...WriteQuery.properties, deleteNewer }, closed),
     response: DONE,
   },
 })

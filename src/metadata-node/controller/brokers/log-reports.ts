@@ -1,0 +1,134 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { awaitsReplicas, isFromSnapshot } from '../../../shared/metadata/recovery.ts'
+import type { Partition } from '../../../shared/metadata/table/partition-table.ts'
+import { isTiered } from '../../../shared/metadata/tier-config.ts'
+import { LOGS_MAX } from '../../../shared/protocol/rest/log-schemas.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { askStorage, type StorageAsker } from '../../node/storage-requests.ts'
+import type { LogReport, RecoveryCase } from './recovery-verdict.ts'
+
+/** A storage node that hangs holds up no election for longer. */
+const TIMEOUT_MS = 2_000
+
+export type ReportedPartition = TopicPartition & RecoveryCase & { readonly isAwaited: boolean }
+
+type BrokerAnswer = {
+  readonly brokerId: number
+  readonly brokerEpoch: number
+  /** False: its logs are about to follow the recovered metadata, and may still grow or be set aside. */
+  isSettled: boolean
+  isBlank: boolean
+  /** By `topic-partition`. */
+  readonly reports: Map<string, LogReport>
+}
+
+export function nameOf({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`
+}
+
+/**
+ * Asks the live brokers for their logs of these partitions: the replicas, and all others if a partition waits after a recovery. Those
+ * that no longer exist are left out.
+ */
+export async function reportsOn(
+  context: StorageAsker,
+  places: readonly TopicPartition[],
+  timeoutMs = TIMEOUT_MS,
+): Promise<ReportedPartition[]> {
+  const { image: before } = context.metadata
+  const live = before.brokers().filter(({ brokerId }) => before.isActive(brokerId))
+  const asked = live.map(({ brokerId, brokerEpoch }) => {
+    const wanted = places.filter(place => {
+      const partition = partitionAt(before, place)
+      return (
+        partition !== null && (partition.replicas.includes(brokerId) || awaitsReplicas(before, partition))
+      )
+    })
+    return askBroker(context, { brokerId, brokerEpoch }, wanted, timeoutMs)
+  })
+  const all = await Promise.all(asked)
+  const { image } = context.metadata
+  // A process that has started since may have another disk.
+  const answers = all.flatMap(one =>
+    one && image.broker(one.brokerId)?.brokerEpoch === one.brokerEpoch ? [one] : [],
+  )
+  const absent = absentBrokers(image, answers)
+  return places.flatMap(place => caseOf(image, place, answers, absent))
+}
+
+/** Returns the brokers that may have a log of any partition, and those of them that have started without their volume. */
+function absentBrokers(
+  image: Image,
+  answers: readonly BrokerAnswer[],
+): Pick<RecoveryCase, 'silent' | 'blank'> {
+  const isSettled = (id: number): boolean => answers.some(one => one.brokerId === id && one.isSettled)
+  const silent = image
+    .brokers()
+    .filter(broker => broker.incarnationId !== null && !isSettled(broker.brokerId))
+    .filter(broker => image.isActive(broker.brokerId) || isFromSnapshot(image.cluster, broker))
+    .map(({ brokerId }) => brokerId)
+  const blank = answers
+    .filter(({ brokerId, isBlank }) => isBlank && image.broker(brokerId)!.missingDisks !== undefined)
+    .map(({ brokerId }) => brokerId)
+  return { silent, blank }
+}
+
+function caseOf(
+  image: Image,
+  place: TopicPartition,
+  answers: readonly BrokerAnswer[],
+  absent: Pick<RecoveryCase, 'silent' | 'blank'>,
+): ReportedPartition[] {
+  const partition = partitionAt(image, place)
+  if (partition === null) return []
+  const { replicas, topicId, id } = partition
+  const isAwaited = awaitsReplicas(image, partition)
+  const reports = answers
+    .flatMap(({ reports }) => reports.get(nameOf(place)) ?? [])
+    .map(({ log, kept, ...report }) => {
+      const isReplica = replicas.includes(report.brokerId)
+      // The broker may not have heard yet of the move that takes a log back, or of one that makes it a kept log.
+      const other = isAwaited ? (kept ?? (isReplica ? undefined : log)) : undefined
+      return { ...report, ...(isReplica && log && { log }), ...(other && { kept: other }) }
+    })
+  const hasTold = (brokerId: number): boolean =>
+    reports.some(one => one.brokerId === brokerId && one.log !== undefined) &&
+    answers.some(one => one.brokerId === brokerId && one.isSettled)
+  const silent = [...new Set([...replicas.filter(one => !hasTold(one)), ...absent.silent])]
+  const tier = isTiered(image.topicById(topicId)!.config) ? image.tierOf(topicId, id) : null
+  return [{ ...place, replicas, tier, silent, blank: absent.blank, reports, isAwaited }]
+}
+
+export function partitionAt(image: Image, { topic, partition }: TopicPartition): Partition | null {
+  const row = image.topic(topic)?.rows[partition]
+  return row === undefined ? null : image.partition(row)
+}
+
+/** Null: it has not answered for all of them. */
+async function askBroker(
+  context: StorageAsker,
+  broker: Pick<BrokerAnswer, 'brokerId' | 'brokerEpoch'>,
+  places: readonly TopicPartition[],
+  timeoutMs: number,
+): Promise<BrokerAnswer | null> {
+  const { brokerId } = broker
+  const all: BrokerAnswer = { ...broker, isSettled: true, isBlank: false, reports: new Map() }
+  for (let i = 0; i < places.length; i += LOGS_MAX) {
+    const partitions = places.slice(i, i + LOGS_MAX).map(({ topic, partition }) => ({ topic, partition }))
+    const request = requestOf(routes.logEnds, { body: { partitions } })
+    const answer = await askStorage(context, brokerId, request, timeoutMs).catch(() => null)
+    // A broker of another make may answer anything.
+    if (!Array.isArray(answer?.logs)) return null
+    const { logs, traces } = answer
+    if (traces !== undefined)
+      all.isSettled &&= traces.recoveredAt === (context.metadata.image.cluster.recoveredAt ?? 0)
+    all.isBlank ||= traces?.isBlank === true
+    for (const { topic, partition, ...trace } of traces?.partitions ?? [])
+      all.reports.set(nameOf({ topic, partition }), { ...trace, brokerId })
+    for (const { end, epoch, ...place } of logs)
+      all.reports.set(nameOf(place), { ...all.reports.get(nameOf(place)), brokerId, log: { end, epoch } })
+  }
+  return all
+}
