@@ -11,12 +11,17 @@ import { isUploaded, write } from './scene.ts'
 /** Records of such a topic are uploaded within seconds, and stay on the disks. */
 export const ON_DISKS = { ...EVICTING, 'local.retention.ms': '-2', 'segment.ms': '500' }
 
-/** Starts processes whose bucket is a folder, with the tiered topic x on all brokers. */
-export async function startInFolder(config: Record<string, string>, brokers = 1, args: string[] = []) {
+/** Starts processes whose bucket is a folder, with the tiered topic x on the first `replicas` brokers. */
+export async function startInFolder(
+  config: Record<string, string>,
+  brokers = 1,
+  args: string[] = [],
+  replicas = brokers,
+) {
   const cluster = await startKafkaCluster(brokers, args, 1, undefined, async ({ home, storage }) => {
     for (const node of storage) node.env = { TIER_DIR: join(home, 'tier') }
   })
-  const assignments = [cluster.storage.map(({ entry }) => entry.id)]
+  const assignments = [cluster.storage.slice(0, replicas).map(({ entry }) => entry.id)]
   await createTopic(cluster, 'x', { assignments, config })
   const tier = join(cluster.home, 'tier')
   const stop = (nodes = cluster.all) => Promise.all(nodes.map(node => node.end('SIGKILL')))
@@ -36,12 +41,14 @@ export async function startInFolder(config: Record<string, string>, brokers = 1,
   async function clone(snapshots: (() => void)[], ...flags: string[]): Promise<string> {
     await stop()
     for (const putBack of snapshots) putBack()
-    // A copy of the metadata on a broker would be taken if it is newer.
-    for (const { folder } of cluster.storage) rmSync(join(folder, 'metadata-copy'), { force: true })
-    const folders = cluster.all.map(({ folder }) => folder)
-    const { code, out, err } = await runCommand(['clone', ...folders, '--name', 'drill', '--yes', ...flags])
-    assert.equal(code, 0, err)
-    return out
+    // Each as on a machine of its own: the copy of the metadata on a broker would be taken if it is newer.
+    let said = ''
+    for (const { folder } of cluster.all) {
+      const { code, out, err } = await runCommand(['clone', folder, '--name', 'drill', '--yes', ...flags])
+      assert.equal(code, 0, err)
+      said += out
+    }
+    return said
   }
 
   return Object.assign(cluster, {
@@ -61,6 +68,7 @@ export async function startInFolder(config: Record<string, string>, brokers = 1,
         .sort((a, b) => a.split('/').at(-1)!.localeCompare(b.split('/').at(-1)!))
         .map(path => join(bucket, path)),
     async snapshot(name = 'snapshot', nodes = cluster.all): Promise<() => void> {
+      await until('the brokers have saved their metadata', () => haveSavedMetadata(cluster))
       await stop()
       const putBack = saved(name, nodes)
       await cluster.startAll()
@@ -73,4 +81,15 @@ export async function startInFolder(config: Record<string, string>, brokers = 1,
       return out
     },
   })
+}
+
+async function haveSavedMetadata({
+  storage,
+}: Awaited<ReturnType<typeof startKafkaCluster>>): Promise<boolean> {
+  const statuses = await Promise.all(
+    storage.map(async node => (await fetch(`${node.url}/api/v1/storage/status`)).json() as any),
+  )
+  return statuses.every(
+    ({ metadataVersion, savedMetadataVersion }) => savedMetadataVersion === metadataVersion,
+  )
 }

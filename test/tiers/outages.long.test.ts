@@ -47,6 +47,21 @@ test('an outage is reported with its cause, and not as a loss', async () => {
   assert.deepEqual(await until('it is read', () => read(cluster).catch(() => null)), [0])
 })
 
+test('explain: in an outage, evicted records are not called served, although nobody has tried to read them', async () => {
+  await using cluster = await startTiered([1])
+  await write(cluster, [0])
+  await cluster.evict()
+  const verdictIs = (pattern: RegExp) =>
+    cluster.inTime(`the verdict is ${pattern}`, async () =>
+      pattern.test((await cluster.read('/explain')).body.verdict),
+    )
+  cluster.bucket.isDown = true
+  await verdictIs(/^1 partition cannot be read from its start$/)
+  await findingOf(cluster, /TIER_UNREADABLE.*x-0.*the bucket is down/)
+  cluster.bucket.isDown = false
+  await verdictIs(/^Everything is served$/)
+})
+
 test('searches by time ask for all partitions at once, and hold no memory that a fetch needs', async () => {
   await using cluster = await startTiered([1], {}, { memory: '256MiB' })
   await createTopic(cluster, 'live')

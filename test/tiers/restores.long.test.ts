@@ -123,7 +123,7 @@ test('a snapshot whose metadata is older than its disks has all that the disks h
   assert.deepEqual(await readSoon(cluster), [0, 1, 2, 30])
 })
 
-test('a snapshot whose metadata is newer than its disks ends with the disks, also for a new replica', async () => {
+test('a snapshot whose metadata is newer than its disks has all that the metadata names, also at a new replica', async () => {
   await using cluster = await startInFolder({ ...EVICTING, 'min.insync.replicas': '1' }, 2)
   await cluster.upload(0)
   await allEvicted(cluster, 'x')
@@ -131,7 +131,7 @@ test('a snapshot whose metadata is newer than its disks ends with the disks, als
   await cluster.upload(1, 2)
   const metadata = await cluster.snapshot('late', cluster.metadata)
   await cluster.restore([metadata, disks])
-  assert.deepEqual([await readSoon(cluster), (await logOf(cluster)).endOffset], [[0], 1])
+  assert.deepEqual([await readSoon(cluster), (await logOf(cluster)).endOffset], [[0, 1, 2], 3])
 
   const [first, second] = cluster.storage
   await until(
@@ -145,7 +145,7 @@ test('a snapshot whose metadata is newer than its disks ends with the disks, als
   await first!.end('SIGTERM')
   await ledBy(cluster, 102, 1)
   await cluster.upload(10)
-  assert.deepEqual(await readSoon(cluster), [0, 10])
+  assert.deepEqual(await readSoon(cluster), [0, 1, 2, 10])
 })
 
 test('objects that a clone has adopted are not newer ones, and outlast --delete-newer', async () => {
@@ -218,6 +218,8 @@ for (const isPutBack of [true, false])
     const said = await cluster.dmq('recover', cluster.metadata[0]!.folder, '--without-copies', '--yes')
     assert.match(said, /Nothing is deleted in the bucket until you run dmq tier claim/)
     await cluster.startAll()
+    await findingOf(cluster, /broker 101 has started with an empty data directory/)
+    await cluster.dmq('leader', 'elect', 'x-0', '--unclean')
     await findingOf(cluster, /TIER_WAITS.*in x-0: it waits for its last object.*"BROKEN"/)
     assert.match(await cluster.dmq('explain', 'partition', 'x-0'), /no records are written or read in x-0/)
     assert.match(await cluster.dmq('topic', 'damage', 'x-0'), /x-0 is not served: .* damage x-0 --give-up/)

@@ -22,11 +22,12 @@ import {
   paused,
   unwrittenLetters,
 } from './explain-queue.ts'
-import { type Finding, finding } from './finding.ts'
+import { type Finding, type FindingCode, finding } from './finding.ts'
 import { sharedHosts } from './host-findings.ts'
 import { listenerFindings } from './listener-findings.ts'
 import { whyDiskMissing } from './missing-disk.ts'
 import { joins, missingVoters } from './missing-voters.ts'
+import { type RecoveryVerdicts, recordsMissing } from './restore-findings.ts'
 import { storageFindings } from './storage-findings.ts'
 import { strangerFindings } from './stranger-findings.ts'
 import { keptObjects } from './tier-findings.ts'
@@ -41,6 +42,14 @@ const LAG_MS = 60_000
 const QUEUE_LAG_MS = 15 * 60_000
 const FINDINGS_MAX = 50
 const ORDER: readonly State[] = ['BROKEN', 'AT_RISK', 'MOVING', 'SERVED']
+
+/** Findings of a broker that keep consumers from some of its records. */
+const NOT_SERVED: readonly FindingCode[] = [
+  'RECORDS_DAMAGED',
+  'TIER_WAITS',
+  'TIER_UNREADABLE',
+  'TRANSACTION_LOST',
+]
 
 export type Ranked = Finding & Pick<RankedFinding, 'state' | 'about'>
 
@@ -58,6 +67,8 @@ export type ClusterFacts = {
   /** As the controller sees them, if it has answered. */
   readonly brokers: readonly BrokerView[]
   readonly round: Round
+  /** Of the first partitions that wait after a recovery or a restore. */
+  readonly recoveries?: RecoveryVerdicts
 }
 
 export type Verdict = {
@@ -71,6 +82,7 @@ export type Verdict = {
 export function explainCluster(facts: ClusterFacts): Verdict {
   const findings = [
     ...partitionsWith('leaderless', facts),
+    ...missingRecords(facts),
     ...partitionsWith('underMinIsr', facts),
     ...refusedStrangers(facts),
     ...quorumFindings(facts),
@@ -85,11 +97,18 @@ export function explainCluster(facts: ClusterFacts): Verdict {
   ].sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state))
   const [worst] = findings
   if (worst === undefined) return { state: 'SERVED', verdict: 'Everything is served', since: null, findings }
-  const { state, what, since = null } = worst
+  // Nobody knows whether a leader that has fallen silent still serves its partitions.
+  const silentLeader = findings.find(
+    ({ code, about }) => code === 'BROKER_LATE' && facts.image.countsOf(Number(about.name)).leaders > 0,
+  )
+  const { state, what, since = null } = worst.state === 'BROKEN' ? worst : (silentLeader ?? worst)
   const late = findings.filter(({ code }) => code === 'LAGS').length
-  const fact = worst.code === 'LAGS' && late > 1 ? `${late} groups lag` : what.split(': ')[0]!
+  const fact =
+    worst.code === 'LAGS' && silentLeader === undefined && late > 1
+      ? `${late} groups lag`
+      : what.split(': ')[0]!
   const verdict =
-    state === 'BROKEN'
+    state === 'BROKEN' || silentLeader !== undefined
       ? `${fact[0]!.toUpperCase()}${fact.slice(1)}`
       : `Everything is served, ${state === 'MOVING' ? 'while' : 'but'} ${fact}`
   return { state, verdict, since, findings: findings.slice(0, FINDINGS_MAX) }
@@ -111,7 +130,7 @@ const TOLD = {
 } as const
 
 /** Counts the partitions with a trouble, and explains one of them. */
-function partitionsWith(trouble: Trouble, { image, history }: ClusterFacts): Ranked[] {
+function partitionsWith(trouble: Trouble, { image, history, recoveries }: ClusterFacts): Ranked[] {
   const { all, examples } = troublesOf(image)
   const count = all[trouble]
   if (count === 0) return []
@@ -120,10 +139,20 @@ function partitionsWith(trouble: Trouble, { image, history }: ClusterFacts): Ran
   const names = places.map(({ topic, partition }) => `${topic.name}-${partition.id}`).join(', ')
   const more = count > places.length ? ` and ${count - places.length} more` : ''
   const what = `${counted(count, 'partition')} ${count === 1 ? one : many}: ${names}${more}`
-  const because = explainPartition(image, history, places[0]!).slice(0, 1)
+  const recovery = recoveries?.get(`${places[0]!.topic.name}-${places[0]!.partition.id}`)
+  const because = explainPartition(image, history, places[0]!, { recovery }).slice(0, 1)
   const { since, version, remedy } = firstIn(because)
   const told = { ...(since && { since }), ...(version && { version }), ...(remedy && { remedy }) }
   return [ranked(state, 'topic', places[0]!.topic.name, finding(code, what, { ...told, because }))]
+}
+
+/** The first partition without a leader is explained with their count. */
+function missingRecords({ image, recoveries = new Map() }: ClusterFacts): Ranked[] {
+  return [...recoveries].slice(1).flatMap(([name, verdict]) => {
+    if (verdict.kind !== 'missing') return []
+    const topic = name.slice(0, name.lastIndexOf('-'))
+    return ranked('BROKEN', 'topic', topic, recordsMissing(name, verdict, image.cluster.recoveredAt!))
+  })
 }
 
 /** Returns the first time and remedy in a chain of causes. */
@@ -232,7 +261,7 @@ function brokerFindings({ image, history, brokers, round, quorum }: ClusterFacts
       ...(isSilent ? [about(finding('BROKER_LATE', `broker ${brokerId} does not answer`, { remedy }))] : []),
       ...[whyDiskMissing(image, broker)].flatMap(found => (found === null ? [] : [about(found)])),
       ...storageFindings(broker, storageHealthIn(health ?? undefined)).map(found =>
-        about(found, ['RECORDS_DAMAGED', 'TIER_WAITS'].includes(found.code) ? 'BROKEN' : 'AT_RISK'),
+        about(found, NOT_SERVED.includes(found.code) ? 'BROKEN' : 'AT_RISK'),
       ),
       ...listenerFindings(broker, active).map(found => about(found)),
     ]

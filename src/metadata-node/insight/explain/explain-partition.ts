@@ -4,6 +4,7 @@ import type { MinIsr } from '../../../shared/metadata/min-isr.ts'
 import { isMoving, isWaiting } from '../../../shared/metadata/reassignment.ts'
 import { bitOf, countOf, type Reassignment } from '../../../shared/metadata/replication.ts'
 import type { CompactionDelayView } from '../../../shared/protocol/rest/storage-health.ts'
+import type { RecoveryVerdict } from '../../controller/brokers/recovery-verdict.ts'
 import type { History } from '../../history/history.ts'
 import { isrOf, list } from '../../history/sentence.ts'
 import { whyAway } from './away.ts'
@@ -13,17 +14,21 @@ import { sharedHost } from './host-findings.ts'
 import { whyNobodyLeads } from './no-leader.ts'
 import { originOf } from './past.ts'
 import { whyNotInSync } from './replica.ts'
-import { compactionDelayed, recordsDamaged, whyCannotWrite } from './storage-findings.ts'
+import {
+  compactionDelayed,
+  lostTransaction,
+  recordsDamaged,
+  type Undecided,
+  whyCannotWrite,
+} from './storage-findings.ts'
 import { whyNotAdopted } from './tier-findings.ts'
 
-/** A transaction whose outcome nobody knows, as the leader of its partition tells. */
-export type Undecided = { readonly producerId: number; readonly firstOffset: number }
-
-/** What only the leader of a partition knows. */
+/** What only the leader of a partition knows, or the brokers while it waits for one. */
 export type AtLeader = {
   readonly lostTransactions?: readonly Undecided[]
   readonly isDamaged?: boolean
   readonly compactionDelay?: CompactionDelayView
+  readonly recovery?: RecoveryVerdict | undefined
 }
 
 /** Explains everything that is not as it should be with a partition, or says that all is well. */
@@ -31,13 +36,13 @@ export function explainPartition(
   image: Image,
   history: History,
   place: TopicPartition,
-  { lostTransactions = [], isDamaged = false, compactionDelay }: AtLeader = {},
+  { lostTransactions = [], isDamaged = false, compactionDelay, recovery }: AtLeader = {},
 ): Finding[] {
   const one = caseOf(image, history, place)
   const { partition, name } = one
   const { leader } = partition
   const findings = [
-    ...(partition.leader === null ? [whyNobodyLeads(one)] : shortOfReplicas(one)),
+    ...(partition.leader === null ? [whyNobodyLeads(one, recovery)] : shortOfReplicas(one)),
     ...[leader === null ? null : whyCannotWrite(image.broker(leader)!), whyNotAdopted(image, place)].filter(
       found => found !== null,
     ),
@@ -86,17 +91,6 @@ function shortOfReplicas(one: Case): Finding[] {
       { ...originOf(past.isrBelow(minIsr)), because: why },
     ),
   ]
-}
-
-/** `name`: of the partition, such as `orders-3`. */
-export function lostTransaction(name: string, { producerId, firstOffset }: Undecided): Finding {
-  return finding(
-    'TRANSACTION_LOST',
-    `nobody knows how the transaction of producer ${producerId} from offset ${firstOffset} of ${name} has ended: read_committed consumers wait behind it`,
-    {
-      remedy: `find out whether its records should count; then dmq transaction resolve ${name} ${firstOffset} --commit, or --abort`,
-    },
-  )
 }
 
 function ledByAnother(one: Case): Finding[] {

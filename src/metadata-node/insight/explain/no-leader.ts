@@ -1,6 +1,7 @@
 import { waitsForDisk } from '../../../shared/metadata/missing-disks.ts'
 import { awaitsReplicas } from '../../../shared/metadata/recovery.ts'
 import { uncleanElectionAllowed } from '../../../shared/metadata/topic-config.ts'
+import type { RecoveryVerdict } from '../../controller/brokers/recovery-verdict.ts'
 import { elrOf } from '../../history/sentence.ts'
 import { whyAway } from './away.ts'
 import { type Case, isEligible } from './case.ts'
@@ -8,11 +9,13 @@ import { type Finding, finding } from './finding.ts'
 import { diskRemedy } from './missing-disk.ts'
 import { originOf } from './past.ts'
 import { whyLeft } from './replica.ts'
+import { whyItWaits } from './restore-findings.ts'
 
 /** Explains why a partition has no leader: which replicas could lead, and what keeps each from it. */
-export function whyNobodyLeads(one: Case): Finding {
+export function whyNobodyLeads(one: Case, recovery?: RecoveryVerdict): Finding {
   const { image, partition, past, name, topic } = one
-  if (awaitsReplicas(image, partition)) return whyItWaits(one)
+  if (awaitsReplicas(image, partition))
+    return whyItWaits(one, recovery ?? { kind: 'waits', silent: partition.replicas, blank: [] })
 
   const { lastKnownLeader, replicas, modifiedAt } = partition
   const cause = past.leaderSince(lastKnownLeader)
@@ -32,17 +35,6 @@ export function whyNobodyLeads(one: Case): Finding {
     ...origin,
     remedy: remedyOf(one),
     because: [...replicaCauses, ...unclean],
-  })
-}
-
-function whyItWaits({ image, history, partition, name }: Case): Finding {
-  const away = partition.replicas.filter(id => !image.isActive(id))
-  const what = `${name} has no leader since the metadata was recovered: one is chosen when all its replicas have told how far their logs go`
-  if (away.length === 0) return finding('NO_LEADER', what, { since: partition.modifiedAt })
-  return finding('NO_LEADER', what, {
-    since: partition.modifiedAt,
-    remedy: `start broker ${away.join(' and ')}; dmq leader elect ${name} --unclean gives up what only others hold`,
-    because: away.map(id => whyAway(image, history, id)).filter(each => each !== null),
   })
 }
 

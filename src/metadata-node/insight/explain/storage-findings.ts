@@ -4,7 +4,8 @@ import { timeText } from '../../../shared/base/time-text.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { CompactionDelayView, StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
 import { type Finding, finding } from './finding.ts'
-import { lostInBucket, objectsStay, tierFails, waitsForBucket } from './tier-findings.ts'
+import { keptLogs } from './restore-findings.ts'
+import { lostInBucket, objectsStay, outOfReach, tierFails, waitsForBucket } from './tier-findings.ts'
 
 /** A disk that is full later than this is no finding. */
 const FILLS_MS = 3 * 24 * 3_600_000
@@ -33,6 +34,9 @@ export function storageFindings(broker: Broker, health: StorageHealth | null): F
     filling !== undefined && filling.fullInMs < FILLS_MS ? diskFills(brokerId, filling) : null,
     ...(damaged === undefined ? [] : damageFindings(brokerId, damaged)),
     health?.waitsForBucket === undefined ? null : waitsForBucket(health.waitsForBucket),
+    health?.outOfReach === undefined ? null : outOfReach(health.outOfReach),
+    health?.keptLogs === undefined ? null : keptLogs(brokerId, health.keptLogs),
+    ...(health?.lostTransactions ?? []).map(one => lostTransaction(one.partition, one)),
     tier === undefined ? null : tierFails(brokerId, tier),
     undeleted === undefined ? null : objectsStay(brokerId, undeleted),
     expiresAt === undefined
@@ -100,4 +104,18 @@ export function compactionDelayed(
   const remedy = Object.hasOwn(REMEDIES, kind) ? { remedy: REMEDIES[kind]! } : {}
   const what = `${name} keeps records on broker ${brokerId} that compaction is due to remove: ${reason}`
   return finding('COMPACTION_DELAYED', what, { since: Math.round(since), ...remedy })
+}
+
+/** A transaction whose outcome nobody knows, as the leader of its partition tells. */
+export type Undecided = { readonly producerId: number; readonly firstOffset: number }
+
+/** `name`: of the partition, such as `orders-3`. */
+export function lostTransaction(name: string, { producerId, firstOffset }: Undecided): Finding {
+  return finding(
+    'TRANSACTION_LOST',
+    `nobody knows how the transaction of producer ${producerId} from offset ${firstOffset} of ${name} has ended: read_committed consumers wait behind it`,
+    {
+      remedy: `find out whether its records should count; then dmq transaction resolve ${name} ${firstOffset} --commit, or --abort`,
+    },
+  )
 }

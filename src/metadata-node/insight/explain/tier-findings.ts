@@ -75,6 +75,19 @@ export function waitsForBucket({
   })
 }
 
+export function outOfReach({
+  count,
+  partitions,
+  reason,
+  since,
+}: NonNullable<StorageHealth['outOfReach']>): Finding {
+  const what = `${counted(count, 'partition')} cannot be read from ${count === 1 ? 'its' : 'their'} start: only the bucket has the first records of ${someOf(partitions, count)}, and ${reason}`
+  return finding('TIER_UNREADABLE', what, {
+    since: Math.round(since),
+    remedy: 'the records on the disks are served, and the broker tries again by itself',
+  })
+}
+
 /** Null: the partition does not wait for that. */
 export function whyNotAdopted(image: Image, { topic, partition }: TopicPartition): Finding | null {
   const row = image.tierOf(topic.id, partition.id)

@@ -11,6 +11,7 @@ import type { ServersView } from '../../../shared/protocol/rest/server-schemas.t
 import type { Leadership } from '../../consensus/consensus.ts'
 import { Elections } from '../elections.ts'
 import { explainCluster } from '../explain/explain-cluster.ts'
+import { type RecoveryVerdicts, recoveryVerdicts } from '../explain/restore-findings.ts'
 import { troublesOf } from '../explain/troubles.ts'
 import { storageNodesOf } from '../figures/storage-nodes.ts'
 import { Survey } from '../figures/survey.ts'
@@ -25,6 +26,8 @@ const SHARED_MS = 500
 /** A controller that hangs holds up no overview for longer. */
 const CONTROLLER_MS = 400
 const ELECTIONS_SHOWN = 20
+/** The brokers are asked about so many partitions that wait after a restore. */
+const RECOVERIES_SHOWN = 50
 
 type AtController = {
   readonly quorum: QuorumOverview
@@ -108,7 +111,7 @@ export class Lookout {
 
   async #look(): Promise<Overview> {
     const context = this.#context
-    const told = await this.#askController()
+    const [told, recoveries] = await Promise.all([this.#askController(), this.#recoveries()])
     const { image, history } = context.metadata
     const own = quorumOverview(context)
     const quorum = told?.quorum.term === own.term && own.controllerId !== null ? told.quorum : own
@@ -134,6 +137,7 @@ export class Lookout {
         waitsFor: context.waitsFor?.() ?? null,
         brokers,
         round,
+        recoveries,
       }) as Omit<ClusterFindings, 'version'>),
       time,
       clusterId: context.consensus.status().clusterId,
@@ -151,6 +155,21 @@ export class Lookout {
         waitingToMove: image.moves.waiting.size,
       },
     }
+  }
+
+  async #recoveries(): Promise<RecoveryVerdicts> {
+    const { image } = this.#context.metadata
+    if (image.cluster.recoveredAt === undefined || troublesOf(image).all.leaderless === 0) return new Map()
+    const first = troublesOf(image)
+      .examples.leaderless.slice(0, 1)
+      .map(row => image.named(row))
+    const places = [...first, ...image.partitionsWithoutLeader(RECOVERIES_SHOWN)].map(
+      ({ topic, partition }) => ({
+        topic: topic.name,
+        partition: partition.id,
+      }),
+    )
+    return recoveryVerdicts(this.#context, places, CONTROLLER_MS)
   }
 
   /** Null: this node is the controller, or gets no answer from it. */

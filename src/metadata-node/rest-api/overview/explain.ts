@@ -7,8 +7,10 @@ import { storageHealthIn } from '../../../shared/protocol/rest/storage-health.ts
 import { drainProgress } from '../../controller/moves/drain-progress.ts'
 import { explainBroker } from '../../insight/explain/explain-broker.ts'
 import { explainGroup } from '../../insight/explain/explain-group.ts'
-import { explainPartition, lostTransaction } from '../../insight/explain/explain-partition.ts'
+import { explainPartition } from '../../insight/explain/explain-partition.ts'
 import { removalEntry } from '../../insight/explain/past.ts'
+import { recoveryVerdicts } from '../../insight/explain/restore-findings.ts'
+import { lostTransaction } from '../../insight/explain/storage-findings.ts'
 import { groupWithLag } from '../clients/consumer-groups.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { findingsOfQueue } from '../queues/explain-queue.ts'
@@ -47,10 +49,11 @@ export const handleExplainPartition = metadataEndpoint(
     await awaitFreshness(context, query)
     const named = { topic: params.topic, partition: params.id }
     const [atLeader] = await logsOf(context, [named])
+    const [recovery] = (await recoveryVerdicts(context, [named])).values()
     const { image, history } = context.metadata
     return {
       version: image.version,
-      findings: explainPartition(image, history, knownPartition(context, params), atLeader),
+      findings: explainPartition(image, history, knownPartition(context, params), { ...atLeader, recovery }),
     }
   },
 )
