@@ -13,7 +13,7 @@ export type FollowedLogsParts = {
   readonly brokerId: number
   /** The stored logs of the machine, by partition. */
   readonly logs: Map<string, StoredLog>
-  /** Logs that are set aside. They belong to no replica, and are not followed. */
+  /** Logs that are set aside. They belong to no replica, and so are not among {@link logs}. */
   readonly keptLogs: KeptLogs
   /** True if the process has metadata with its own registration. */
   readonly isRegistered: () => boolean
@@ -25,10 +25,12 @@ export type FollowedLogsParts = {
 export async function followLogs(records: Records, parts: FollowedLogsParts): Promise<void> {
   const { brokerId, logs, check } = parts
   const found = new Map<string, StoredLog>()
+  const kept = new Map<PartitionLog, StoredLog>()
   for (const log of records.logs) {
-    if (parts.keptLogs.all.has(log)) continue
-    const { key, stored } = followed(log, found, parts)
-    await readInto(stored, log, logs.get(key))
+    const isKept = parts.keptLogs.all.has(log)
+    const { key, stored } = followed(log, isKept ? new Map() : found, parts)
+    await readInto(stored, log, isKept ? undefined : logs.get(key))
+    if (isKept) kept.set(log, stored)
   }
 
   for (const [key, before] of logs)
@@ -37,7 +39,7 @@ export async function followLogs(records: Records, parts: FollowedLogsParts): Pr
     )
   logs.clear()
   for (const [key, stored] of found) logs.set(key, stored)
-  followWholeLogs(records, parts)
+  followWholeLogs(records, kept, parts)
 }
 
 /** `before`: contents as the last process knew them. They stand for records that are damaged now. */
@@ -54,19 +56,34 @@ async function readInto(stored: StoredLog, log: PartitionLog, before = new Store
     }
 }
 
-function followWholeLogs(records: Records, parts: FollowedLogsParts): void {
+function followWholeLogs(
+  records: Records,
+  kept: Map<PartitionLog, StoredLog>,
+  parts: FollowedLogsParts,
+): void {
   const { brokerId, logs, keptLogs, check, isRegistered } = parts
   const { create, delete: remove } = records
   records.create = (topicId, partition) => {
     const log = create.call(records, topicId, partition)
+    // The log of an earlier replica may still wait for its deletion.
+    if (logs.get(keyOfLog(log))?.real) logs.delete(keyOfLog(log))
     followed(log, logs, parts)
     return log
   }
 
-  const { add } = keptLogs
+  const { add, takeBack } = keptLogs
   keptLogs.add = log => {
-    if (logs.get(keyOfLog(log))?.real === log) logs.delete(keyOfLog(log))
+    const stored = logs.get(keyOfLog(log))
+    if (stored?.real === log) {
+      kept.set(log, stored)
+      logs.delete(keyOfLog(log))
+    }
     add.call(keptLogs, log)
+  }
+  keptLogs.takeBack = log => {
+    const stored = kept.get(log)
+    if (stored !== undefined) logs.set(keyOfLog(log), stored)
+    takeBack.call(keptLogs, log)
   }
 
   records.delete = log => {

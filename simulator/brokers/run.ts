@@ -214,17 +214,17 @@ export class BrokerRun extends Run {
     await this.until(() => online().length === this.world.machines.length, 20_000, 'all brokers are ONLINE')
   }
 
-  /** Creates a topic with three replicas, of which two must be in sync. */
-  createTopic(topicName: string, numPartitions: number, config = {}): Promise<void> {
+  /** Creates a topic of whose replicas two must be in sync. */
+  createTopic(topicName: string, numPartitions: number, config = {}, replicationFactor = 3): Promise<void> {
     const isTiered = !INTERNAL_TOPICS.has(topicName) && !('cleanup.policy' in config)
     const body = {
       topicName,
       numPartitions,
-      replicationFactor: 3,
+      replicationFactor,
       config: {
         ...config,
         ...(isTiered && this.brokerPlan.tier?.configFor(config)),
-        'min.insync.replicas': '2',
+        'min.insync.replicas': `${Math.min(2, replicationFactor)}`,
       },
     }
     return this.askUntil('POST', '/topics', body, image => image.topic(topicName) !== undefined)

@@ -165,6 +165,15 @@ export class RecordInvariants {
       )
   }
 
+  /** Returns the committed records of each partition that no unclean election is about to take back, with the epoch of the last such election. */
+  settled(): Map<string, { readonly records: readonly StoredRecord[]; readonly lossyEpoch: number }> {
+    const all = Array.from(this.#committed, ([key, committed]) => {
+      const records = committed.map(({ record }) => record)
+      return [key, { records, lossyEpoch: this.#trust.lossyEpoch(key) }] as const
+    })
+    return new Map(all.filter(([key, { lossyEpoch }]) => lossyEpoch <= (this.#settledEpochs.get(key) ?? -1)))
+  }
+
   /** Returns the committed records of a partition; null: an unclean election may have taken some back. */
   committedOf(key: string): readonly Committed[] | null {
     return this.#trust.lossyEpoch(key) < 0 ? this.#of(key) : null

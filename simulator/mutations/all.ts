@@ -15,6 +15,7 @@ import { QUEUES_BUGS } from './queues.ts'
 import { READS_BUGS } from './reads.ts'
 import { RECOVERY_BUGS } from './recovery.ts'
 import { REPLICATION_BUGS } from './replication.ts'
+import { RESTORE_BUGS } from './restores.ts'
 import { SCHEMAS_BUGS } from './schemas.ts'
 import { SNAPSHOTS_BUGS } from './snapshots.ts'
 import { TIERS_BUGS } from './tiers.ts'
@@ -42,5 +43,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...QUEUES_BUGS,
   ...CLONES_BUGS,
   ...TIERS_BUGS,
+  ...RESTORE_BUGS,
   ...ASSEMBLY_BUGS,
 ]

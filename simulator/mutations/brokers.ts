@@ -310,8 +310,8 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   mutation(
     'L24: replicas are deleted on the word of metadata that is older than the process',
     'src/storage-node/broker/replicas.ts',
-    'if (!serves || (row',
-    'if ((row',
+    'if (!serves || partition?.',
+    'if (partition?.',
   ),
   mutation(
     'a broker leads by the metadata that it finds on its disk',

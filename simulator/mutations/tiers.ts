@@ -69,7 +69,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'TIER',
     `${FOLDER}/sweeps.ts`,
     '  const first = await new SegmentTree',
-    `for await (const { key } of store.list(folderOf(ownFolderOf(clusterView)!, owner), row.number + 1)) await remove(key)
+    `yield* store.list(folderOf(ownFolderOf(clusterView)!, owner), row.number + 1)
   const first = await new SegmentTree`,
   ),
   mutation(
@@ -77,7 +77,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'TIER',
     LEADER,
     'await this.#commit(row, { ...row, start, ...totals })',
-    "await (await import('./sweeps.ts')).deleteExpired({ topicId: this.#held.topicId, partition: this.#held.id }, { ...row, start }, this.#parts, key => this.#parts.store.remove(key))\nawait this.#commit(row, { ...row, start, ...totals })",
+    "for await (const { key } of (await import('./sweeps.ts')).expiredObjects(ownerOf(this.#held), { ...row, start }, { ...this.#parts, keepsNewer: false })) await this.#parts.store.remove(key)\nawait this.#commit(row, { ...row, start, ...totals })",
   ),
   mutation(
     'the last segment is deleted too',

@@ -3,10 +3,13 @@ import { SegmentedLog } from '../../src/metadata-node/raft-log/segmented-log.ts'
 import { recoverOpened } from '../../src/server/offline/recover.ts'
 import { renameCluster } from '../../src/server/offline/rename-cluster.ts'
 import { cloneIdFrom } from '../../src/shared/base/clone-id.ts'
-import type { Image } from '../../src/shared/metadata/image.ts'
+import { Image } from '../../src/shared/metadata/image.ts'
+import { readImage, renderImage } from '../../src/shared/protocol/rest/metadata-json.ts'
+import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { type BrokerMachine, DATA_FOLDER } from '../brokers/broker-machine.ts'
 import type { BrokerRun } from '../brokers/run.ts'
-import type { ActingReplica, ReplicaObserver } from '../brokers/watched-replicas.ts'
+import type { ReplicaObserver } from '../brokers/watched-replicas.ts'
+import type { Answer } from '../brokers/wire.ts'
 import { BrokerWorld, type WorldObserver } from '../brokers/world.ts'
 import { CLIENT, KafkaClient } from '../clients/kafka-client.ts'
 import { hearing } from '../clones/hearing.ts'
@@ -14,12 +17,14 @@ import { Cluster, type ClusterObserver } from '../cluster/cluster.ts'
 import { violated } from '../invariants/violation.ts'
 import { ProcessLife } from '../world/process-life.ts'
 import { settled, Timeline } from '../world/timeline.ts'
-import type { BrokersSnapshot, VoterSnapshot } from './snapshot.ts'
+import type { Snapshots } from './snapshot.ts'
 
 /** Every restore has the same name, and so the same id. */
 const CLUSTER_ID = cloneIdFrom('d'.repeat(32))
 const WAIT_MS = 120_000
-const REQUEST_MS = 2_000
+const REQUEST_MS = 20_000
+const RESOLVE_MS = 5_000
+const AGAIN_MS = 100
 
 /** A cluster that `dmq clone` has made of snapshots. It has a timeline of its own, on which its original stands still. */
 export class RestoredCluster {
@@ -29,7 +34,7 @@ export class RestoredCluster {
   readonly #chance: Chance
   readonly #operator = { nodeId: CLIENT, life: new ProcessLife() }
 
-  constructor(run: BrokerRun, chance: Chance, startsAt: number, leads: (replica: ActingReplica) => void) {
+  constructor(run: BrokerRun, chance: Chance, startsAt: number, leads: (held: HeldPartition) => void) {
     this.#run = run
     this.#chance = chance
     this.timeline.now = startsAt
@@ -41,7 +46,15 @@ export class RestoredCluster {
     })
     const cluster = new Cluster(run.plan, this.timeline, chance.fork(), observer)
     const worldObserver = hearing<WorldObserver>({
-      replicas: hearing<ReplicaObserver>({ leads }),
+      replicas: hearing<ReplicaObserver>({
+        changed: held => {
+          try {
+            if (held.isLeader) leads(held)
+          } catch (error) {
+            failed(error)
+          }
+        },
+      }),
       controller: hearing({}),
       replication: () => hearing({}),
       brokers: () => hearing({}),
@@ -51,8 +64,8 @@ export class RestoredCluster {
     this.world = new BrokerWorld(cluster, run.brokerPlan, chance.fork(), worldObserver)
   }
 
-  /** Does to copies of the volumes what `dmq clone` does, and starts their nodes. */
-  async start({ id, uuid, device }: VoterSnapshot, { disks }: BrokersSnapshot): Promise<void> {
+  /** Does to copies of the volumes what `dmq clone` does, and starts the voter. Returns its metadata, which stays as it is. */
+  async clone({ voter: { id, uuid, device }, brokers: disks }: Snapshots): Promise<Image> {
     const { cluster, machines } = this.world
     const voter = cluster.machine(id)
     const time = voter.clock.epoch()
@@ -70,11 +83,25 @@ export class RestoredCluster {
     voter.voters = [id]
 
     for (const machine of machines) {
-      machine.copyFrom(disks.get(machine.id)!)
+      const { logs: _, ...snapshot } = disks.get(machine.id)!
+      machine.copyFrom(snapshot)
       await renameCluster({ disk: machine.disk, folder: DATA_FOLDER, time }, CLUSTER_ID)
     }
     cluster.start(voter)
-    for (const machine of machines) this.world.start(machine)
+    await this.until(() => this.image !== null, 'the first voter leads')
+    this.#resolveLostTransactions()
+    const copy = new Image()
+    readImage(copy, renderImage(this.image!))
+    return copy
+  }
+
+  /** Snapshots of different moments leave transactions without an outcome. The operator commits them, so that none hides a record. */
+  #resolveLostTransactions(): void {
+    for (const { process } of this.world.machines) {
+      const lost = process?.assembled?.coordinators.lostTransactions
+      for (const transaction of lost?.all ?? []) void lost!.decide(transaction, true)
+    }
+    this.timeline.after(RESOLVE_MS, () => this.#resolveLostTransactions())
   }
 
   get image(): Image | null {
@@ -91,23 +118,19 @@ export class RestoredCluster {
     this.world.start(machine)
   }
 
-  /** Sends a request to the controller until it succeeds. */
-  async post(path: string, body?: object): Promise<void> {
-    const request = {
-      method: 'POST',
-      path: `/api/v1/metadata${path}`,
-      ...(body && { body: JSON.stringify(body) }),
-    }
-    for (let status = 500; status >= 300; ) {
+  /** Sends a request to the controller until it succeeds. Returns the body of the response. */
+  async ask<Body>(method: string, path: string, body?: object): Promise<Body> {
+    const request = { method, path: `/api/v1/metadata${path}`, ...(body && { body: JSON.stringify(body) }) }
+    for (const end = this.timeline.now + WAIT_MS; ; await this.pass(AGAIN_MS)) {
       await this.until(() => this.world.controller !== null, 'there is a controller')
       const asked = this.world.wire.call(this.#operator, this.world.controller!.nodeId, request, REQUEST_MS)
-      status =
-        (
-          await this.finish(
-            asked.catch(() => null),
-            `${path} is answered`,
-          )
-        )?.status ?? 500
+      const answer: Answer | null = await this.finish(
+        asked.catch(() => null),
+        `${path} is answered`,
+      )
+      if (answer !== null && answer.status < 300) return answer.body as Body
+      if (this.timeline.now > end)
+        violated('R6', `${path} fails in a restored cluster: ${JSON.stringify(answer)}`)
     }
   }
 

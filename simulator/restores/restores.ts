@@ -1,207 +1,169 @@
 import type { Chance } from '../../harness/chance.ts'
-import { RECOVERIES_OUTLAST_MOVES, supports } from '../../src/shared/metadata/features.ts'
-import { countOf } from '../../src/shared/metadata/replication.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
 import type { BrokerRun } from '../brokers/run.ts'
-import type { ActingReplica } from '../brokers/watched-replicas.ts'
 import { KafkaClient } from '../clients/kafka-client.ts'
-import { Violation, violated } from '../invariants/violation.ts'
+import { RestoreInvariants } from '../invariants/restores.ts'
+import { violated } from '../invariants/violation.ts'
 import { tierSiteOf } from '../tiers/tier-site.ts'
 import type { VirtualBucket } from '../tiers/virtual-bucket.ts'
+import { giveUpMissing, startBrokers } from './first-start.ts'
 import { RestoredCluster } from './restored-cluster.ts'
-import { type BrokersSnapshot, brokersSnapshot, type VoterSnapshot, voterSnapshot } from './snapshot.ts'
-import { PLAIN_TWIN, readTwin, TIERED_TWIN, TwinWriter } from './twins.ts'
+import { checkTwins } from './restored-twins.ts'
+import { type Snapshots, takeSnapshots } from './snapshot.ts'
+import { ORIGINAL, PLAIN_TWIN, TIERED_TWIN, TWINS, TwinWriter } from './twins.ts'
 
-const ORIGINAL = 'original'
-const SKEW_MS = 1_500
-const AGAIN_MS = 200
+const SPREADS_MS = [0, 1_500, 6_000, 6_000]
 const UPLOAD_MS = 3_000
+const MOVE_MS = 1_500
+const READ_ATTEMPTS = 100
+/** They have so few replicas that a move can replace all of them. */
+const NOMADS = { 'tiered-nomad': {}, 'plain-nomad': { 'cleanup.policy': 'delete' } }
 
-type Snapshot = {
-  voter: VoterSnapshot
-  readonly brokers: BrokersSnapshot
-  /** The keys that the bucket had. Its versions bring them back. */
-  readonly keys: readonly string[]
-  /** What the twins must have, and the number of the first value that they cannot have. */
-  readonly committed: readonly string[]
-  readonly nextNumber: number
-}
-
-/** Takes a snapshot amid the faults. When the original has gone on to its end, restores it twice under one name. */
+/** Takes snapshots amid the faults, each volume at its own moment. When the original has gone on to its end, restores them twice under one name. */
 export class Restores {
   readonly #run: BrokerRun
   readonly #chance: Chance
   readonly #bucket: VirtualBucket
-  readonly #writer: TwinWriter
-  #snapshot: Snapshot | null = null
+  readonly #writer: TwinWriter | null
+  readonly #spreadMs: number
+  #snapshots: Snapshots | null = null
   #isCalm = false
 
-  constructor(run: BrokerRun, chance: Chance, bucket: VirtualBucket) {
+  constructor(
+    run: BrokerRun,
+    chance: Chance,
+    bucket: VirtualBucket,
+    { hasClients }: { hasClients: boolean },
+  ) {
     this.#run = run
     this.#chance = chance
     this.#bucket = bucket
+    this.#spreadMs = chance.pick(SPREADS_MS)
     const client = new KafkaClient({ id: 0, world: run.world, chance: chance.fork(), trace: run.trace })
-    this.#writer = new TwinWriter(client, chance.fork(), ORIGINAL)
+    this.#writer = hasClients ? new TwinWriter(client, chance.fork(), ORIGINAL) : null
   }
 
   async prepare(): Promise<void> {
-    await this.#run.createTopic(TIERED_TWIN, 1)
-    await this.#run.createTopic(PLAIN_TWIN, 1, { 'cleanup.policy': 'delete' })
+    const run = this.#run
+    if (this.#writer !== null) {
+      await run.createTopic(TIERED_TWIN, 1)
+      await run.createTopic(PLAIN_TWIN, 1, { 'cleanup.policy': 'delete' })
+    }
+    for (const [name, config] of Object.entries(NOMADS))
+      await run.createTopic(name, 1, config, run.brokerPlan.careful ? 2 : 1)
   }
 
   start(): void {
-    const { timeline, plan, witness } = this.#run
-    this.#writer.writeUntil(() => this.#isCalm).catch(error => witness.fail(error))
-    timeline.after(this.#chance.between(0, plan.chaosMs * 0.7), () => this.#takeSnapshot())
+    const { timeline, plan, witness, records } = this.#run
+    // The producers write to them, and the operator may delete them.
+    records.spared = records.spared.difference(new Set(Object.keys(NOMADS)))
+    const failed = (error: Error): void => witness.fail(error)
+    this.#writer?.writeUntil(() => this.#isCalm).catch(failed)
+    timeline.after(this.#chance.between(0, plan.chaosMs * 0.6), () => {
+      const parts = {
+        run: this.#run,
+        chance: this.#chance.fork(),
+        bucket: this.#bucket,
+        writer: this.#writer,
+        topics: this.#writer === null ? [] : TWINS,
+      }
+      takeSnapshots(parts, this.#spreadMs).then(snapshots => (this.#snapshots = snapshots), failed)
+      this.#moveNomads()
+    })
   }
 
   stop(): void {
     this.#isCalm = true
   }
 
-  /** The brokers are copied at one instant. The metadata may be copied earlier or later. */
-  #takeSnapshot(): void {
-    const { timeline, world, trace } = this.#run
-    const earlier = voterSnapshot(world)
-    timeline.after(this.#chance.between(AGAIN_MS, SKEW_MS), () => {
-      const voter = voterSnapshot(world)
-      if (voter === null) return this.#takeSnapshot()
-      const { committed, nextNumber } = this.#writer
-      const keys = [...this.#bucket.memory.objects.keys()]
-      const snapshot = { voter, brokers: brokersSnapshot(world), keys, committed: [...committed], nextNumber }
-      this.#snapshot = snapshot
-      trace.note(0, 'snapshot', () => `has values before ${nextNumber}`)
-      timeline.after(this.#chance.between(0, SKEW_MS), () => {
-        const other = this.#chance.pick([null, earlier, voterSnapshot(world)])
-        if (other?.placement === voter.placement) snapshot.voter = other
-      })
-    })
+  /** Moves them to other brokers again and again, until the last snapshot is taken. */
+  #moveNomads(): void {
+    const { operator, timeline } = this.#run
+    if (this.#snapshots !== null || this.#isCalm) return
+    for (const topic of Object.keys(NOMADS)) {
+      const { image } = operator
+      const row = image?.topic(topic)?.rows[0]
+      if (row === undefined || image!.partition(row).reassignment !== null || this.#chance.happens(0.3))
+        continue
+      const { replicas } = image!.partition(row)
+      const others = image!.brokers().flatMap(({ brokerId }) => (replicas.includes(brokerId) ? [] : brokerId))
+      const target = [...this.#chance.shuffled(others), ...replicas].slice(0, replicas.length)
+      void operator.ask('POST', '/reassignments', [{ topic, partition: 0, replicas: target }])
+    }
+    timeline.after(this.#chance.exponential(MOVE_MS), () => this.#moveNomads())
   }
 
   async restoreTwice(): Promise<void> {
-    const snapshot = this.#snapshot ?? violated('R6', 'there was no controller to take a snapshot of')
+    const run = this.#run
+    await run.until(() => this.#snapshots !== null, 60_000, 'all snapshots are taken')
+    const snapshots = this.#snapshots!
     const objects = new Map(this.#bucket.memory.objects)
-    let startsAt = this.#run.timeline.now
+    let startsAt = run.timeline.now
     for (const name of ['drill', 'restore']) {
-      for (const key of snapshot.keys) objects.set(key, this.#bucket.written.get(key)!)
-      startsAt = await this.#restore(name, snapshot, objects, startsAt)
-      this.#run.coverage.add('snapshotsRestored')
+      for (const key of snapshots.keys) objects.set(key, this.#bucket.written.get(key)!)
+      startsAt = await this.#restore(name, snapshots, objects, startsAt)
+      run.coverage.add('snapshotsRestored')
     }
   }
 
   /** Leaves in `objects` what the bucket has afterwards. Returns the time at its end. */
   async #restore(
     name: string,
-    snapshot: Snapshot,
+    snapshots: Snapshots,
     objects: Map<string, Buffer>,
     startsAt: number,
   ): Promise<number> {
     const run = this.#run
     const chance = this.#chance.fork()
     run.trace.note(0, 'restores', () => name)
-    const cluster = new RestoredCluster(run, chance.fork(), startsAt, this.#firstLeaders(snapshot))
+    const cluster = new RestoredCluster(run, chance.fork(), startsAt, held => invariants.leads(held))
     const bucket = this.#bucket.another(cluster.timeline, objects)
     cluster.world.tiers = tierSiteOf(run, bucket)
     bucket.faultShare = chance.pick([0, 0.1])
-    await cluster.start(snapshot.voter, snapshot.brokers)
-    if (name === 'restore') await moveBeforeAllAreUp(cluster, chance.fork())
+    const cloned = await cluster.clone(snapshots)
+    const invariants = new RestoreInvariants(snapshots, cloned, objects)
+    await startBrokers(cluster, chance.fork(), run)
+    await giveUpMissing(cluster, invariants, run)
+    if (hasTakenLogBack(cloned, cluster.image!)) run.coverage.add('keptLogsTakenBack')
 
-    const writer = new TwinWriter(cluster.newClient(), chance.fork(), name)
-    const write = (count: number): Promise<void> => {
-      const end = writer.committed.length + count
-      return cluster.finish(
-        writer.writeUntil(() => writer.committed.length >= end),
-        'the twins take records',
-      )
-    }
-    await write(chance.pick([1, 20]))
-    if (chance.happens(0.5)) await cluster.post('/tiers/claim')
+    const isClaimed = name === 'restore' || chance.happens(0.3)
+    if (isClaimed) await cluster.ask('POST', '/tiers/claim')
+    await cluster.pass(chance.between(0, UPLOAD_MS))
     bucket.faultShare = 0
-    await cluster.until(() => areTwinsInSync(cluster), 'the replicas of the twins are in sync')
-    cluster.restart(chance.pick(cluster.world.machines), { losesDisk: chance.happens(0.5) })
-    await write(5)
+    await readPromised(cluster, invariants)
+    if (this.#writer !== null)
+      await checkTwins({ cluster, chance, name, snapshots, invariants, isOneInstant: this.#spreadMs === 0 })
     await cluster.pass(UPLOAD_MS)
-    await cluster.until(() => areTwinsInSync(cluster), 'the restarted broker is in sync')
-
-    const read = (topic: string): Promise<string[]> =>
-      cluster.finish(readTwin(cluster.newClient(), topic, writer.committed.at(-1)!), `${topic} is read`)
-    checkTwins(await read(TIERED_TWIN), await read(PLAIN_TWIN), snapshot, {
-      name,
-      committed: writer.committed,
-    })
-    const twinId = cluster.image!.topic(TIERED_TWIN)!.id
-    for (const key of this.#bucket.memory.objects.keys())
-      if (key.includes(twinId) && !objects.has(key))
-        violated('R6', `a clone has deleted ${key}, which its original lists`)
+    invariants.checkDeleted(objects, cluster.image!, isClaimed)
     return cluster.timeline.now
   }
-
-  /** No partition begins with more than the disks of the snapshot had: not those of transactions and queues either. */
-  #firstLeaders({ brokers }: Snapshot): (replica: ActingReplica) => void {
-    const led = new Set<string>()
-    return ({ key, log }) => {
-      const end = brokers.ends.get(key) ?? 0
-      if (!led.has(key) && log.records.length > end)
-        this.#run.witness.fail(
-          new Violation(
-            'R6',
-            `a clone has ${log.records.length} records of ${key}, and its snapshot had ${end}`,
-          ),
-        )
-      led.add(key)
-    }
-  }
 }
 
-/** Begins to move a partition that still waits for the log end of a late broker. */
-async function moveBeforeAllAreUp(cluster: RestoredCluster, chance: Chance): Promise<void> {
-  const { world } = cluster
-  await cluster.until(() => cluster.image?.topic(PLAIN_TWIN) !== undefined, 'the metadata is loaded')
-  const image = cluster.image!
-  const { replicas } = image.partitionsOf(image.topic(PLAIN_TWIN)!)[0]!
-  const spare = world.machines.find(({ id }) => !replicas.includes(id))
-  // Below that level such a move ends the wait, and its logs must replay alike.
-  if (spare === undefined || !supports(image.cluster, RECOVERIES_OUTLAST_MOVES)) return
-
-  const late = chance.pick(world.machines.filter(({ id }) => replicas.includes(id)))
-  world.kill(late)
-  await cluster.until(
-    () => spare.process?.node?.brokerEpoch === cluster.image?.broker(spare.id)?.brokerEpoch,
-    'the new replica has registered',
-  )
-  const target = [spare.id, ...chance.shuffled(replicas).slice(1)]
-  await cluster.post('/reassignments', [{ topic: PLAIN_TWIN, partition: 0, replicas: target }])
-  world.start(late)
-}
-
-function areTwinsInSync({ image, world }: RestoredCluster): boolean {
-  const partitions = [TIERED_TWIN, PLAIN_TWIN].flatMap(name => image?.partitionsOf(image.topic(name)!) ?? [])
-  const isRegistered = world.machines.every(
-    ({ id, process }) => process?.node?.brokerEpoch === image?.broker(id)?.brokerEpoch,
-  )
-  return (
-    image !== null &&
-    isRegistered &&
-    partitions.every(({ isr, replicas }) => countOf(isr) === replicas.length)
-  )
-}
-
-function checkTwins(
-  tiered: readonly string[],
-  plain: readonly string[],
-  snapshot: Snapshot,
-  own: { readonly name: string; readonly committed: readonly string[] },
-): void {
-  const at = (tiered.length > plain.length ? tiered : plain).findIndex((_, i) => tiered[i] !== plain[i])
-  if (at >= 0)
-    violated(
-      'R6',
-      `record ${at} of a restored tiered topic is ${tiered[at]}, and that of its twin ${plain[at]}`,
+function hasTakenLogBack(cloned: Image, now: Image): boolean {
+  return Object.keys(NOMADS).some(name => {
+    const [before, after] = [cloned, now].map(
+      image => image.topic(name) && image.partitionsOf(image.topic(name)!)[0],
     )
-  const lost = [...snapshot.committed, ...own.committed].find(value => !tiered.includes(value))
-  if (lost !== undefined) violated('R6', `the restored twins lack ${lost}`)
-  for (const value of tiered) {
-    const [writer, number] = value.split(' ')
-    const mayBeThere = writer === own.name || (writer === ORIGINAL && Number(number) < snapshot.nextNumber)
-    if (!mayBeThere) violated('R6', `the restored twins have ${value}, which is from after the snapshot`)
-  }
+    return before?.reassignment === null && after?.leader != null && !before.replicas.includes(after.leader)
+  })
+}
+
+/** Damage on the disk of an only replica stays, as in the original. */
+async function readPromised(cluster: RestoredCluster, invariants: RestoreInvariants): Promise<void> {
+  const image = cluster.image!
+  for (const name of image.topicNames)
+    for (const row of image.topic(name)!.rows)
+      for (let attempt = 1; ; attempt++) {
+        const { topicId, id, leader } = cluster.image!.partition(row)
+        const replicas = leader === null ? [] : (cluster.world.machine(leader).process?.replicas ?? [])
+        const held = replicas.find(one => one.topicId === topicId && one.id === id && one.isLeader)
+        if (
+          held &&
+          ((await cluster.finish(invariants.read(held), `${name}-${id} is read`)) || held.isDamaged)
+        )
+          break
+        if (attempt === READ_ATTEMPTS)
+          violated('R6', `the restored ${name}-${id} cannot be read from its start`)
+        await cluster.pass(500)
+      }
 }

@@ -5,6 +5,9 @@ import { TransactionalProducer } from '../clients/transactional-producer.ts'
 
 export const TIERED_TWIN = 'tiered-twin'
 export const PLAIN_TWIN = 'plain-twin'
+export const TWINS = [TIERED_TWIN, PLAIN_TWIN]
+/** The name of the writer before the snapshots. */
+export const ORIGINAL = 'original'
 
 const TRANSACTION_MS = 10_000
 const THINK_MS = 60

@@ -12,4 +12,7 @@ export const TIER_COUNTERS = {
   abortsTiered: 'must',
   tiersSettled: 'must',
   snapshotsRestored: 'must',
+  volumesMountedLate: 'must',
+  keptLogsTakenBack: 'may',
+  missingRecordsNamed: 'may',
 } as const satisfies Record<string, 'must' | 'may'>

@@ -86,8 +86,9 @@ export class Tiering implements Layer {
       coverage.add(counter),
     )
     if (this.#trouble === 'recoveries') this.#recoveries = new Recoveries(this.#chance.fork())
-
-    if (this.#hasClients) this.#restores = new Restores(run, this.#chance.fork(), this.#bucket)
+    // The rows that those recoveries put back are not in the Raft log, so a snapshot would not have them.
+    else
+      this.#restores = new Restores(run, this.#chance.fork(), this.#bucket, { hasClients: this.#hasClients })
 
     world.tiers = {
       ...tierSiteOf(run, this.#bucket),
@@ -107,7 +108,8 @@ export class Tiering implements Layer {
 
   /** Later on, the check of the bucket refuses most topics. */
   async prepare(): Promise<void> {
-    if (this.#restores !== null) return this.#restores.prepare()
+    await this.#restores?.prepare()
+    if (this.#hasClients) return
     const isUnclean = this.#run.brokerPlan.allowsLoss && this.#chance.happens(0.5)
     await this.#run.createTopic('kept', 2, { 'unclean.leader.election.enable': `${isUnclean}` })
     await this.#run.createTopic('expiring', 1, { 'retention.bytes': '2000' })
