@@ -59,7 +59,9 @@ export class DeadLetters {
     this.#busy.add(share)
     try {
       while (share.isOurs && share.partition.dead.size > 0) {
-        share.letterFault = await this.#writeSome(share, share.partition.rules.letterTopic!)
+        const writing = this.#writeSome(share, share.partition.rules.letterTopic!)
+        share.letterWrite = writing
+        share.letterFault = await writing
         if (share.letterFault === null) continue
         if (share.isOurs) this.#onFault?.(share)
         await sleep(this.#broker.clock, RETRY_MS)

@@ -62,6 +62,8 @@ export class SharePartitionLeader implements Writable {
   isOver = false
   /** Why the last dead letters were not written; null: they were. */
   letterFault: string | null = null
+  /** Settles when the dead letters that are being written are in their topic, or have failed. */
+  letterWrite: Promise<unknown> | null = null
   readonly #parts: SharePartitionLeaderParts
   readonly #leaderEpoch: number
   #version: number
@@ -121,7 +123,9 @@ export class SharePartitionLeader implements Writable {
 
   /** The records of the topic for letters get none themselves, or they would go round for ever. */
   #rulesHere(): ShareRules {
-    const rules = this.#groupRules
+    // Only the queue with the name of its topic can have tracked jobs.
+    const rules: ShareRules =
+      this.key.group === this.topicName ? this.#groupRules : { ...this.#groupRules, acceptances: 'ignored' }
     // The jobs of a copy stay as they were given. The configs of their group may not even be here yet.
     if (this.#isCopy)
       return { ...rules, deliveriesMax: Number.POSITIVE_INFINITY, letterTopic: rules.letterTopic ?? '' }

@@ -44,7 +44,10 @@ export function acknowledgeRanges(
         offset = start - 1
       }
     }
-  for (const [offset, outcome] of held) partition.acknowledge(offset, outcome, now)
+  for (const [offset, outcome] of held) {
+    partition.acknowledge(offset, outcome, now)
+    if (outcome.type === 'accept') partition.noteAcceptance(offset)
+  }
   return null
 }
 

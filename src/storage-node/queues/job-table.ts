@@ -4,6 +4,7 @@ import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { AcquiredJob, AvailableJob } from './job.ts'
 import { type Consumer, isHeldBy, type Job, type LockOwner } from './job.ts'
 import { KeyLines } from './key-lines.ts'
+import { type AcceptancesChange, RecentAcceptances } from './recent-acceptances.ts'
 import type { Death } from './recent-deaths.ts'
 import type { Progress, ShareChange, ShareState } from './share-state.ts'
 import type { HeldSuspects, SuspectLimit } from './suspects.ts'
@@ -34,6 +35,8 @@ export class JobTable {
   readonly requests = new Map<string, number>()
   readonly #changed: Set<number>
   readonly #newDeaths: Death[]
+  /** The acceptances that the next change has to store. `all`: also those that are stored already. */
+  #newAcceptances: RecentAcceptances | 'all' | null
   readonly #ready = new Heap<number>([], ascending)
   /** By their limits, the highest first. */
   readonly #readySuspects = new Map(SUSPECT_LIMITS.map(limit => [limit, new Heap<number>([], ascending)]))
@@ -57,6 +60,8 @@ export class JobTable {
     this.#lines = new KeyLines(rules.runningPerKey)
     this.#changed = before === undefined ? new Set() : before.#changed
     this.#newDeaths = before === undefined ? [] : before.#newDeaths
+    this.#newAcceptances = before === undefined ? null : before.#newAcceptances
+    if (before?.rules.acceptances === 'remembered') this.#storeAllAcceptances()
     this.#stored = before === undefined ? state.progress : before.#stored
 
     // A running job heads the line of its key, even if an earlier one was redriven.
@@ -102,6 +107,35 @@ export class JobTable {
   rememberDeath(death: Death): void {
     this.state.deaths.add(death)
     this.#newDeaths.push(death)
+  }
+
+  rememberAcceptance(offset: number): void {
+    if (this.rules.acceptances === 'ignored') return
+    const range = { first: offset, end: offset + 1 }
+    this.state.acceptances.add(range)
+    if (this.rules.acceptances !== 'stored') return
+    this.#newAcceptances ??= new RecentAcceptances()
+    if (this.#newAcceptances !== 'all') this.#newAcceptances.add(range)
+  }
+
+  /** Forgets the acceptances from an offset on, where the log has other records now. */
+  cutAcceptances(cutAt: number): void {
+    this.#storeAllAcceptances()
+    this.state.acceptances.cut(cutAt)
+  }
+
+  #storeAllAcceptances(): void {
+    if (this.rules.acceptances === 'stored' && this.state.acceptances.size > 0) this.#newAcceptances = 'all'
+  }
+
+  #takeAcceptances(): AcceptancesChange | undefined {
+    const unstored = this.#newAcceptances
+    this.#newAcceptances = null
+    return unstored === 'all'
+      ? this.state.acceptances.whole()
+      : unstored
+        ? { ...unstored.whole(), isWhole: false }
+        : undefined
   }
 
   /** The entry of a job that is finished during its backoff may come first only after a day. */
@@ -228,12 +262,14 @@ export class JobTable {
   }
 
   get hasChanged(): boolean {
-    return this.#changed.size > 0 || this.state.progress !== this.#stored
+    return this.#changed.size > 0 || this.state.progress !== this.#stored || this.#newAcceptances !== null
   }
 
   /** Returns all that has changed since the last call. */
   takeChange(): ShareChange {
-    const change = this.state.changeOf(this.#changed)
+    const acceptances = this.#takeAcceptances()
+    const ofJobs = this.state.changeOf(this.#changed)
+    const change = acceptances === undefined ? ofJobs : { ...ofJobs, acceptances }
     this.#changed.clear()
     this.#stored = change.progress
     return this.#newDeaths.length === 0

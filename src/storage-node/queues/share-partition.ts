@@ -130,6 +130,7 @@ export class SharePartition {
     this.#committedEnd = Math.min(keptUpTo, next - uncommitted)
     if (keptUpTo < next) {
       for (const offset of this.#offsetsIn(keptUpTo, next)) this.#table.set(offset, null)
+      this.#table.cutAcceptances(keptUpTo)
       // An early lock is cut by a clean election too. The other jobs keep their receipts then, and {@link hasHandedOut} refuses its own.
       const isClean = keptUpTo >= next - uncommitted
       this.#advance({ nextOffset: keptUpTo, stateEpoch: isClean ? stateEpoch : stateEpoch + 1 })
@@ -415,6 +416,11 @@ export class SharePartition {
     const holdsKey = runningPerKey > 0 && this.state.keyOf(offset) !== 0
     if (job.owner.isSession || holdsKey || runningMax > 0) this.#endWithAttempt(offset, job, 'accepted')
     else this.#table.set(offset, null)
+  }
+
+  /** Notes that a share consumer has accepted a record, for the status that its job may have. */
+  noteAcceptance(offset: number): void {
+    this.#table.rememberAcceptance(offset)
   }
 
   #endWithAttempt(offset: number, job: AcquiredJob, cause: FinalCause): void {

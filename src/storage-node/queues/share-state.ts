@@ -1,4 +1,5 @@
 import type { Job } from './job.ts'
+import { ACCEPTED_RANGE_BYTES, type AcceptancesChange, RecentAcceptances } from './recent-acceptances.ts'
 import type { DeathsChange } from './recent-deaths.ts'
 import { DEATH_BYTES, RecentDeaths } from './recent-deaths.ts'
 
@@ -54,6 +55,7 @@ export type ShareChange = {
   readonly progress: Progress
   readonly ranges: readonly JobRange[]
   readonly deaths?: DeathsChange
+  readonly acceptances?: AcceptancesChange
 }
 
 /** The memory of a job without its texts, and more than it takes in a log. */
@@ -66,6 +68,7 @@ export const JOB_BYTES = 120
 export class ShareState {
   progress: Progress
   readonly deaths = new RecentDeaths()
+  readonly acceptances = new RecentAcceptances()
   readonly #jobs = new Map<number, Job>()
   readonly #keys = new Map<number, number>()
   #reasonLength = 0
@@ -93,7 +96,8 @@ export class ShareState {
   }
 
   get bytes(): number {
-    return JOB_BYTES * this.#jobs.size + 2 * this.#reasonLength + DEATH_BYTES * this.deaths.size
+    const ofEnds = DEATH_BYTES * this.deaths.size + ACCEPTED_RANGE_BYTES * this.acceptances.size
+    return JOB_BYTES * this.#jobs.size + 2 * this.#reasonLength + ofEnds
   }
 
   /** Returns the number of offsets before `end` that are not done. */
@@ -114,7 +118,8 @@ export class ShareState {
     else if (this.#keys.size > 0) this.#keys.delete(offset)
   }
 
-  apply({ progress, ranges, deaths }: ShareChange): void {
+  apply({ progress, ranges, deaths, acceptances }: ShareChange): void {
+    if (acceptances !== undefined) this.acceptances.apply(acceptances)
     if (deaths !== undefined) this.deaths.apply(deaths)
     this.progress = progress
     for (const { first, count, job, key } of ranges)
@@ -123,8 +128,11 @@ export class ShareState {
 
   /** Returns the change that makes this state from nothing. */
   whole(): ShareChange {
-    const change = this.changeOf(this.#jobs.keys())
-    return this.deaths.size === 0 ? change : { ...change, deaths: this.deaths.changeOf() }
+    return {
+      ...this.changeOf(this.#jobs.keys()),
+      ...(this.deaths.size > 0 && { deaths: this.deaths.changeOf() }),
+      ...(this.acceptances.size > 0 && { acceptances: this.acceptances.whole() }),
+    }
   }
 
   /** Returns the change that gives these offsets their present state. */

@@ -43,6 +43,9 @@ export const shareChange = {
   deaths: optional(struct({ forgottenLock: i64, added: list(struct({ offset: i64, lock: i64 })) }))
     .tagged(0, 0)
     .omissible(),
+  acceptances: optional(struct({ isWhole: bool, added: list(struct({ first: i64, end: i64 })) }))
+    .tagged(1, 0)
+    .omissible(),
 }
 export type StoredChange = Message<typeof shareChange>
 

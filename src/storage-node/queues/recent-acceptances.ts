@@ -1,0 +1,67 @@
+import { assert } from '../../shared/base/assert.ts'
+
+export const ACCEPTED_RANGES_MAX = 10_000
+/** The memory of one. */
+export const ACCEPTED_RANGE_BYTES = 48
+
+/** The offsets from `first` up to `end`. */
+export type OffsetRange = { readonly first: number; readonly end: number }
+/** `isWhole`: all others are forgotten. */
+export type AcceptancesChange = { readonly isWhole: boolean; readonly added: readonly OffsetRange[] }
+
+/**
+ * The offsets of a partition that share consumers have accepted. A consumer tells the status of a tracked job nothing, and a job that
+ * is done leaves no trace. Without this, its success would look like a purge. Past the limit the lowest offsets are forgotten.
+ */
+export class RecentAcceptances {
+  /** Ascending, with a gap between any two. */
+  readonly #ranges: OffsetRange[] = []
+
+  get size(): number {
+    return this.#ranges.length
+  }
+
+  has(offset: number): boolean {
+    return (this.#ranges[this.#firstReaching(offset + 1)]?.first ?? Number.POSITIVE_INFINITY) <= offset
+  }
+
+  add({ first, end }: OffsetRange): void {
+    assert(first < end, 'a range has an offset')
+    const ranges = this.#ranges
+    const from = this.#firstReaching(first)
+    let to = from
+    for (; to < ranges.length && ranges[to]!.first <= end; to++) {
+      first = Math.min(first, ranges[to]!.first)
+      end = Math.max(end, ranges[to]!.end)
+    }
+    ranges.splice(from, to - from, { first, end })
+    if (ranges.length > ACCEPTED_RANGES_MAX) ranges.shift()
+  }
+
+  /** Forgets the offsets from this one on. */
+  cut(offset: number): void {
+    const [cut] = this.#ranges.splice(this.#firstReaching(offset + 1))
+    if (cut !== undefined && cut.first < offset) this.#ranges.push({ first: cut.first, end: offset })
+  }
+
+  apply({ isWhole, added }: AcceptancesChange): void {
+    if (isWhole) this.#ranges.length = 0
+    for (const range of added) this.add(range)
+  }
+
+  /** Returns the change that makes this from any other. */
+  whole(): AcceptancesChange {
+    return { isWhole: true, added: [...this.#ranges] }
+  }
+
+  /** Returns the index of the first range whose end is not before `end`. */
+  #firstReaching(end: number): number {
+    let [low, high] = [0, this.#ranges.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#ranges[middle]!.end < end) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
