@@ -15,8 +15,32 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'the result of a late worker overwrites that of its successor',
     'storage-node/queues/tracked/status.ts',
-    "return status.claim?.lock === lock && !isFinished(status) ? 'end' : 'lockLost'",
-    "return 'end'",
+    "return isAttempt(name, status.claim) && !isFinished(status) ? 'end' : 'lockLost'",
+    "return status.claim !== undefined && !isFinished(status) ? 'end' : 'lockLost'",
+  ),
+  mutation(
+    'an attempt is known by the number of its lock alone',
+    'storage-node/queues/tracked/attempt.ts',
+    'isAt(name, claim) && name.lock === claim.lock',
+    'name.lock === claim.lock',
+  ),
+  mutation(
+    'a job whose record is gone passes for completed',
+    'storage-node/queues/tracked/finding.ts',
+    "hasSilentEnds ? 'accepted' : 'gone'",
+    "'accepted'",
+  ),
+  mutation(
+    'a retry gets another run id',
+    'storage-node/delivery/tracked/run-record.ts',
+    'SCHEDULE_HEADERS.runId, runId ?? ',
+    'SCHEDULE_HEADERS.runId, ',
+  ),
+  mutation(
+    'a repeating job waits only for the first record of its last run',
+    'storage-node/delivery/schedule/finished-jobs.ts',
+    "goesOn ? 'unfinished' : ofRecord",
+    'ofRecord',
   ),
   mutation(
     'a job in the queue is not taken back for a more urgent one',

@@ -148,6 +148,11 @@ export function deliveryMetrics(exposition: Exposition, delivery: Delivery, sche
     'Runs of repeating jobs that were skipped, since the one before was unfinished.',
     one => one.repeating.skipped,
   )
+  ofEach(
+    'dmq_schedule_repaired_jobs_total',
+    'Tracked jobs that were sent to their queue again, since it had dropped their records and nobody had finished them.',
+    one => one.trackedIfAny?.reconciler.repairs ?? 0,
+  )
   exposition.gauge(
     {
       name: 'dmq_schedule_room',

@@ -83,7 +83,7 @@ export type AssemblyWorld = Pick<StorageContext, 'equipment' | 'whyNoVoter'> & {
   readonly gate?: KafkaGate | undefined
 }
 
-export type AssemblyEvents = Pick<JobsParts, 'onLetterFault'> &
+export type AssemblyEvents = Pick<JobsParts, 'onLetterFault' | 'onEviction'> &
   Pick<CoordinatorsParts, 'full' | 'transactionLost'> &
   Pick<BrokerParts, 'observer'> & {
     readonly node: BrokerEvents

@@ -136,6 +136,7 @@ export class AssembledNode {
       budgets: options.jobs,
       createLetterTopic: name => createLetterTopic(name, node),
       onLetterFault: events.onLetterFault,
+      onEviction: events.onEviction,
       send: (topic, partition, batch) => send({ client: this.kafka.client, topic, partition }, batch),
       newProducerId: () => this.coordinators.producerIds.next(),
     })

@@ -1,4 +1,5 @@
 import { statusEvent } from '../../metadata-node/controller/command-events.ts'
+import { BoundedMap } from '../../shared/base/bounded-map.ts'
 import { counted } from '../../shared/base/counted.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import type { Clock } from '../../shared/io/clock.ts'
@@ -123,6 +124,21 @@ export function letterFaultLogger(
     saidAt = clock.monotonic()
     const text = `${topic}-${partition}: the dead letters of ${JSON.stringify(group.slice(0, 200))} cannot be written: ${reason}. Their jobs stay dead, and it is tried again`
     log('warn', 'queue.lettersUnwritten', text, { group, topic, partition, reason })
+  }
+}
+
+/** A full node drops history with each send. So it says that once a minute for each queue and state. */
+export function evictionLogger(
+  log: Log,
+  clock: Pick<Clock, 'monotonic'>,
+): (queue: string, state: 'completed' | 'failed', count: number) => void {
+  const saidAt = new BoundedMap<string, number>(1_000)
+  return (queue, state, count) => {
+    const key = `${state} ${queue}`
+    if (clock.monotonic() - (saidAt.get(key) ?? Number.NEGATIVE_INFINITY) < 60_000) return
+    saidAt.set(key, clock.monotonic())
+    const text = `the queue ${queue} has dropped ${counted(count, `${state} job`)} early, since this node has no room for new jobs. Let workers catch up, or raise --memory`
+    log('warn', 'queue.historyDropped', text, { queue, state, count })
   }
 }
 

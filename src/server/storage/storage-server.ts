@@ -49,7 +49,13 @@ import { budgetsOf, defaultMemoryBytes, type MemoryBudgets } from './memory-budg
 import { voterProbe } from './paired-voter.ts'
 import { freeBytesIn } from './records-space.ts'
 import { securedListeners, warnOfOpenListeners } from './secured-listeners.ts'
-import { brokerLogger, fullLogger, letterFaultLogger, lostTransactionText } from './storage-events.ts'
+import {
+  brokerLogger,
+  evictionLogger,
+  fullLogger,
+  letterFaultLogger,
+  lostTransactionText,
+} from './storage-events.ts'
 import type { TopicNames } from './storage-records.ts'
 import { logMissing, recordsFolder, recordsLogger, recoverRecords } from './storage-records.ts'
 import { bucketOf, tierLogger } from './tier-options.ts'
@@ -246,6 +252,7 @@ function roomLoggers(
     full: fullLogger(log, clock, coordinatedMax),
     transactionLost: event => log('error', 'transaction.lost', lostTransactionText(event), event),
     onLetterFault: letterFaultLogger(log, clock),
+    onEviction: evictionLogger(log, clock),
   }
 }
 

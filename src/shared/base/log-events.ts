@@ -266,6 +266,11 @@ export const LOG_EVENTS = {
     'both',
     'The controller or a peer is lost. As a warning: most brokers were lost at once, so the controller may itself be cut off.',
   ),
+  'queue.historyDropped': event(
+    'warn',
+    'storage',
+    'Finished jobs of a queue were dropped early, since the node has no room for new jobs. Said once a minute at most for a queue and state.',
+  ),
   'queue.lettersUnwritten': event(
     'warn',
     'storage',

@@ -17,6 +17,7 @@ export type JobsParts = Pick<DeliveryParts, 'createLetterTopic' | 'onLetterFault
   /** Appends a batch at the leader of a partition, on any node. */
   readonly send: SchedulesParts['send']
   readonly newProducerId: SchedulesParts['newProducerId']
+  readonly onEviction?: SchedulesParts['onEviction']
 }
 
 /** Entry point of this room: the job system of a storage node. It answers the other nodes as soon as it is built. */
@@ -30,7 +31,7 @@ export class Jobs {
   readonly tracked: TrackedClient
   readonly queues: Queues
 
-  constructor({ groups, send, newProducerId, ...parts }: JobsParts) {
+  constructor({ groups, send, newProducerId, onEviction, ...parts }: JobsParts) {
     const { broker, budgets } = parts
     this.delivery = new Delivery({
       ...parts,
@@ -45,6 +46,7 @@ export class Jobs {
       budgets,
       send,
       newProducerId,
+      onEviction,
       followUp: (queue, all) => void this.tracked.followUp(queue, all),
     })
     serveSchedules(broker, this.schedules)

@@ -19,6 +19,9 @@ export const PUT_RESULTS = ['stored', 'duplicate', 'noRoom', 'unknown'] as const
 export const SETTLE_RESULTS = ['appended', 'fenced', 'searching', 'unknown'] as const
 /** The jobs that a leader drops. `available` has the blocked ones too. */
 export const DROPPED_STATES = ['available', 'waiting'] as const
-/** What has become of the record of a tracked job. `lost`: the log no longer has the record. */
-export const RUN_FATES = ['unknown', 'waiting', 'running', 'finished', 'dead', 'lost'] as const
+/**
+ * What has become of the record of a tracked job. `lost`: the log no longer has the record. `accepted`: by a share consumer; only a
+ * request that names its runs gets that. `finished`: the queue is done with it, and does not know why.
+ */
+export const RUN_FATES = ['unknown', 'waiting', 'running', 'finished', 'dead', 'lost', 'accepted'] as const
 export type RunFate = (typeof RUN_FATES)[number]

@@ -59,7 +59,11 @@ export const listUnfinished = idempotent(
 )
 
 /** Fails if there may be no such share group. */
-export const checkQueue = idempotent('queue-check', Subject, Type.Object({ isNew: Type.Boolean() }))
+export const checkQueue = idempotent(
+  'queue-check',
+  Subject,
+  Type.Object({ isNew: Type.Boolean(), hadConsumers: Type.Optional(Type.Boolean()) }),
+)
 
 /** Makes the group if there is none. `movesToEnd`: the partitions that go on at their ends: `none`, the `new` ones without a state, or `all`. */
 export const startQueue = idempotent(

@@ -2,7 +2,7 @@
 
 import Type, { type Static, type TProperties, type TSchema } from 'typebox'
 import { JOBS_ARE_TRACKED as since } from '../../metadata/features.ts'
-import { i32, i64, list, oneOf, struct, text, uuid } from '../kafka/fields.ts'
+import { bool, i32, i64, list, oneOf, struct, text, uuid } from '../kafka/fields.ts'
 import { Nullable } from '../rest/fields.ts'
 import { Content } from '../rest/record-schemas.ts'
 import {
@@ -119,6 +119,11 @@ export const inspectRuns = binaryMessage({
   version: 0,
   since,
   isIdempotent: true,
-  request: { group: text, jobs: list(struct({ topicId: uuid, partition: i32, offset: i64 })) },
+  request: {
+    group: text,
+    jobs: list(struct({ topicId: uuid, partition: i32, offset: i64, run: text.tagged(0, 0) })),
+    /** True: those that wait are taken out of the queue. */
+    dropsWaiting: bool.tagged(0, 0),
+  },
   response: { results: list(oneOf(RUN_FATES)) },
 })

@@ -25,5 +25,8 @@ export const TRACKED_LIMITS = {
 export const RUN_HEADER = 'dmq-tracked'
 export const NAME_HEADER = 'dmq-job-name'
 
+/** The field of the job that a job scheduler of BullMQ waits for. Without that job it would never run again, so nothing cleans it away. */
+export const NEXT_RUN = 'isNextRun'
+
 /** The notes of a rate limit with fixed windows. `full` expires with the window in which as many jobs have begun as may. */
 export const WINDOW_NOTES = { rule: 'window rule', count: 'window count', full: 'window full' } as const

@@ -369,6 +369,15 @@ export const TrackedSummary = Type.Object(
     unsent: whole('those that wait, and are not in the topic yet. The queue counts them as available'),
     nextDueAt: Nullable(time('when the first delayed one is due')),
     limitedUntil: Nullable(time("the end of a window of the workers' rate limit, if that is full")),
+    droppedEarly: optional(
+      object(
+        'finished jobs that were dropped because their node lacked room. Left out: none in the last hour',
+        {
+          completed: whole('completed jobs'),
+          failed: whole('failed jobs'),
+        },
+      ),
+    ),
   },
   { description: 'left out: the queue has never had a tracked job' },
 )

@@ -67,7 +67,8 @@ export class CoordinatorSide {
     broker.peers.serve(messages.checkQueue, async ({ group }) => {
       const groups = await this.#groupsWith(group)
       check(group, groups.creationFault(group))
-      return { isNew: groups.group(group) === undefined }
+      const known = groups.group(group)
+      return { isNew: known === undefined, hadConsumers: known?.hadMembers ?? false }
     })
   }
 

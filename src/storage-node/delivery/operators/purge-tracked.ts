@@ -1,12 +1,10 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { statusesOf } from '../tracked/statuses-of.ts'
 import type { TrackedClient } from '../tracked/tracked-client.ts'
-
-/** The metadata node that has asked waits for 30 s. */
-const PURGE_MS = 15_000
 
 /** In the order in which jobs move, so that none slips through. */
 const PURGED = {
@@ -20,31 +18,31 @@ const PURGED = {
   dead: [{ state: 'failed' }],
 } as const satisfies Record<string, readonly ChangeOf<'removeAll'>[]>
 
-/** Removes the tracked jobs that a purge means. Completed ones stay. A purge of all frees the ids too. */
+/** Removes the tracked jobs that a purge means. Completed ones stay, and so do the next jobs of job schedulers. A purge of all frees the ids too. */
 export async function purgeTracked(
   broker: Broker,
   tracked: TrackedClient,
   queue: string,
   which: keyof typeof PURGED,
 ): Promise<void> {
-  const { clock, clusterView, expiryClock } = broker
+  const { clusterView, expiryClock } = broker
   const schedule = statusesOf(clusterView.image, queue)
   if (schedule === null) return
-  const end = clock.monotonic() + PURGE_MS
   const before = Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
+  const spared = which === 'dead' ? {} : { unlessField: NEXT_RUN }
   const steps = PURGED[which].map(
     filter =>
-      (from: number): Change => ({ removeAll: { ...filter, before, from } }),
+      (from: number): Change => ({ removeAll: { ...filter, ...spared, before, from } }),
   )
   if (which === 'all') steps.push(from => ({ freeIds: { before, from } }))
   for (const pageAt of steps)
     for (let from = 0, left = 1; left > 0; ) {
       const changed = await tracked.change(schedule, queue, { changes: [pageAt(from)] }, true)
-      const result = changed === UNKNOWN || clock.monotonic() > end ? undefined : changed.results[0]
+      const result = changed === UNKNOWN ? undefined : changed.results[0]
       if (result?.count === undefined)
         throw new DmqError(
           'COMMIT_TIMEOUT',
-          `${queue} may still have some tracked jobs: ${schedule.name} has no leader that is ready, or very many. Purge again`,
+          `${queue} may still have some tracked jobs: ${schedule.name} has no leader that is ready. Purge again`,
         )
       left = result.count
       from = result.passed!

@@ -20,7 +20,9 @@ import type { TrackedClient } from '../tracked/tracked-client.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 import { CoordinatorSide, noCoordinator } from './coordinator-side.ts'
 import { serveLogSide } from './log-side.ts'
+import { LongPurges } from './long-purges.ts'
 import { purgeTracked } from './purge-tracked.ts'
+import { serveRunFates } from './run-fates.ts'
 import { clearSchedule, scheduleOf } from './schedule-side.ts'
 import { serveSingleJobs } from './single-jobs.ts'
 
@@ -31,14 +33,17 @@ export class Queues {
   readonly #broker: Broker
   readonly #groups: GroupCoordinator
   readonly #tracked: TrackedClient
+  readonly #longPurges: LongPurges
 
   constructor(delivery: Delivery, groups: GroupCoordinator, tracked: TrackedClient) {
     this.#tracked = tracked
+    this.#longPurges = new LongPurges(delivery.broker.clock)
     this.#broker = delivery.broker
     this.#groups = groups
     new CoordinatorSide(delivery.broker, groups).serve()
     serveLogSide(delivery)
     serveSingleJobs(delivery)
+    serveRunFates(delivery)
   }
 
   /** Asks the coordinator of a group. While there is none that is ready, it asks again. */
@@ -146,14 +151,19 @@ export class Queues {
     })
   }
 
-  async purge(group: string, { letterTopic, scheduleTopic, state }: CoordinatedPurgeBody): Promise<void> {
-    // Statuses go first, or a job whose record is purged would pass for completed.
-    await purgeTracked(
-      this.#broker,
-      this.#tracked,
-      group,
-      state ?? (letterTopic === undefined ? 'all' : 'dead'),
-    )
+  purge(group: string, body: CoordinatedPurgeBody): Promise<void> {
+    const which = body.state ?? (body.letterTopic === undefined ? 'all' : 'dead')
+    return this.#longPurges.run(group, which, async () => {
+      // Statuses go first, since a job whose record alone is purged runs again.
+      await purgeTracked(this.#broker, this.#tracked, group, which)
+      await this.#purgeRecords(group, body)
+    })
+  }
+
+  async #purgeRecords(
+    group: string,
+    { letterTopic, scheduleTopic, state }: CoordinatedPurgeBody,
+  ): Promise<void> {
     if (state === 'scheduled') return clearSchedule(this.#broker, scheduleTopic ?? '', true)
     if (state !== undefined) return this.#drop(group, state)
     if (letterTopic !== undefined) {
@@ -163,8 +173,6 @@ export class Queues {
     // The schedule comes first, or it could deliver a job into the queue that was just emptied.
     if (scheduleTopic !== undefined) await clearSchedule(this.#broker, scheduleTopic)
     await this.#ask(messages.startQueue, { group, movesToEnd: 'all' })
-    // Jobs that were sent meanwhile have lost their records too.
-    await purgeTracked(this.#broker, this.#tracked, group, 'all')
   }
 
   async #drop(group: string, state: 'available' | 'waiting'): Promise<void> {
@@ -199,7 +207,7 @@ export class Queues {
     if (broker.peerClient.partitionOfGroup(group) === null) await this.#groups.createTopic()
     if (broker.clusterView.image.version < version || broker.peerClient.partitionOfGroup(group) === null)
       throw noCoordinator(group)
-    const checked = await this.#ask(messages.checkQueue, { group }, RETRY_TIMEOUT_MS)
+    const checked = { isNew: (await this.#ask(messages.checkQueue, { group }, RETRY_TIMEOUT_MS)).isNew }
     if (topic === undefined) return checked
 
     const known = broker.clusterView.image.topic(topic)

@@ -1,6 +1,5 @@
 /** What the leader of a partition does with single jobs, for operators and for the leader of a schedule. */
 
-import type { RunFate } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
@@ -35,7 +34,13 @@ export function serveSingleJobs(delivery: Delivery): void {
     const results = await inShares<JobPosition, ChangeResult>(
       delivery,
       { group, items, ifGone: 'changed', ifNotBegun: 'begins' },
-      (share, own) => own.map(({ offset }) => change(share, action, offset)),
+      async (share, own) => {
+        const isDying = own.some(({ offset }) => share.partition.dead.has(offset))
+        const each = own.map(({ offset }) => change(share, action, offset))
+        // So whoever has removed a job finds each letter that it will ever get.
+        if (isDying) await share.letterWrite
+        return each
+      },
     )
     return { results }
   })
@@ -49,22 +54,6 @@ export function serveSingleJobs(delivery: Delivery): void {
           share.partition.drop(state, Math.min(offset, share.source.end), share.now)
           return 'changed'
         }),
-    )
-    return { results }
-  })
-
-  peers.serve(messages.inspectRuns, async ({ group, jobs: items }) => {
-    const results = await inShares<JobPosition, RunFate>(
-      delivery,
-      { group, items, ifGone: 'waiting' },
-      async (share, own) => {
-        const each: RunFate[] = []
-        for (const { offset } of own) {
-          const fate = fateOf(share, offset)
-          each.push(fate === 'finished' ? await finishedOrLost(share, offset) : fate)
-        }
-        return each
-      },
     )
     return { results }
   })
@@ -94,7 +83,11 @@ async function reopen(
   return partition.reopen(offset, key, isTracked) === 'reopened' ? 'reopened' : UNKNOWN
 }
 
-function change({ log, partition }: SharePartitionLeader, action: JobAction, offset: number): ChangeResult {
+export function change(
+  { log, partition }: SharePartitionLeader,
+  action: JobAction,
+  offset: number,
+): ChangeResult {
   if (action === 'retry') {
     partition.retryNow(offset)
     return 'changed'
@@ -110,20 +103,4 @@ function change({ log, partition }: SharePartitionLeader, action: JobAction, off
 function isFinished({ log, partition }: SharePartitionLeader, offset: number): boolean {
   const isRunning = partition.state.jobs.get(offset)?.state === 'acquired'
   return offset >= log.end || (offset < log.start && !isRunning) || partition.isFinished(offset)
-}
-
-function fateOf({ log, partition }: SharePartitionLeader, offset: number): RunFate {
-  const { jobs, deaths } = partition.state
-  const job = jobs.get(offset)
-  if (job?.state === 'acquired') return 'running'
-  if (job?.state === 'dead' || (job === undefined && deaths.has(offset))) return 'dead'
-  if (offset >= log.end || offset < log.start) return 'lost'
-  return partition.isFinished(offset) ? 'finished' : 'waiting'
-}
-
-/** The queue also finishes an offset whose record was given up or compacted away, although that job has never run. */
-async function finishedOrLost(share: SharePartitionLeader, offset: number): Promise<RunFate> {
-  if (share.partition.state.progress.deleted === 0) return 'finished'
-  const record = await recordOf(share, offset)
-  return record === null ? 'unknown' : typeof record === 'string' ? 'lost' : 'finished'
 }

@@ -1,9 +1,15 @@
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { idBeside } from '../../queues/tracked/status.ts'
+import type { StatusTable } from '../../queues/tracked/status-table.ts'
+import { keyOf } from '../tracked/keys.ts'
 import { askFinished, type FinishedResult } from '../workers/leaders.ts'
+import { idHash } from './id-hash.ts'
 import type { Delivered } from './own-records.ts'
+import type { ScheduleLeader } from './schedule-leader.ts'
 
-type Holder = { readonly queue?: string | undefined }
+/** `id`: that of its jobs. */
+type Holder = { readonly id: Buffer; readonly queue?: string | undefined }
 
 /**
  * Asks the leaders of a schedule's target whether all jobs of each item are finished. They are asked only when that matters, so
@@ -11,17 +17,30 @@ type Holder = { readonly queue?: string | undefined }
  */
 export async function checkFinished<Item extends Holder>(
   broker: Broker,
-  targetName: string,
+  { targetName, tracked }: Pick<ScheduleLeader, 'targetName' | 'tracked'>,
   items: readonly Item[],
   positionsOf: (item: Item) => readonly Delivered[],
 ): Promise<Map<Item, FinishedResult>> {
   const jobs = items.flatMap(item =>
-    positionsOf(item).map(position => ({ ...position, queue: item.queue, item })),
+    positionsOf(item).map(position => ({ ...position, id: item.id, queue: item.queue, item })),
   )
   const worst = new Map<Item, FinishedResult>(items.map(item => [item, 'finished']))
-  for (const [{ item }, result] of await checkEach(broker, targetName, jobs))
-    if (worst.get(item) !== 'unfinished' && result !== 'finished') worst.set(item, result)
+  for (const [job, ofRecord] of await checkEach(broker, targetName, jobs)) {
+    // The status hears of a retry before the queue does, so it is asked second.
+    const goesOn = (job.queue ?? targetName) === targetName && hasUnfinishedStatus(tracked.table, job)
+    const result = goesOn ? 'unfinished' : ofRecord
+    if (worst.get(job.item) !== 'unfinished' && result !== 'finished') worst.set(job.item, result)
+  }
   return worst
+}
+
+/** The retry of a tracked job is another record, so the queue's word on the first one is not enough. */
+function hasUnfinishedStatus(table: StatusTable, job: Delivered & Holder): boolean {
+  const id = job.id.toString()
+  return [id, idBeside(id, job)].some(one => {
+    const list = table.size === 0 ? undefined : table.get(idHash(keyOf('status', one)))?.list
+    return list !== undefined && list !== 'completed' && list !== 'failed'
+  })
 }
 
 async function checkEach<Job extends Delivered & Holder>(

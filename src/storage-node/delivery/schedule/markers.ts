@@ -1,9 +1,9 @@
-import type { Timer } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { checkFinished } from './finished-jobs.ts'
-import { type MarkerState, stateOfKind } from './own-records.ts'
+import { stateOfKind } from './own-records.ts'
+import { Routine } from './routine.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { CHECK_MS, type IdVerdict, positionsIn, verdictOf } from './unique-rules.ts'
 
@@ -20,39 +20,40 @@ export class Markers {
   readonly #broker: Broker
   readonly #schedule: ScheduleLeader
   readonly #isRoomShort: () => boolean
-  #timer: Timer | null = null
-  #sweeping: Promise<void> | null = null
+  readonly #sweeps: Routine
 
   /** While `isRoomShort`, markers of `untilDone` are checked before their time. */
   constructor(broker: Broker, schedule: ScheduleLeader, isRoomShort: () => boolean) {
     this.#broker = broker
     this.#schedule = schedule
     this.#isRoomShort = isRoomShort
+    this.#sweeps = new Routine(
+      broker.expiryClock,
+      () => this.#sweep(),
+      () => this.watch(),
+    )
   }
 
-  async judge(markers: readonly MarkerState[]): Promise<Map<MarkerState, IdVerdict>> {
-    const { now, targetName } = this.#schedule
+  /** Resolves with a verdict on the id of each record that is a marker, by its offset. */
+  async judge(records: ReadonlyMap<number, KeyAndValue>): Promise<Map<number, IdVerdict>> {
+    const { now } = this.#schedule
+    const markers = [...records].flatMap(([at, record]) => {
+      const state = stateOfKind('marker', record)
+      return state === null ? [] : [{ ...state, id: record.key!, at }]
+    })
     const untilDone = markers.filter(({ forMs }) => forMs === null)
-    const finished = await checkFinished(this.#broker, targetName, untilDone, positionsIn)
-    return new Map(markers.map(marker => [marker, verdictOf(marker, finished.get(marker), now)]))
+    const finished = await checkFinished(this.#broker, this.#schedule, untilDone, positionsIn)
+    return new Map(markers.map(marker => [marker.at, verdictOf(marker, finished.get(marker), now)]))
   }
 
   /** To be called when there may be a first marker. */
   watch(): void {
     const schedule = this.#schedule
-    if (this.#timer !== null || schedule.markers === 0 || !schedule.isLoaded || !schedule.isOurs) return
-    this.#timer = this.#broker.expiryClock.timer(SWEEP.everyMs, () => {
-      this.#timer = null
-      this.watch()
-      this.#sweeping ??= this.#sweep().finally(() => {
-        this.#sweeping = null
-      })
-      return this.#sweeping
-    })
+    if (schedule.markers > 0 && schedule.isLoaded && schedule.isOurs) this.#sweeps.runWithin(SWEEP.everyMs)
   }
 
   stop(): void {
-    this.#timer?.cancel()
+    this.#sweeps.stop()
   }
 
   async #sweep(): Promise<void> {
@@ -82,17 +83,13 @@ export class Markers {
       .filter(({ due }) => due <= dueBy)
       .toArray()
     const records = await schedule.recordsOf(due)
-    const states = new Map(
-      Array.from(records, ([offset, record]) => [offset, stateOfKind('marker', record)!]),
-    )
-    const verdicts = await this.judge([...states.values()])
+    const verdicts = await this.judge(records)
 
     const tombstones: KeyAndValue[] = []
     const nextCheck = schedule.now + (table === 'timedIds' ? UNREADABLE_RETRY_MS : CHECK_MS)
     for (const { id, offset } of due) {
       if (!schedule.isCurrent({ id, offset, table })) continue
-      if (verdicts.get(states.get(offset)!) === 'free')
-        tombstones.push({ key: records.get(offset)!.key, value: null })
+      if (verdicts.get(offset) === 'free') tombstones.push({ key: records.get(offset)!.key, value: null })
       else schedule[table].set({ id, offset, due: nextCheck })
     }
     schedule.appendAll(tombstones)

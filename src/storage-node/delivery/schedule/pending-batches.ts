@@ -12,50 +12,58 @@ export type PendingBatch = {
   readonly state: BatchState | null
 }
 
-/** The batches of a schedule that are on their way, one for each partition at most. Their jobs go into no other batch. */
-export class PendingBatches {
-  /** By the partition. `offset`: of its own record. */
-  readonly #batches = new Map<number, PendingBatch & { readonly offset: number }>()
-  readonly #jobOffsets = new Set<number>()
+/** The batches that are on their way, one for each partition at most. Their jobs go into no other batch. */
+export class PendingBatches<Batch extends { readonly partition: number }> {
+  readonly #batches = new Map<number, Batch>()
+  readonly #jobs = new Set<number>()
+  readonly #jobsOf: (batch: Batch) => readonly number[]
 
-  get all(): PendingBatch[] {
+  /** `jobsOf` returns a number for each job of a batch. */
+  constructor(jobsOf: (batch: Batch) => readonly number[]) {
+    this.#jobsOf = jobsOf
+  }
+
+  get all(): Batch[] {
     return [...this.#batches.values()]
   }
 
-  /** Of the records that name them. */
-  get offsets(): number[] {
-    return Array.from(this.#batches.values(), ({ offset }) => offset)
+  get jobCount(): number {
+    return this.#jobs.size
   }
 
   has(partition: number): boolean {
     return this.#batches.has(partition)
   }
 
-  hasJob(offset: number): boolean {
-    return this.#jobOffsets.has(offset)
+  hasJob(job: number): boolean {
+    return this.#jobs.has(job)
   }
 
-  add(batch: PendingBatch, offset: number): void {
+  add(batch: Batch): void {
     assert(!this.has(batch.partition), 'a partition gets its next batch when the last one is settled')
-    this.#batches.set(batch.partition, { ...batch, offset })
-    for (const jobOffset of batch.jobOffsets) this.#jobOffsets.add(jobOffset)
+    this.#batches.set(batch.partition, batch)
+    for (const job of this.#jobsOf(batch)) this.#jobs.add(job)
   }
 
   delete(partition: number): void {
-    for (const offset of this.#batches.get(partition)?.jobOffsets ?? []) this.#jobOffsets.delete(offset)
+    const batch = this.#batches.get(partition)
+    for (const job of batch === undefined ? [] : this.#jobsOf(batch)) this.#jobs.delete(job)
     this.#batches.delete(partition)
   }
+}
 
-  /** Takes a record of the log whose key is that of a batch. */
-  load(offset: number, record: KeyAndValue): void {
-    const partition = Number(record.key!.subarray(BATCH_PREFIX.length).toString())
-    this.delete(partition)
-    const state = stateOfKind('batch', record)
-    if (state === null || record.value === null) return
-    let last = 0
-    const jobOffsets = (JSON.parse(record.value.toString()) as number[]).map(distance => (last += distance))
-    this.add({ partition, jobOffsets, state }, offset)
-  }
+/** `offset`: of the record that names it. */
+export type NamedBatch = PendingBatch & { readonly offset: number }
+
+/** Takes a record of the log whose key is that of a batch. */
+export function loadBatch(pending: PendingBatches<NamedBatch>, offset: number, record: KeyAndValue): void {
+  const partition = Number(record.key!.subarray(BATCH_PREFIX.length).toString())
+  pending.delete(partition)
+  const state = stateOfKind('batch', record)
+  if (state === null || record.value === null) return
+  let last = 0
+  const jobOffsets = (JSON.parse(record.value.toString()) as number[]).map(distance => (last += distance))
+  pending.add({ partition, jobOffsets, state, offset })
 }
 
 export function batchKeyOf(partition: number): Buffer {

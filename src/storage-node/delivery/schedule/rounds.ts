@@ -183,10 +183,12 @@ export class Rounds {
   /** Resolves with the repeating jobs that wait for a run which is unfinished, or of which that is unknown. */
   async #lastRunsOf(jobs: readonly ReadyJob[]): Promise<Map<ReadyJob, FinishedResult>> {
     const repeats = jobs.flatMap(job =>
-      job.table === 'repeats' && job.state?.kind === 'repeat' ? { ...job.state, job } : [],
+      job.table === 'repeats' && job.state?.kind === 'repeat'
+        ? { ...job.state, id: repeatNameIn(job.stored.key!), job }
+        : [],
     )
     if (repeats.length === 0) return new Map()
-    const results = await checkFinished(this.#parts.broker, this.#schedule.targetName, repeats, runsToAwait)
+    const results = await checkFinished(this.#parts.broker, this.#schedule, repeats, runsToAwait)
     return new Map(
       results
         .entries()

@@ -29,6 +29,8 @@ import {
   batchKeyOf,
   batchRecordOf,
   isBatchKey,
+  loadBatch,
+  type NamedBatch,
   type PendingBatch,
   PendingBatches,
 } from './pending-batches.ts'
@@ -59,7 +61,7 @@ export class ScheduleLeader {
   readonly idsUntilDone = new DueTable()
   readonly repeats = new DueTable()
   readonly #tables = TABLE_NAMES.map(name => this[name])
-  readonly pending = new PendingBatches()
+  readonly pending = new PendingBatches<NamedBatch>(({ jobOffsets }) => jobOffsets)
   readonly tracked = new TrackedIndex()
   readonly loading: Promise<void>
   isLoaded = false
@@ -205,7 +207,7 @@ export class ScheduleLeader {
       return this.tracked.noteSnapshot(offset, record)
     }
     this.#note(offset, entryOf(record, record.timestamp))
-    if (isBatchKey(record.key)) this.pending.load(offset, record)
+    if (isBatchKey(record.key)) loadBatch(this.pending, offset, record)
   }
 
   /** Searches backwards, as far as an index can lie. */
@@ -257,7 +259,7 @@ export class ScheduleLeader {
       const value = indexValue(
         Float64Array.from([
           ...offsets,
-          ...this.pending.offsets,
+          ...this.pending.all.map(({ offset }) => offset),
           ...(snapshot === null ? [] : [snapshot.offset]),
         ]),
       )
@@ -338,7 +340,7 @@ export class ScheduleLeader {
     const offset = this.#end
     const record = batch.state === null ? PROOF : batchRecordOf(batch, batch.state)
     if (!this.isWritable || !this.append([record])) return false
-    this.pending.add(batch, offset)
+    this.pending.add({ ...batch, offset })
     if ((await this.committed()) && this.isOurs) return true
     this.endBatch(batch, [])
     return false

@@ -1,10 +1,10 @@
-import type { Timer } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { TrackedJobs, type TrackedParts } from '../tracked/tracked-jobs.ts'
 import { Markers } from './markers.ts'
 import { RepeatingJobs } from './repeating-jobs.ts'
 import { Rounds } from './rounds.ts'
+import { Routine } from './routine.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { type TargetParts, TargetWriter } from './target-writer.ts'
 import { UniqueJobs } from './unique-jobs.ts'
@@ -35,9 +35,7 @@ export class Scheduler {
   #roundEnd: Promise<unknown> = Promise.resolve()
   readonly #broker: Broker
   readonly #renew: () => void
-  #timer: { readonly at: number; readonly timer: Timer } | null = null
-  #running: Promise<void> = Promise.resolve()
-  #queued: Promise<void> | null = null
+  readonly #deliveries: Routine
   readonly #newTracked: () => TrackedJobs
   #tracked: TrackedJobs | null = null
 
@@ -55,6 +53,11 @@ export class Scheduler {
     this.repeating = new RepeatingJobs(schedule, () => this.#roundEnd)
     const writer = new TargetWriter(broker, target)
     this.rounds = new Rounds({ broker, schedule, writer, repeating: this.repeating })
+    this.#deliveries = new Routine(
+      broker.expiryClock,
+      () => this.#deliverAll(),
+      () => this.#scheduleNextRound(),
+    )
     schedule.onJobs = () => this.#scheduleNextRound()
     // They have work to do, also if nobody asks.
     void schedule.loading.then(() => schedule.isOurs && this.trackedIfAny)
@@ -75,7 +78,7 @@ export class Scheduler {
     this.#tracked?.stop()
     this.schedule.close()
     this.markers.stop()
-    this.#timer?.timer.cancel()
+    this.#deliveries.stop()
   }
 
   get #firstDue(): number {
@@ -91,28 +94,13 @@ export class Scheduler {
     return Math.max(0, Math.floor(this.#broker.expiryClock.epoch() - this.#firstDue))
   }
 
-  /** The timer runs during rounds too: a clock that a test moves waits for the work that its timers begin. */
   #scheduleNextRound(): void {
-    const { expiryClock } = this.#broker
     if (!this.schedule.isOurs) return this.#renew()
     this.markers.watch()
     const due = this.#firstDue
     if (due === Number.POSITIVE_INFINITY || !this.schedule.isLoaded) return
     const ms = Math.min(LOOK_MS, Math.max(due - this.schedule.now, this.fault === null ? ROUND_MS : RETRY_MS))
-    const at = expiryClock.monotonic() + ms
-    if (this.#timer !== null && this.#timer.at <= at) return
-    this.#timer?.timer.cancel()
-    const timer = expiryClock.timer(ms, () => {
-      this.#timer = null
-      this.#scheduleNextRound()
-      this.#queued ??= this.#running.then(() => {
-        this.#queued = null
-        this.#running = this.#deliverAll()
-        return this.#running
-      })
-      return this.#queued
-    })
-    this.#timer = { at, timer }
+    this.#deliveries.runWithin(ms)
   }
 
   async #deliverAll(): Promise<void> {

@@ -5,6 +5,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { BatchCache } from '../batch-cache.ts'
 import type { TrackedParts } from '../tracked/tracked-jobs.ts'
+import { evictionsOf, type History } from './history-rules.ts'
 import { ScheduleLeader } from './schedule-leader.ts'
 import { Scheduler } from './scheduler.ts'
 import type { TargetParts } from './target-writer.ts'
@@ -19,6 +20,8 @@ const QUICK_SEARCH_IDS = 1_000
 export type SchedulesParts = TargetParts &
   Pick<TrackedParts, 'followUp'> & {
     readonly broker: Broker
+    /** Called when finished jobs of a queue were dropped to make room. */
+    readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
     readonly budgets: {
       readonly scheduledMax: number
       readonly jobBatchBytes: number
@@ -35,6 +38,7 @@ export class Schedules {
   readonly #recordsPerIndex: number | undefined
   readonly #target: TargetParts
   readonly #followUp: TrackedParts['followUp']
+  readonly #onEviction: SchedulesParts['onEviction']
   /** By the id of the topic. */
   readonly #schedulers = new Map<string, Scheduler>()
   #stopWatching: (() => void) | null = null
@@ -42,7 +46,8 @@ export class Schedules {
   #freeing: Promise<boolean> | null = null
   #searchesAgainAt = Number.NEGATIVE_INFINITY
 
-  constructor({ broker, budgets, followUp, ...target }: SchedulesParts) {
+  constructor({ broker, budgets, followUp, onEviction, ...target }: SchedulesParts) {
+    this.#onEviction = onEviction
     this.#followUp = followUp
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
@@ -64,7 +69,7 @@ export class Schedules {
     return roomLeft(this.jobsMax, size, Math.max(0, this.jobsMax - this.room - size))
   }
 
-  /** If a schedule lacks room for so many ids, all schedules here first give back that of their finished jobs. */
+  /** If a schedule lacks room for so many ids, the schedules here first drop finished jobs. */
   async makeRoom(schedule: ScheduleLeader, ids: number): Promise<void> {
     const { clock } = this.#broker
     const isNeeded = (): boolean => this.roomOf(schedule) < ids
@@ -83,8 +88,11 @@ export class Schedules {
     const began = clock.monotonic()
     const ids = this.#schedulers.values().reduce((sum, { schedule }) => sum + schedule.idsUntilDone.size, 0)
     for (const { markers } of [...this.#schedulers.values()]) await markers.free(isNeeded)
-    const longestFirst = [...this.#schedulers.values()].sort((a, b) => historyOf(b) - historyOf(a))
-    for (const { trackedIfAny } of longestFirst) await trackedIfAny?.free(isNeeded)
+    const histories = [...this.#schedulers.values()].map(historyOf)
+    for (const { owner, list, count } of evictionsOf(histories, this.jobsMax)) {
+      const dropped = (await owner.scheduler.trackedIfAny?.evict(list, count, isNeeded)) ?? 0
+      if (dropped > 0) this.#onEviction?.(owner.scheduler.schedule.targetName, list, dropped)
+    }
     if (!isNeeded()) return true
     // Senders that are refused must not keep the node searching.
     if (ids > QUICK_SEARCH_IDS) this.#searchesAgainAt = clock.monotonic() + 4 * (clock.monotonic() - began)
@@ -145,6 +153,12 @@ export class Schedules {
   }
 }
 
-function historyOf({ schedule: { tracked } }: Scheduler): number {
-  return tracked.table.count('completed') + tracked.table.count('failed')
+function historyOf(scheduler: Scheduler): History & { readonly scheduler: Scheduler } {
+  const { size, tracked } = scheduler.schedule
+  return {
+    scheduler,
+    size,
+    completed: tracked.table.count('completed'),
+    failed: tracked.table.count('failed'),
+  }
 }

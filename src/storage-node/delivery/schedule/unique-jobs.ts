@@ -70,12 +70,7 @@ export class UniqueJobs {
     if (found.length === 0) return []
     const records = await this.#schedule.recordsOf(found)
     const states = new Map(Array.from(records, ([offset, record]) => [offset, stateIn(record)]))
-    const verdicts = await this.#markers.judge(
-      states
-        .values()
-        .filter(state => state?.kind === 'marker')
-        .toArray(),
-    )
+    const verdicts = await this.#markers.judge(records)
     return entries.map((entry, i) => {
       if (entry === undefined) return undefined
       const { offset } = entry
@@ -83,7 +78,7 @@ export class UniqueJobs {
       if (state === undefined) return { offset, verdict: UNKNOWN }
       const { state: wanted } = jobs[i]!
       if (isSameJob(state, wanted)) return { offset, verdict: wanted.kind === 'marker' ? 'free' : 'stored' }
-      return { offset, verdict: verdicts.get(state as MarkerState) ?? 'duplicate' }
+      return { offset, verdict: verdicts.get(offset) ?? 'duplicate' }
     })
   }
 }

@@ -1,39 +1,28 @@
 // The beginning and the end of an attempt at a tracked job.
 
-import type { Beginning, Begun, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult, RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import { backoffMs } from '../../queues/backoff.ts'
-import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
+import { type AttemptName, tokenOf } from '../../queues/tracked/attempt.ts'
+import { followUpOf } from '../../queues/tracked/attempt-steps.ts'
 import {
   beginRule,
-  begun,
   endRule,
-  inQueue,
+  idBeside,
   isFinished,
   listsOf,
   type Status,
   stateOf,
-  type Verdict,
-  withNewRun,
+  type Unsent,
 } from '../../queues/tracked/status.ts'
 import type { StatusTable } from '../../queues/tracked/status-table.ts'
+import { inQueue, stepTo, withdrawing, withNewRun } from '../../queues/tracked/step.ts'
 import { isKnownRun } from './counters.ts'
 import { enterWindow } from './rate-window.ts'
-import { isOwnHeader, type RunHeader, runHeaderIn } from './run-record.ts'
-import {
-  dataRecord,
-  dueAtOf,
-  finish,
-  forget,
-  isRefusal,
-  refusal,
-  runAnew,
-  withdraw,
-  withFailure,
-  withFields,
-} from './steps.ts'
+import { isOwnHeader, RUN_ID_LENGTH_MAX, type RunHeader, runAt, runHeaderIn } from './run-record.ts'
+import { carryOut, dataRecord, forget, isRefusal, tellQueue, withFields, wrongState } from './steps.ts'
 import type { Transaction } from './transaction.ts'
 import { viewOf } from './views.ts'
 
@@ -46,8 +35,7 @@ export type Beginner = {
 /** Decides whether the worker that has locked a record gets it. */
 export async function begin(transaction: Transaction, job: Beginning, beginner: Beginner): Promise<Begun> {
   const header = job.run === null ? null : runHeaderIn(job.run)
-  // A record that was not sent as a tracked job is its own run.
-  const run = header?.run ?? `@${job.partition}-${job.offset}`
+  const run = runAt(job.run, job)
   const known = await transaction.status(job.id)
   if (known?.run === run) return beginRun(transaction, known, job, beginner, header?.revision ?? 0)
 
@@ -58,8 +46,8 @@ export async function begin(transaction: Transaction, job: Beginning, beginner: 
       return 'accept'
   if (isSameJob && header !== null) {
     // This schedule is older than its queue, as after the failover to a copy.
-    withdraw(transaction, known)
-    const status = { ...known, list: 'ready', run, position: undefined, claim: undefined } as const
+    tellQueue(transaction, withdrawing(known, stepTo(known)))
+    const status = withNewRun(known, undefined, { run, sequence: known.turn })
     return beginRun(transaction, status, job, beginner, known.revision)
   }
   return adopt(transaction, job, beginner, { run, header, known })
@@ -76,23 +64,16 @@ async function beginRun(
   const claim = { partition, offset, stateEpoch, lock, deliveryCount }
   const rule = beginRule(status, claim, job.isRedriven)
   if (rule === 'accept' || rule === 'reject') return rule
-  if (rule === 'repeat' && lock < status.claim!.lock) return 'unknown'
+  if (rule === 'outdated') return 'unknown'
 
   const heldMs = rule === 'begin' && window !== undefined ? await enterWindow(transaction, window) : 0
   if (heldMs > 0) return { heldMs }
 
-  const from = status.list === 'failed' ? { ...status, attempts: 0, claim: undefined } : status
-  const active =
-    rule === 'repeat' ? status : begun(from, claim, worker, transaction.nextTurn(), transaction.now)
   const data = status.revision === revision ? null : await transaction.record(status.dataAt)
-  if (rule === 'begin') {
-    const { id } = status
-    if (status.list === 'active' && active.stalls > status.stalls) transaction.tell({ event: 'stalled', id })
-    transaction.put(active)
-    transaction.tell({ event: 'active', id, from: status.list === 'active' ? 'waiting' : stateOf(status) })
-    transaction.begins += 1
-  }
-  const view = viewOf(active, lock)
+  const active =
+    rule === 'repeat' ? status : await carryOut(transaction, status, { type: 'begin', claim, worker })
+  if (rule === 'begin') transaction.begins += 1
+  const view = viewOf(active, tokenOf(active.claim))
   return data === null ? { status: view } : { status: view, value: contentOf(data.value) }
 }
 
@@ -113,14 +94,21 @@ async function adopt(
   if (record === undefined) return 'needsRecord'
   // Another job has its id, and keeps it.
   if (known !== undefined && !isFinished(known))
-    return begin(transaction, { ...job, id: `${job.id}~${job.partition}-${job.offset}` }, beginner)
+    return begin(transaction, { ...job, id: idBeside(job.id, job) }, beginner)
   if (job.id.length > TRACKED_LIMITS.idLength || job.id === '' || !beginner.hasRoom()) return 'untracked'
   if (known !== undefined) await forget(transaction, known)
 
-  const name = record.headers.findLast(one => one.name === NAME_HEADER)?.value
-  const status: Status = {
+  const text = (name: string): string | undefined => {
+    const value = record.headers.findLast(one => one.name === name)?.value
+    return typeof value === 'string' ? value : undefined
+  }
+  const dueAt = Number(text(SCHEDULE_HEADERS.dueAt))
+  const status: Unsent = {
     id: job.id,
-    name: typeof name === 'string' ? name.slice(0, 1_000) : undefined,
+    name: text(NAME_HEADER)?.slice(0, 1_000),
+    // Later attempts get what the library makes of this record.
+    runId: (text(SCHEDULE_HEADERS.runId) ?? text(SCHEDULE_HEADERS.id) ?? job.id).slice(0, RUN_ID_LENGTH_MAX),
+    firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,
     list: 'ready',
     turn: 0,
     priority: 0,
@@ -138,94 +126,39 @@ async function adopt(
   const begun = await beginRun(transaction, status, { ...job, isRedriven: false }, beginner, status.revision)
   if (typeof begun === 'object' && 'heldMs' in begun)
     transaction.put(
-      inQueue({ ...status, turn: transaction.nextTurn() }, { partition: job.partition, offset: job.offset }),
+      inQueue(
+        { ...status, turn: transaction.nextMoment().sequence },
+        { partition: job.partition, offset: job.offset },
+      ),
     )
   return begun
 }
 
-export type End = Omit<ChangeOf<'end'>, 'id'>
+export type End = Omit<ChangeOf<'end'>, 'id' | 'lock'>
 
-/** Ends an attempt, and notes what the queue has to hear. */
-export async function end(transaction: Transaction, before: Status, given: End): Promise<ChangeResult> {
+/** Ends an attempt, and notes what the queue has to hear. `name` left out: whichever attempt runs. */
+export async function end(
+  transaction: Transaction,
+  before: Status,
+  name: AttemptName | undefined,
+  given: End,
+): Promise<ChangeResult> {
   const { id } = before
-  const rule = endRule(before, given.lock)
-  if (rule === 'lockLost')
-    return {
-      ...refusal(
-        'LOCK_LOST',
-        `the job ${JSON.stringify(id)} is ${stateOf(before)}, and this attempt counts no more`,
-      ),
-      state: stateOf(before),
-    }
+  const rule = endRule(before, name)
+  if (rule === 'lockLost') return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
   if (rule === 'repeat') {
     transaction.followUps.push(followUpOf(before))
     return { id, state: stateOf(before), at: before.ended!.at }
   }
   const fielded = withFields(before, given.fields)
   if (isRefusal(fielded)) return fielded
-
-  const { now, store } = transaction
-  const { rules } = store
-  const attempts = before.attempts + (given.outcome === 'postponed' ? 0 : 1)
-  const isLast =
-    given.outcome === 'failed' ||
-    (given.outcome === 'released' && attempts >= (before.attemptsMax ?? rules.deliveriesMax))
-  const isFailure =
-    isLast || given.outcome === 'released' || (given.outcome === 'retried' && given.reason !== undefined)
-  const failed = isFailure
-    ? withFailure(fielded, given.reason ?? 'its worker has given no reason', now)
-    : fielded
-  const ended = (verdict: Verdict): Status => {
-    const status = {
-      ...failed,
-      attempts,
-      result: given.result,
-      ended: { ...before.claim!, ...verdict, at: now },
-    }
-    transaction.followUps.push(followUpOf(status))
-    return status
-  }
-
-  if (given.outcome === 'completed' || isLast) {
-    const list = isLast ? 'failed' : 'completed'
-    const hasLetter = isLast && given.hasNoLetter !== true && (given.keep ?? before.keepFailed)?.count !== 0
-    await finish(transaction, ended({ type: hasLetter ? 'reject' : 'accept' }), list, given.keep)
-    return { id, state: list, at: now }
-  }
-
-  const hasTime = given.delayMs !== undefined || given.deliverAt !== undefined
-  const usualMs =
-    given.outcome === 'released' ? backoffMs(before.backoff ?? rules.backoff, attempts, before.turn) : 0
-  const dueAt = dueAtOf(transaction, hasTime ? given : { delayMs: usualMs })
-  const keepsItsTurn = rules.runningPerKey > 0 || (given.outcome === 'postponed' && dueAt === undefined)
-  if (!keepsItsTurn)
-    return { id, state: stateOf(runAnew(transaction, ended({ type: 'accept' }), dueAt)), at: now }
-
-  const type = given.outcome === 'postponed' ? 'giveBack' : 'release'
-  const turn = transaction.nextTurn()
-  // Its record keeps the job ahead of those with its key, and of all others in the queue. It must not pass a more urgent job.
-  const status =
-    rules.runningPerKey === 0 && isMoreUrgentWaiting(store.table, before)
-      ? withNewRun(ended({ type: 'accept' }), transaction.runOf(turn), turn, undefined)
-      : inQueue(ended({ type, delayMs: (dueAt ?? now) - now }), before.position!)
-  transaction.put({
-    ...status,
-    dueAt,
-    // It is the first of its list.
-    turn: -turn,
-    starts: status.starts - (given.wasUnseen === true && type === 'giveBack' ? 1 : 0),
-  })
-  transaction.tell({ event: 'waiting', id, from: 'active' })
-  return { id, state: stateOf(status), at: now }
+  const isOvertaken = isMoreUrgentWaiting(transaction.store.table, before)
+  const status = await carryOut(transaction, fielded, { ...given, type: 'end', isOvertaken })
+  return { id, state: stateOf(status), at: transaction.now }
 }
 
 function isMoreUrgentWaiting(table: StatusTable, { priority }: Status): boolean {
-  return listsOf('prioritized').some(list => (table.first(list)?.sortKey ?? priority) < priority)
-}
-
-function followUpOf({ ended, failures }: Status): FollowUp {
-  const { partition, offset, stateEpoch, lock, type, delayMs = 0 } = ended!
-  if (type === 'accept') return { partition, offset, stateEpoch, lock, type }
-  const reason = type === 'giveBack' ? '' : (failures?.at(-1)?.reason.slice(0, REASON_LENGTH_MAX) ?? '')
-  return { partition, offset, stateEpoch, lock, type, delayMs, reason }
+  return (
+    priority > 0 && listsOf('prioritized').some(list => (table.first(list)?.sortKey ?? priority) < priority)
+  )
 }

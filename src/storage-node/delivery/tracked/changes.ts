@@ -19,21 +19,18 @@ import { note, publish, removeNotes } from './notes.ts'
 import { freeId, freeIds, reservationOf } from './reservations.ts'
 import { isOwnHeader, RUN_BYTES } from './run-record.ts'
 import {
+  carryOut,
   dataRecord,
   dropLogLines,
   dueAtOf,
   fieldsFault,
-  finish,
-  forget,
   isRefusal,
   logLineKey,
   type RoomCheck,
   refusal,
-  runAnew,
   unknownJob,
-  withdraw,
-  withFailure,
   withFields,
+  wrongState,
 } from './steps.ts'
 import { offsetAt, type Transaction } from './transaction.ts'
 import { pageOf, type StoredLine } from './views.ts'
@@ -41,6 +38,7 @@ import { pageOf, type StoredLine } from './views.ts'
 /** One request looks at no more jobs to find those that it means. */
 const SCANNED_MAX = 10_000
 const CLOCKS_DIFFER_MS = 2_000
+const SILENT_REMOVAL = { type: 'remove', isSilent: true } as const
 
 /** The response is stored too, for a repeat of its request. */
 const FOLLOW_UP_BYTES = 80
@@ -55,12 +53,14 @@ export async function apply(
     return forOldest(
       transaction,
       change.moveAll,
-      status =>
+      async status =>
         status.list !== 'active' &&
-        !move(transaction, status, {
-          id: status.id,
-          ...(change.moveAll!.fields && { fields: change.moveAll!.fields }),
-        }).error,
+        !(
+          await move(transaction, status, {
+            id: status.id,
+            ...(change.moveAll!.fields && { fields: change.moveAll!.fields }),
+          })
+        ).error,
     )
   if (change.removeAll) return removeAll(transaction, change.removeAll)
   if (change.note) return note(transaction, change.note, noRoom)
@@ -78,21 +78,17 @@ export async function apply(
   const { id } = (change.end ?? change.update ?? change.log ?? change.move ?? change.remove)!
   const status = await transaction.status(id.toWellFormed())
   if (status === undefined) return unknownJob(id)
-  if (change.end) return timeFault(transaction, change.end) ?? end(transaction, status, change.end)
   if (change.move) return move(transaction, status, change.move)
   if (change.remove) return remove(transaction, status, change.remove)
-  const { lock } = (change.update ?? change.log)!
-  if (lock !== undefined && endRule(status, lock) !== 'end')
+  const { lock } = (change.end ?? change.update ?? change.log)!
+  const attempt = lock === undefined ? undefined : { token: lock }
+  if (change.end) return timeFault(transaction, change.end) ?? end(transaction, status, attempt, change.end)
+  if (attempt !== undefined && endRule(status, attempt) !== 'end')
     return wrongState(status, 'LOCK_LOST', 'and this attempt counts no more')
   return (
     noRoom(false) ??
     (change.update ? update(transaction, status, change.update) : log(transaction, status, change.log!))
   )
-}
-
-function wrongState(status: Status, code: string, rest: string): ChangeResult {
-  const state = stateOf(status)
-  return { ...refusal(code, `the job ${JSON.stringify(status.id)} is ${state}, ${rest}`), state }
 }
 
 function timeFault(
@@ -157,13 +153,13 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     while ((await transaction.status(id)) !== undefined) id = `${transaction.count('lastId')}`
   const known = job.id === undefined ? undefined : await transaction.status(id)
   if (known !== undefined && !isReplaced(known, job)) {
-    transaction.tell({ event: 'duplicated', id })
+    transaction.emit({ event: 'duplicated', id })
     return { id, duplicateOf: 'id' }
   }
   const heeded = reserves === undefined || reserves === 'no' ? job.unless?.note : reservationOf(id)
   const holder = heeded === undefined ? undefined : await transaction.note(heeded)
   if (holder !== undefined) {
-    transaction.tell({
+    transaction.emit({
       event: 'duplicated',
       id: holder.value,
       duplicateOf: holder.name,
@@ -212,24 +208,26 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
   const refused = sizeFault(transaction, data) ?? noRoom(true)
   if (refused !== null) return refused
 
-  if (known !== undefined) {
-    withdraw(transaction, known)
-    await forget(transaction, known)
-  }
+  if (known !== undefined) await carryOut(transaction, known, SILENT_REMOVAL)
   if (reserves === 'no') await freeId(transaction, id)
   if (unless !== undefined) {
     const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
     transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })
   }
   const fields = job.eventFields
-  transaction.tell({ event: 'added', id, ...(name !== undefined && { name }), ...(fields && { fields }) })
+  transaction.emit({ event: 'added', id, ...(name !== undefined && { name }), ...(fields && { fields }) })
   const stored = { ...status, dataAt: transaction.add(data) }
-  if (job.past?.failure === undefined) runAnew(transaction, stored, dueAtOf(transaction, when), true)
-  else await finish(transaction, withFailure(stored, job.past.failure, transaction.now), 'failed')
+  const reason = job.past?.failure
+  const dueAt = dueAtOf(transaction, when)
+  await carryOut(
+    transaction,
+    stored,
+    reason === undefined ? { type: 'add', dueAt } : { type: 'fail', reason },
+  )
   return { id }
 }
 
-/** A small difference is the time on the way. To heed it would change the order of jobs that are due at one time. */
+/** Clock skew under 2 s is taken for network delay. To correct it would change the order of jobs that are due at one time. */
 function byClusterClock(
   { now }: Transaction,
   job: ChangeOf<'add'>,
@@ -263,7 +261,7 @@ async function update(
     status = { ...status, dataAt: transaction.add(data), revision: status.revision + 1 }
   }
   transaction.put(progress === undefined ? status : { ...status, progress })
-  if (progress !== undefined) transaction.tell({ event: 'progress', id, progress })
+  if (progress !== undefined) transaction.emit({ event: 'progress', id, progress })
   return { id }
 }
 
@@ -298,7 +296,11 @@ async function log(
   return { id, count: end - first }
 }
 
-function move(transaction: Transaction, before: Status, given: ChangeOf<'move'>): ChangeResult {
+async function move(
+  transaction: Transaction,
+  before: Status,
+  given: ChangeOf<'move'>,
+): Promise<ChangeResult> {
   const { id } = before
   if (given.from !== undefined && !given.from.includes(stateOf(before)))
     return wrongState(before, 'WRONG_JOB_STATE', `and not ${given.from.join(' or ')}`)
@@ -322,9 +324,8 @@ function move(transaction: Transaction, before: Status, given: ChangeOf<'move'>)
   }
   if (before.list === 'active')
     return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
-  withdraw(transaction, before)
-  const next = isFinished(before) ? { ...status, startedAt: undefined } : status
-  return { id, state: stateOf(runAnew(transaction, next, dueAtOf(transaction, given))) }
+  const moved = await carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, given) })
+  return { id, state: stateOf(moved) }
 }
 
 export async function remove(
@@ -334,9 +335,7 @@ export async function remove(
 ): Promise<ChangeResult> {
   if (status.list === 'active' && evenIfActive !== true)
     return wrongState(status, 'WRONG_JOB_STATE', 'and its worker holds it')
-  withdraw(transaction, status)
-  await forget(transaction, status)
-  if (isSilent !== true) transaction.tell({ event: 'removed', id: status.id, from: stateOf(status) })
+  await carryOut(transaction, status, { type: 'remove', isSilent: isSilent === true })
   return { id: status.id, state: stateOf(status) }
 }
 
@@ -348,8 +347,7 @@ function removeAll(transaction: Transaction, given: ChangeOf<'removeAll'>): Prom
       status.fields![given.unlessField] !== ''
     )
       return false
-    withdraw(transaction, status)
-    await forget(transaction, status)
+    await carryOut(transaction, status, SILENT_REMOVAL)
     return true
   })
 }

@@ -1,10 +1,10 @@
 import { nextTurn } from '../../../shared/io/in-steps.ts'
-import { withNewRun } from '../../queues/tracked/status.ts'
+import { Routine } from '../schedule/routine.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { PriorityWindow, QUIET_MS, RECALLS_BELOW } from './priority-window.ts'
-import { Routine } from './routine.ts'
+import type { Reconciler } from './reconciler.ts'
 import { type Fault, RunSender } from './run-sender.ts'
-import { runAnew, withdraw } from './steps.ts'
+import { carryOut } from './steps.ts'
 import type { Store } from './store.ts'
 import type { Transaction } from './transaction.ts'
 
@@ -21,8 +21,12 @@ export class Dispatcher {
   fault: Fault = null
   readonly #store: Store
   readonly #sender: RunSender
+  readonly #reconciler: Reconciler
+  /** A job that a consumer holds cannot be recalled, so the next try waits until this time. */
+  #recallsFrom = Number.NEGATIVE_INFINITY
 
-  constructor(store: Store, writer: TargetWriter) {
+  constructor(store: Store, writer: TargetWriter, reconciler: Reconciler) {
+    this.#reconciler = reconciler
     this.#store = store
     this.#sender = new RunSender(store, writer)
     this.routine = new Routine(store.broker.expiryClock, () => this.#dispatch())
@@ -53,6 +57,7 @@ export class Dispatcher {
     const now = this.#monotonic
     // Where slots are free, all jobs in the queue begin together.
     return (
+      now >= this.#recallsFrom &&
       window.count(0, now) < RECALLS_BELOW &&
       window.demand(now) === 0 &&
       window.isOvertaken(this.#store.table)
@@ -80,7 +85,8 @@ export class Dispatcher {
       return RETRY_MS
     }
     while (await this.#promote()) await nextTurn(store.broker.clock)
-    if (this.#shouldRecall) await this.#recall()
+    if (this.#shouldRecall && !(await this.#reconciler.recall()))
+      this.#recallsFrom = this.#monotonic + QUIET_MS
     this.fault = await this.#sender.round(this.window.room(store.table, this.#monotonic))
     if (this.fault === null && this.#hasWork) void this.routine.run()
     return this.#nextMs
@@ -92,23 +98,9 @@ export class Dispatcher {
     const due = Math.min(AT_ONCE, store.table.countUpTo('delayed', store.schedule.now))
     await store.writeEach(store.table.slice('delayed', 0, due), async (transaction, row) => {
       const status = await transaction.statusAt(store.table.get(row.id))
-      if (status?.list === 'delayed' && status.dueAt! <= transaction.now)
-        runAnew(transaction, status, undefined)
+      if (status?.list === 'delayed' && status.dueAt <= transaction.now)
+        await carryOut(transaction, status, { type: 'promote' })
     })
     return due === AT_ONCE
-  }
-
-  /** Takes the jobs with a priority out of the queue. Each keeps its turn among those with its priority. */
-  #recall(): Promise<void> {
-    const store = this.#store
-    return store.writeEach(
-      store.table.slice('offered', 0, Number.POSITIVE_INFINITY),
-      async (transaction, row) => {
-        const status = await transaction.statusAt(store.table.get(row.id))
-        if (status?.list !== 'offered') return
-        withdraw(transaction, status)
-        transaction.put(withNewRun(status, transaction.runOf(transaction.nextTurn()), status.turn, undefined))
-      },
-    )
   }
 }

@@ -26,7 +26,7 @@ export function publish(
 ): ChangeResult {
   const refused = fieldsFault('event', fields) ?? noRoom(false)
   if (refused !== null) return refused
-  transaction.tell({ event, fields })
+  transaction.emit({ event, fields })
   return { cursor: `${transaction.counters.lastEvents + 1}-${transaction.events.length - 1}` }
 }
 

@@ -2,11 +2,14 @@
 
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import { NAME_HEADER, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { NAME_HEADER, RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Position } from '../../queues/tracked/attempt.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 
 /** The most that a run has beyond the data and the id of its job: its headers, and a name. */
 export const RUN_BYTES = 4_096
+/** The run id that a record brings may be its job's id. */
+export const RUN_ID_LENGTH_MAX = TRACKED_LIMITS.idLength
 
 const OWN_HEADERS: ReadonlySet<string> = new Set([
   RUN_HEADER,
@@ -38,13 +41,18 @@ export function runHeaderIn(text: string): RunHeader {
   }
 }
 
+/** Returns the run that a record is. One that was not sent as a tracked job is named by its position. */
+export function runAt(header: string | null, { partition, offset }: Position): string {
+  return header === null ? `@${partition}-${offset}` : runHeaderIn(header).run
+}
+
 export function asRedriven(header: Buffer): Buffer {
   return Buffer.from(`${header} redriven`)
 }
 
 /** The record has all of the job, for consumer groups and for its dead letter. */
 export function runRecord(
-  { id, name, run, addedAt, revision, isNew }: Status,
+  { id, name, run, addedAt, revision, isNew, runId, firstDueAt = addedAt }: Status,
   data: ReadRecord,
 ): KeyAndValue {
   const own = (header: string, value: string) => ({ name: header, value: Buffer.from(value) })
@@ -55,7 +63,8 @@ export function runRecord(
       ...data.headers.filter(header => header.name !== SCHEDULE_HEADERS.key),
       ...(name === undefined ? [] : [own(NAME_HEADER, name)]),
       own(RUN_HEADER, `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}`),
-      own(SCHEDULE_HEADERS.runId, `${id}@${addedAt.toString(36)}`),
+      own(SCHEDULE_HEADERS.runId, runId ?? `${id}@${addedAt.toString(36)}`),
+      own(SCHEDULE_HEADERS.dueAt, `${firstDueAt}`),
       own(SCHEDULE_HEADERS.id, id),
     ],
   }

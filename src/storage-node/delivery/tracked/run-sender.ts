@@ -2,15 +2,16 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, detached, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import { inQueue, type Status } from '../../queues/tracked/status.ts'
+import { isUnsent, type Status } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import { type Outcome, RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import type { BatchState } from '../schedule/own-records.ts'
+import { PendingBatches } from '../schedule/pending-batches.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { keyOf, tombstone } from './keys.ts'
 import { runRecord } from './run-record.ts'
-import { finish, withFailure } from './steps.ts'
+import { carryOut } from './steps.ts'
 import type { Store } from './store.ts'
 
 const ROUND = { runs: 1_000, bytes: 900_000 }
@@ -33,10 +34,9 @@ export type Fault = string | null
 export class RunSender {
   readonly #store: Store
   readonly #writer: TargetWriter
-  /** By their partitions. Null: they are not loaded yet. */
-  #batches: Map<number, Batch> | null = null
-  /** The first halves of the hashes of their jobs. */
-  readonly #onTheirWay = new Set<number>()
+  /** A job stands there with the first half of its hash. */
+  readonly #pending = new PendingBatches<Batch>(hashesOf)
+  #isLoaded = false
   /** Their runs that count no more. */
   readonly #withdrawn = new Set<string>()
   /** 1 after a refusal that has named no record. */
@@ -53,25 +53,25 @@ export class RunSender {
   }
 
   withdraw(runs: readonly string[]): void {
-    if (this.#onTheirWay.size > 0) for (const run of runs) this.#withdrawn.add(run)
+    if (this.#pending.jobCount > 0) for (const run of runs) this.#withdrawn.add(run)
   }
 
   /** Sends what is ready, and the first `prioritized` of the jobs with a priority. */
   async round(prioritized: number): Promise<Fault> {
     const store = this.#store
-    const batches = this.#batches ?? (await this.#load())
+    if (!this.#isLoaded) await this.#load()
     const { target } = store
     if (target === undefined) return `its target, the topic ${store.queue}, does not exist`
     if (target.config[COPY_OF])
       return `its target, ${target.name}, is being copied. Run: dmq topic promote ${target.name}`
-    const settling = Array.from(batches.values(), async batch =>
+    const settling = this.#pending.all.map(async batch =>
       this.#end(batch, await this.#writer.settle(target, batch.partition, batch.state)),
     )
     const faults = settling.length === 0 ? [] : await Promise.all(settling)
 
     const { image } = store.broker.clusterView
     const usable = [...target.rows.keys()].filter(
-      i => image.partition(target.rows[i]!).leader !== null && !batches.has(i),
+      i => image.partition(target.rows[i]!).leader !== null && !this.#pending.has(i),
     )
     const anyPartition = usable[this.#turn++ % usable.length] ?? 0
     const byPartition = Map.groupBy(await this.#nextRuns(target, prioritized), ({ record: { key } }) =>
@@ -85,15 +85,12 @@ export class RunSender {
     return faults.find(fault => fault !== null) ?? null
   }
 
-  async #load(): Promise<Map<number, Batch>> {
-    const batches = new Map<number, Batch>()
-    for (const row of this.#store.table.slice('batches', 0, Number.POSITIVE_INFINITY)) {
-      const batch = await this.#store.valueAt<Batch>(row)
-      if (batch !== undefined) batches.set(batch.partition, batch)
-    }
-    for (const batch of batches.values()) for (const hash of hashesOf(batch)) this.#onTheirWay.add(hash)
-    this.#batches = batches
-    return batches
+  async #load(): Promise<void> {
+    const batches: (Batch | undefined)[] = []
+    for (const row of this.#store.table.slice('batches', 0, Number.POSITIVE_INFINITY))
+      batches.push(await this.#store.valueAt<Batch>(row))
+    for (const batch of batches) if (batch !== undefined) this.#pending.add(batch)
+    this.#isLoaded = true
   }
 
   async #nextRuns(target: Topic, prioritized: number): Promise<Run[]> {
@@ -106,8 +103,8 @@ export class RunSender {
     )
     const firstOf = (list: 'ready' | 'prioritized', count: number): Row[] =>
       store.table
-        .slice(list, 0, count + this.#onTheirWay.size)
-        .filter(({ id }) => !this.#onTheirWay.has(id[0]))
+        .slice(list, 0, count + this.#pending.jobCount)
+        .filter(({ id }) => !this.#pending.hasJob(id[0]))
         .slice(0, count)
     const runs: Run[] = []
     let bytes = 0
@@ -131,7 +128,7 @@ export class RunSender {
 
   async #send(target: Topic, partition: number, all: readonly Run[]): Promise<Fault> {
     const store = this.#store
-    if (this.#batches!.has(partition))
+    if (this.#pending.has(partition))
       return `earlier jobs are on their way to partition ${partition} of ${target.name}`
     const state = (await this.#writer.nameBatch(target, partition))!
     if (typeof state === 'string') return state
@@ -140,12 +137,11 @@ export class RunSender {
     const since = store.schedule.held.end
     const batch = await store.write(async transaction => {
       for (const one of all)
-        if (isUnsent(await transaction.status(one.status.id), one.status.run)) runs.push(one)
+        if (isToSend(await transaction.status(one.status.id), one.status.run)) runs.push(one)
       if (runs.length === 0) return null
       const named: Batch = { partition, state, runs: runs.map(({ status }) => [status.id, status.run]) }
       transaction.addRow(keyOf('batch', partition), named, { list: 'batches', sortKey: partition, turn: 0 })
-      this.#batches!.set(partition, named)
-      for (const hash of hashesOf(named)) this.#onTheirWay.add(hash)
+      this.#pending.add(named)
       return named
     })
     if (batch === null) return null
@@ -175,38 +171,32 @@ export class RunSender {
       const reason = outcome.kind === 'refused' ? outcome.reasons.get(i) : undefined
       const position =
         outcome.kind === 'delivered' ? { partition, offset: outcome.baseOffset + i } : undefined
-      if (!isUnsent(status, run))
+      if (!isToSend(status, run))
         return (
           position && this.#withdrawn.has(run) && transaction.followUps.push({ ...position, type: 'remove' })
         )
-      if (position !== undefined) return transaction.put(inQueue(status, position))
+      if (position !== undefined) return carryOut(transaction, status, { type: 'sent', position })
       return (
         reason &&
-        finish(
-          transaction,
-          withFailure(status, `${store.queue} refuses it: ${reason}`, transaction.now),
-          'failed',
-        )
+        carryOut(transaction, status, { type: 'fail', reason: `${store.queue} refuses it: ${reason}` })
       )
     })
-    this.#batches!.delete(partition)
-    for (const hash of hashesOf(batch)) this.#onTheirWay.delete(hash)
-    if (this.#onTheirWay.size === 0) this.#withdrawn.clear()
+    this.#pending.delete(partition)
+    if (this.#pending.jobCount === 0) this.#withdrawn.clear()
     return outcome.kind === 'failed' ? `${store.queue} does not take them now: ${outcome.message}` : null
   }
 
   #fail({ id, run }: Status, reason: string): Promise<void> {
     return this.#store.write(async transaction => {
       const status = await transaction.status(id)
-      if (isUnsent(status, run))
-        await finish(transaction, withFailure(status, reason, transaction.now), 'failed')
+      if (isToSend(status, run)) await carryOut(transaction, status, { type: 'fail', reason })
     })
   }
 }
 
 /** A worker may begin a run before its sender has heard where it lies. */
-function isUnsent(status: Status | undefined, run: string): status is Status {
-  return status?.run === run && (status.list === 'ready' || status.list === 'prioritized')
+function isToSend(status: Status | undefined, run: string): status is Status {
+  return status?.run === run && isUnsent(status)
 }
 
 function hashesOf({ runs }: Batch): number[] {

@@ -6,8 +6,16 @@ import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 
 /** Returns the schedule that has the statuses of a queue's jobs. Null: it can have no tracked jobs now. */
 export function statusesOf(image: Image, queue: string): Topic | null {
+  const schedule = scheduleOf(image, queue)
+  return schedule?.config[COPY_OF] ? null : schedule
+}
+
+/** True if the schedule is the target of `dmq copy`, and is not promoted yet. */
+export function areStatusesCopied(image: Image, queue: string): boolean {
+  return Boolean(scheduleOf(image, queue)?.config[COPY_OF])
+}
+
+function scheduleOf(image: Image, queue: string): Topic | null {
   const schedule = supports(image.cluster, JOBS_ARE_TRACKED) ? image.topic(scheduleNameOf(queue)) : undefined
-  return schedule !== undefined && scheduleTargetOf(schedule) === queue && !schedule.config[COPY_OF]
-    ? schedule
-    : null
+  return schedule !== undefined && scheduleTargetOf(schedule) === queue ? schedule : null
 }

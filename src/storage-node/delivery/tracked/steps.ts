@@ -5,7 +5,9 @@ import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-recor
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import { isFinished, type Keep, type Status, stateOf, withNewRun } from '../../queues/tracked/status.ts'
+import { advance, type Command } from '../../queues/tracked/life.ts'
+import { isFinished, type Status, stateOf } from '../../queues/tracked/status.ts'
+import type { Step } from '../../queues/tracked/step.ts'
 import { keyOf, tombstone } from './keys.ts'
 import { reserve } from './reservations.ts'
 import type { Transaction } from './transaction.ts'
@@ -15,6 +17,11 @@ export type RoomCheck = (isNew: boolean) => ChangeResult | null
 
 export function refusal(code: string, message: string): ChangeResult {
   return { error: { code, message } }
+}
+
+export function wrongState(status: Status, code: string, rest: string): ChangeResult {
+  const state = stateOf(status)
+  return { ...refusal(code, `the job ${JSON.stringify(status.id)} is ${state}, ${rest}`), state }
 }
 
 export function unknownJob(id: string): ChangeResult {
@@ -45,71 +52,27 @@ export function dueAtOf(
   return deliverAt > now ? deliverAt : undefined
 }
 
-/** Sees to it that the job's run, which has not ended, reaches no worker. */
-export function withdraw(transaction: Transaction, status: Status): void {
-  if (isFinished(status) || status.list === 'delayed') return
-  if (status.position === undefined) transaction.withdrawn.push(status.run)
-  else transaction.followUps.push({ ...status.position, type: 'remove' })
+/** Takes one step in the life of a job, and stores all that follows from it. Resolves with its next status. */
+export async function carryOut(transaction: Transaction, before: Status, command: Command): Promise<Status> {
+  const step = advance(before, command, transaction.nextMoment())
+  const { status } = step
+  for (const event of step.events) transaction.emit(event)
+  tellQueue(transaction, step)
+  if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
+
+  if (!step.isKept) await forget(transaction, status)
+  else if (isFinished(status)) {
+    if (status.note !== undefined) await dropNoteOf(transaction, status)
+    transaction.put({ ...status, note: undefined })
+    if (step.keep !== undefined) transaction.trims.push({ ...step.keep, list: status.list })
+  } else if (status.run === before.run) transaction.put(status)
+  else transaction.put(reserve(transaction, status))
+  return status
 }
 
-/** Gives a job a new run, and tells of that. */
-export function runAnew(
-  transaction: Transaction,
-  status: Status,
-  dueAt: number | undefined,
-  isNew = false,
-): Status {
-  const turn = transaction.nextTurn()
-  const next = reserve(transaction, withNewRun(status, transaction.runOf(turn), turn, dueAt))
-  const { id } = status
-  transaction.put(next)
-  if (dueAt !== undefined) transaction.tell({ event: 'delayed', id, dueAt })
-  else transaction.tell(isNew ? { event: 'waiting', id } : { event: 'waiting', id, from: stateOf(status) })
-  return next
-}
-
-export function withFailure(status: Status, reason: string, now: number): Status {
-  const failure = {
-    at: now,
-    worker: status.worker ?? null,
-    reason: reason.slice(0, TRACKED_LIMITS.reasonLength).toWellFormed(),
-  }
-  return { ...status, failures: [...(status.failures ?? []).slice(1 - TRACKED_LIMITS.failures), failure] }
-}
-
-/** `keep` left out: as the job was sent. */
-export async function finish(
-  transaction: Transaction,
-  status: Status,
-  list: 'completed' | 'failed',
-  keep?: Keep,
-): Promise<void> {
-  const { id, result, attempts } = status
-  const from = stateOf(status)
-  const kept = keep ?? (list === 'completed' ? status.keepCompleted : status.keepFailed)
-  transaction.count(list)
-  if (list === 'failed')
-    transaction.tell({
-      event: list,
-      id,
-      from,
-      attempts,
-      ...(status.attemptsMax !== undefined && { attemptsMax: status.attemptsMax }),
-      reason: status.failures?.at(-1)?.reason ?? '',
-    })
-  else transaction.tell(result === undefined ? { event: list, id, from } : { event: list, id, from, result })
-  if (kept?.count === 0) return forget(transaction, status)
-
-  if (status.note !== undefined) await dropNoteOf(transaction, status)
-  transaction.put({
-    ...status,
-    list,
-    turn: transaction.nextTurn(),
-    finishedAt: transaction.now,
-    dueAt: undefined,
-    note: undefined,
-  })
-  if (kept !== undefined) transaction.trims.push({ ...kept, list })
+export function tellQueue(transaction: Transaction, { followUps, withdrawnRun }: Step): void {
+  transaction.followUps.push(...followUps)
+  if (withdrawnRun !== undefined) transaction.withdrawn.push(withdrawnRun)
 }
 
 /** Deletes all records of a job. */

@@ -12,7 +12,8 @@ import type {
   TrackedSummary,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { isAt, isScheduled, stateOf } from '../../queues/tracked/status.ts'
+import { isScheduled, stateOf } from '../../queues/tracked/status.ts'
+import { Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { begin, end } from './attempts.ts'
@@ -20,11 +21,10 @@ import { apply, remove } from './changes.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { keyOf } from './keys.ts'
 import { fullUntil } from './rate-window.ts'
+import { Reconciler } from './reconciler.ts'
 import { freeId, reservationOf } from './reservations.ts'
-import { Routine } from './routine.ts'
-import { Settler } from './settler.ts'
-import { dueAtOf, type RoomCheck, refusal, runAnew } from './steps.ts'
-import { NotNow, Store, unlessNotNow } from './store.ts'
+import { carryOut, dueAtOf, type RoomCheck, refusal } from './steps.ts'
+import { Store, unlessNotNow } from './store.ts'
 import type { Transaction, Trim } from './transaction.ts'
 import { expire, HISTORY_MS_MIN, needsSnapshot, trim, writeSnapshot } from './upkeep.ts'
 import { countOf, countsOf, eventsAfter, read } from './views.ts'
@@ -34,10 +34,11 @@ const CLIENT_MS = 600_000
 const FLUSH_MS = 1_000
 const UPKEEP_MS = 1_000
 /** The queue is asked soon again when it has had news, and else ever more rarely. */
-const SETTLE_MS = { min: 20, max: 2_000 }
+const RECONCILE_MS = { min: 20, max: 2_000 }
 /** What the stored response takes for each change. */
 const RESULT_BYTES = 200
 const SUCCESSOR_CHANGES = 4
+const EVICTIONS_SHOWN_MS = 3_600_000
 
 export type TrackedParts = {
   readonly broker: Broker
@@ -51,33 +52,35 @@ export type TrackedParts = {
 type MoveResult = (typeof MOVE_RESULTS)[number]
 type StoredRequest = Changed & { readonly request: number }
 
-/** The tracked jobs of one schedule, at its leader. Its methods resolve when their answers hold for ever, and throw {@link NotNow}. */
+/** The tracked jobs of one schedule, at its leader. Its methods resolve when their answers hold for ever, and throw `NotNow`. */
 export class TrackedJobs {
   readonly store: Store
   readonly dispatcher: Dispatcher
+  readonly reconciler: Reconciler
   readonly #parts: TrackedParts
   readonly #upkeep: Routine
-  readonly #settling: Routine
-  #settleMs = SETTLE_MS.max
+  readonly #reconciling: Routine
+  #reconcileMs = RECONCILE_MS.max
   /** The nodes at which readers wait for events. */
   readonly #readers = new Set<number>()
   /** The transactions of requests. Their callers see to the follow-ups. */
   readonly #ofRequests = new WeakSet<Transaction>()
   readonly #trims = new Map<string, Trim>()
+  #evicted: { readonly at: number; readonly counts: TrackedSummary['droppedEarly'] } | null = null
 
   constructor(schedule: ScheduleLeader, parts: TrackedParts) {
     const { broker } = parts
     this.#parts = parts
     this.store = new Store(broker, schedule, transaction => this.#written(transaction))
-    this.dispatcher = new Dispatcher(this.store, parts.writer)
-    const settler = new Settler(this.store)
+    this.reconciler = new Reconciler(this.store)
+    this.dispatcher = new Dispatcher(this.store, parts.writer, this.reconciler)
     this.#upkeep = new Routine(broker.expiryClock, () => this.#keepUp())
-    this.#settling = new Routine(broker.expiryClock, () => this.#settle(settler))
+    this.#reconciling = new Routine(broker.expiryClock, () => this.#reconcile())
     for (const routine of this.#routines) routine.runWithin(0)
   }
 
   get #routines(): Routine[] {
-    return [this.dispatcher.routine, this.#upkeep, this.#settling]
+    return [this.dispatcher.routine, this.#upkeep, this.#reconciling]
   }
 
   stop(): void {
@@ -216,10 +219,9 @@ export class TrackedJobs {
       async (transaction, i) => {
         const { hash, end: given, ...position } = endings[i]!
         const status = await transaction.statusAt(store.table.get([hash[0]!, hash[1]!]))
-        const isMeant = status !== undefined && (isAt(position, status.claim) || isAt(position, status.ended))
-        const result = isMeant
-          ? await end(transaction, status, given)
-          : refusal(status === undefined ? 'UNKNOWN_JOB' : 'LOCK_LOST', '')
+        const result = status
+          ? await end(transaction, status, { ...position, lock: given.lock ?? 0 }, given)
+          : refusal('UNKNOWN_JOB', '')
         return { result, followUps: transaction.followUps.splice(0) }
       },
       (i, { result, followUps }) => {
@@ -271,7 +273,11 @@ export class TrackedJobs {
       const status = await transaction.status(id)
       if (status !== undefined && isScheduled(status))
         result = version >= 0 && store.rowOf('status', id)!.offset >= version ? 'changed' : 'moved'
-      if (result === 'moved') runAnew(transaction, status!, dueAtOf(transaction, { deliverAt: dueAt }))
+      if (result === 'moved')
+        await carryOut(transaction, status!, {
+          type: 'move',
+          dueAt: dueAtOf(transaction, { deliverAt: dueAt }),
+        })
       return { results: [], followUps: [] }
     })
     return unlessNotNow(
@@ -286,11 +292,12 @@ export class TrackedJobs {
     const counts = await unlessNotNow(countsOf(this.store), undefined)
     const limitedUntil = await unlessNotNow(fullUntil(this.store), null)
     const nextDueAt = table.first('delayed')?.sortKey ?? null
+    const droppedEarly = this.#recentlyEvicted
     const unsent = table.count('ready') + table.count('prioritized')
     const lateMs = Math.max(0, Math.floor(schedule.now - (nextDueAt ?? schedule.now)))
     return (
       counts && {
-        counts: { ...counts, unsent, nextDueAt, limitedUntil },
+        counts: { ...counts, unsent, nextDueAt, limitedUntil, ...(droppedEarly && { droppedEarly }) },
         lateMs,
         fault: this.dispatcher.fault,
       }
@@ -308,14 +315,26 @@ export class TrackedJobs {
     return answer
   }
 
-  /** Removes finished jobs while room is needed, the oldest first. */
-  async free(isNeeded: () => boolean): Promise<void> {
-    try {
-      for (const list of ['completed', 'failed'] as const)
-        while (isNeeded() && (await trim(this.store, { list, count: 0 }, HISTORY_MS_MIN)));
-    } catch (error) {
-      if (!(error instanceof NotNow)) throw error
+  /** Removes up to `count` finished jobs while capacity is needed, the oldest first. Resolves with how many have gone. */
+  async evict(list: Trim['list'], count: number, isNeeded: () => boolean): Promise<number> {
+    const { store } = this
+    const kept = store.table.count(list) - count
+    let dropped = 0
+    for (let last = 1; last > 0 && isNeeded(); dropped += last)
+      last = await unlessNotNow(trim(store, { list, count: kept }, HISTORY_MS_MIN), 0)
+    if (dropped > 0) {
+      const before = this.#recentlyEvicted ?? { completed: 0, failed: 0 }
+      this.#evicted = {
+        at: store.broker.clock.monotonic(),
+        counts: { ...before, [list]: before[list] + dropped },
+      }
     }
+    return dropped
+  }
+
+  get #recentlyEvicted(): TrackedSummary['droppedEarly'] {
+    const { at = 0, counts } = this.#evicted ?? {}
+    return this.store.broker.clock.monotonic() - at < EVICTIONS_SHOWN_MS ? counts : undefined
   }
 
   async #serve(work: (transaction: Transaction) => Promise<Changed>): Promise<Changed> {
@@ -353,7 +372,7 @@ export class TrackedJobs {
       )
     this.dispatcher.written(transaction)
     this.#upkeep.runWithin(needsSnapshot(store) ? 0 : UPKEEP_MS)
-    this.#settling.runWithin(SETTLE_MS.max)
+    this.#reconciling.runWithin(RECONCILE_MS.max)
   }
 
   #wakeReaders(): void {
@@ -372,18 +391,18 @@ export class TrackedJobs {
     return UPKEEP_MS
   }
 
-  async #settle(settler: Settler): Promise<number> {
+  async #reconcile(): Promise<number> {
     const { store, dispatcher } = this
     const inQueue =
       store.table.count('waiting') + store.table.count('offered') + countOf(store.table, 'active')
     if (!store.schedule.isOurs || inQueue === 0) return Number.POSITIVE_INFINITY
-    const { ended, unknown } = await settler.check()
+    const { ended, unknown } = await this.reconciler.check()
     dispatcher.window.stuck = unknown
     // For share consumers, this is all that tells how fast jobs begin.
     dispatcher.window.count(2 * ended, store.broker.clock.monotonic())
     if (ended + unknown > 0) void dispatcher.routine.run()
-    this.#settleMs = ended > 0 ? SETTLE_MS.min : Math.min(SETTLE_MS.max, 2 * this.#settleMs)
-    return this.#settleMs
+    this.#reconcileMs = ended > 0 ? RECONCILE_MS.min : Math.min(RECONCILE_MS.max, 2 * this.#reconcileMs)
+    return this.#reconcileMs
   }
 }
 

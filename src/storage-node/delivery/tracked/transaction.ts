@@ -2,9 +2,9 @@ import { after, type Soon } from '../../../shared/base/soon.ts'
 import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
-import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { type JobList, type Keep, type Status, sortKeyOf } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
+import type { Moment, NewEvent } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
 import { type Counters, runOf } from './counters.ts'
 import { keyOf, type Placing, rowRecord, tombstone } from './keys.ts'
@@ -18,7 +18,6 @@ const BYTES_USUAL = 900_000
 const RESERVED_BYTES = 2_048
 const ROW_OVERHEAD = RECORD_OVERHEAD + 96
 
-export type NewEvent = Omit<JobEvent, 'cursor' | 'at'>
 export type StoredEvents = { readonly at: number; readonly events: readonly NewEvent[] }
 export type StoredNote = {
   readonly name: string
@@ -59,6 +58,7 @@ export class Transaction {
   #latest = new Map<string, Status | null>()
   #bytes = BATCH_HEADER_BYTES + RESERVED_BYTES
   readonly #bytesMax: number
+  #rules: Moment['rules'] | undefined
 
   constructor(store: Store, counters: Counters) {
     this.store = store
@@ -114,14 +114,13 @@ export class Transaction {
     return this.counters[name]
   }
 
-  nextTurn(): number {
+  /** Returns the moment of one step, which uses up a sequence number. */
+  nextMoment(): Moment {
     const { lastTurn, lastId, lastEvents, completed, failed, eras } = this.counters
-    this.counters = { lastTurn: lastTurn + 1, lastId, lastEvents, completed, failed, eras }
-    return lastTurn + 1
-  }
-
-  runOf(turn: number): string {
-    return runOf(this.counters, turn)
+    const sequence = lastTurn + 1
+    this.counters = { lastTurn: sequence, lastId, lastEvents, completed, failed, eras }
+    this.#rules ??= this.store.rules
+    return { now: this.now, sequence, run: runOf(this.counters, sequence), rules: this.#rules }
   }
 
   // Statuses.
@@ -169,7 +168,7 @@ export class Transaction {
     this.add(rowRecord(key, JSON.stringify(value), placing))
   }
 
-  tell(event: NewEvent): void {
+  emit(event: NewEvent): void {
     this.events.push(event)
     this.#bytes += Buffer.byteLength(JSON.stringify(event)) + 1
   }
@@ -194,8 +193,8 @@ export class Transaction {
     })
   }
 
-  /** Tells of it if the last job that was left to run has finished. */
-  #tellIfDrained(): void {
+  /** Emits an event if the last job that was left to run has finished. */
+  #emitIfDrained(): void {
     if (this.counters.completed + this.counters.failed === this.#before.completed + this.#before.failed)
       return
     const lists: readonly string[] = [
@@ -212,13 +211,13 @@ export class Transaction {
       left +=
         Number(lists.includes(status?.list ?? '')) -
         Number(lists.includes(this.store.rowOf('status', id)?.list ?? ''))
-    if (left === 0) this.tell({ event: 'drained' })
+    if (left === 0) this.emit({ event: 'drained' })
   }
 
   /** Returns false if this node leads no more. */
   append(): boolean {
     const { store, now, events } = this
-    this.#tellIfDrained()
+    this.#emitIfDrained()
     const base = store.schedule.held.end
     const records = this.#records.map(record => (typeof record === 'function' ? record(base) : record))
     const remembered: (readonly [number, Status, number])[] = []

@@ -15,23 +15,23 @@ const AT_ONCE = 2_000
 /** The key and the batch of a snapshot's part take no more. */
 const PART_OVERHEAD = 256
 
-/** Removes the oldest finished jobs. Resolves with whether more are to go. `keptMs`: younger ones stay in any case. */
+/** Removes the oldest finished jobs, a few thousand at most. Resolves with their number. `keptMs`: younger ones stay in any case. */
 export async function trim(
   store: Store,
   { list, count = Number.POSITIVE_INFINITY, ms }: Trim,
   keptMs = 0,
-): Promise<boolean> {
+): Promise<number> {
   const { table } = store
   const { now } = store.schedule
   const tooOld = ms === undefined ? 0 : table.countUpTo(list, now - ms)
   const wanted = Math.max(table.count(list) - count, tooOld)
   const going = wanted <= 0 || keptMs === 0 ? wanted : Math.min(wanted, table.countUpTo(list, now - keptMs))
-  if (going <= 0) return false
+  if (going <= 0) return 0
   await store.writeEach(table.slice(list, 0, Math.min(going, AT_ONCE)), async (transaction, row) => {
     const status = isCurrent(store, row) ? await transaction.statusAt(row) : undefined
     if (status !== undefined) await forget(transaction, status)
   })
-  return going > AT_ONCE
+  return Math.min(going, AT_ONCE)
 }
 
 function isCurrent({ table }: Store, { id, offset }: Row): boolean {
@@ -57,7 +57,7 @@ export async function expire(store: Store): Promise<boolean> {
     await trim(store, { ...rules.history, list: 'completed' }, HISTORY_MS_MIN),
     await trim(store, { ...rules.history, list: 'failed' }, HISTORY_MS_MIN),
   ]
-  return rows.length >= AT_ONCE || more.includes(true)
+  return rows.length >= AT_ONCE || more.includes(AT_ONCE)
 }
 
 /** A snapshot is due after a quarter as many records as it has rows. So it costs some bytes for each, and a load reads few of them. */

@@ -8,42 +8,32 @@
  *     +------> prioritized -> offered -+      +------> a new run: delayed, ready or prioritized
  * ```
  *
- * Statuses are immutable, and are stored as JSON. Times are epoch milliseconds.
+ * `life.ts` has the steps between them. Statuses are immutable, and are stored as JSON. Times are epoch milliseconds.
  */
 
 import type { Backoff } from '../../../shared/metadata/share-config.ts'
+import { type AttemptName, type Claim, type EndedAttempt, isAt, isAttempt, type Position } from './attempt.ts'
 import type { List } from './status-table.ts'
 
 export type JobList = Extract<
   List,
   'delayed' | 'ready' | 'waiting' | 'prioritized' | 'offered' | 'active' | 'completed' | 'failed'
 >
-export type Position = { readonly partition: number; readonly offset: number }
 export type Keep = { readonly count?: number; readonly ms?: number }
 export type Failure = { readonly at: number; readonly worker: string | null; readonly reason: string }
 
-/** The lock of a worker on a run. `deliveryCount`: as the queue counts them for that record. */
-export type Claim = Position & {
-  readonly stateEpoch: number
-  readonly lock: number
-  readonly deliveryCount: number
-}
-
-/** What the queue is told when an attempt has ended. */
-export type Verdict = {
-  readonly type: 'accept' | 'reject' | 'release' | 'giveBack'
-  readonly delayMs?: number
-}
-
-export type Status = {
+/** What a job has in each of its states. */
+export type JobFacts = {
   readonly id: string
   readonly name?: string | undefined
-  readonly list: JobList
-  /** Orders jobs with one sort key. No two have the same. */
+  /** A sequence number, which orders jobs with one sort key. No two have the same. */
   readonly turn: number
   readonly priority: number
   readonly addedAt: number
-  readonly dueAt?: number | undefined
+  /** When its first attempt was due, unless that is `addedAt`. */
+  readonly firstDueAt?: number | undefined
+  /** The idempotency key that its first record had, if that was sent without a status. */
+  readonly runId?: string | undefined
   /** The offset of its data, and how often that has changed. */
   readonly dataAt: number
   readonly revision: number
@@ -52,24 +42,20 @@ export type Status = {
   readonly origin?: string | undefined
   /** True: no run of it is in the queue yet, nor was. */
   readonly isNew?: true | undefined
-  /** Where its run lies, once that is known. */
-  readonly position?: Position | undefined
-  /** The last lock that has begun this run. */
-  readonly claim?: Claim | undefined
   /** The last attempt that has ended. A repeat of its end, and a second delivery of its record, get the same verdict. */
-  readonly ended?: (Claim & Verdict & { readonly at: number }) | undefined
+  readonly ended?: EndedAttempt | undefined
+  /** The token of an attempt at an earlier run that has never ended. */
+  readonly lostToken?: number | undefined
   readonly attempts: number
   readonly starts: number
   readonly stalls: number
   readonly startedAt?: number | undefined
-  readonly finishedAt?: number | undefined
   readonly worker?: string | undefined
   readonly attemptsMax?: number | undefined
   readonly backoff?: Backoff | undefined
   readonly keepCompleted?: Keep | undefined
   readonly keepFailed?: Keep | undefined
   readonly progress?: string | undefined
-  readonly result?: string | undefined
   readonly failures?: readonly Failure[] | undefined
   /** Its lines have the numbers from `first` up to `end`. `lastAt`: the offset of the last one. */
   readonly log?:
@@ -81,6 +67,32 @@ export type Status = {
   /** How long its id is to stay reserved. Left out once that time has begun. */
   readonly reservesMs?: number | undefined
 }
+
+type StateFields = 'dueAt' | 'position' | 'claim' | 'finishedAt' | 'result'
+/** A state has these fields, and none of the others. */
+type With<Own> = JobFacts & Own & { readonly [Field in Exclude<StateFields, keyof Own>]?: undefined }
+
+export type Delayed = With<{ readonly list: 'delayed'; readonly dueAt: number }>
+/** Its run is due, and is not known to be in the queue. */
+export type Unsent = With<{ readonly list: 'ready' | 'prioritized' }>
+/** `claim`: the last lock that has begun this run. `dueAt`: the end of a backoff that the queue keeps. */
+export type Queued = With<{
+  readonly list: 'waiting' | 'offered'
+  readonly position: Position
+  readonly claim?: Claim | undefined
+  readonly dueAt?: number | undefined
+}>
+export type Active = With<{ readonly list: 'active'; readonly position: Position; readonly claim: Claim }>
+/** A share consumer leaves no claim, and a job that the topic has refused has no position either. */
+export type Finished = With<{
+  readonly list: 'completed' | 'failed'
+  readonly finishedAt: number
+  readonly position?: Position | undefined
+  readonly claim?: Claim | undefined
+  readonly result?: string | undefined
+}>
+
+export type Status = Delayed | Unsent | Queued | Active | Finished
 
 const STATES = {
   delayed: 'delayed',
@@ -108,84 +120,47 @@ export function listsOf(state: State): readonly JobList[] {
       : [state]
 }
 
-export function isFinished({ list }: Status): boolean {
-  return list === 'completed' || list === 'failed'
+export function isFinished(status: Status): status is Finished {
+  return status.list === 'completed' || status.list === 'failed'
+}
+
+export function isUnsent(status: Status): status is Unsent {
+  return status.list === 'ready' || status.list === 'prioritized'
+}
+
+/** True if the status counts on a record in the queue. */
+export function isInQueue(status: Status): status is Queued | Active {
+  return status.list === 'waiting' || status.list === 'offered' || status.list === 'active'
 }
 
 export function sortKeyOf(status: Status): number {
-  if (isFinished(status)) return status.finishedAt!
-  return status.list === 'delayed' ? status.dueAt! : stateOf(status) === 'prioritized' ? status.priority : 0
+  if (isFinished(status)) return status.finishedAt
+  return status.list === 'delayed' ? status.dueAt : stateOf(status) === 'prioritized' ? status.priority : 0
 }
 
-export function isAt({ partition, offset }: Position, other: Position | undefined): boolean {
-  return other?.partition === partition && other.offset === offset
-}
-
-/** Returns the job with a run that is still to be sent. Its earlier run counts no more. */
-export function withNewRun(status: Status, run: string, turn: number, dueAt: number | undefined): Status {
-  const list = dueAt !== undefined ? 'delayed' : status.priority > 0 ? 'prioritized' : 'ready'
-  return {
-    ...status,
-    list,
-    turn,
-    run,
-    dueAt,
-    position: undefined,
-    claim: undefined,
-    finishedAt: undefined,
-    result: undefined,
-  }
-}
-
-/** Returns the job as it waits in its queue. */
-export function inQueue(status: Status, position: Position): Status {
-  return { ...status, list: status.priority > 0 ? 'offered' : 'waiting', position, isNew: undefined }
-}
-
-export type BeginRule = 'begin' | 'repeat' | 'accept' | 'reject'
+/** `repeat`: the worker's request was retried. `outdated`: a later lock has begun. Else the worker does not get the record. */
+export type BeginRule = 'begin' | 'repeat' | 'outdated' | 'accept' | 'reject'
 
 /** Says what becomes of a record of the job's present run that a worker has locked. */
 export function beginRule(status: Status, claim: Claim, isRedriven: boolean): BeginRule {
-  if (status.list === 'failed' && isRedriven && claim.lock > (status.claim?.lock ?? 0)) return 'begin'
+  const lastLock = isAt(claim, status.claim) ? (status.claim?.lock ?? 0) : 0
+  if (status.list === 'failed' && isRedriven && claim.lock > lastLock) return 'begin'
   // The queue has not heard of the end. A failed job must still get its dead letter.
   if (isFinished(status))
     return status.ended?.type === 'reject' && isAt(claim, status.ended) ? 'reject' : 'accept'
   if (status.position !== undefined && !isAt(claim, status.position)) return 'accept'
-  return status.list === 'active' && claim.lock <= status.claim!.lock ? 'repeat' : 'begin'
-}
-
-/** Counts the deliveries since the last known one whose locks have expired. One that was given back is not counted by the queue. */
-export function stallsBefore({ claim: last, ended }: Status, claim: Claim): number {
-  if (last === undefined || !isAt(claim, last)) return claim.deliveryCount - 1
-  const wasReleased = ended?.lock === last.lock && ended.type === 'release'
-  return Math.max(0, claim.deliveryCount - last.deliveryCount - (wasReleased ? 1 : 0))
-}
-
-export function begun(status: Status, claim: Claim, worker: string, turn: number, now: number): Status {
-  return {
-    ...status,
-    list: 'active',
-    turn,
-    isNew: undefined,
-    position: { partition: claim.partition, offset: claim.offset },
-    claim,
-    starts: status.starts + 1,
-    stalls: status.stalls + stallsBefore(status, claim),
-    startedAt: now,
-    finishedAt: undefined,
-    dueAt: undefined,
-    worker,
-  }
+  if (status.list !== 'active' || claim.lock > lastLock) return 'begin'
+  return claim.lock === lastLock ? 'repeat' : 'outdated'
 }
 
 /**
- * Says whether a worker may end an attempt. A late one may, until another has begun. `lock` left out: the caller means whichever
+ * Says whether a worker may end an attempt. A late one may, until another has begun. `name` left out: the caller means whichever
  * attempt runs.
  */
-export function endRule(status: Status, lock: number | undefined): 'end' | 'repeat' | 'lockLost' {
-  if (lock === undefined) return status.list === 'active' ? 'end' : 'lockLost'
-  if (status.ended?.lock === lock) return 'repeat'
-  return status.claim?.lock === lock && !isFinished(status) ? 'end' : 'lockLost'
+export function endRule(status: Status, name: AttemptName | undefined): 'end' | 'repeat' | 'lockLost' {
+  if (name === undefined) return status.list === 'active' ? 'end' : 'lockLost'
+  if (isAttempt(name, status.ended)) return 'repeat'
+  return isAttempt(name, status.claim) && !isFinished(status) ? 'end' : 'lockLost'
 }
 
 /** True if an attempt has ended, and the next is not due yet. */
@@ -196,4 +171,9 @@ export function isInBackoff({ starts, dueAt = 0 }: Status, now: number): boolean
 /** True if it waits for the time with which it was sent. */
 export function isScheduled({ list, starts }: Status): boolean {
   return list === 'delayed' && starts === 0
+}
+
+/** Returns the id for the job of a record whose own id belongs to another unfinished job. */
+export function idBeside(id: string, { partition, offset }: Position): string {
+  return `${id}~${partition}-${offset}`
 }

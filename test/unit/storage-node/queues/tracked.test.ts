@@ -6,13 +6,6 @@ import {
   isKnownRun,
   runOf,
 } from '../../../../src/storage-node/delivery/tracked/counters.ts'
-import {
-  beginRule,
-  begun,
-  endRule,
-  inQueue,
-  type Status,
-} from '../../../../src/storage-node/queues/tracked/status.ts'
 import { type Row, StatusTable } from '../../../../src/storage-node/queues/tracked/status-table.ts'
 
 test('the table of statuses has what a sorted list has, while it grows and shrinks, and after a snapshot', () => {
@@ -54,47 +47,6 @@ test('the table of statuses has what a sorted list has, while it grows and shrin
     table = new StatusTable()
     table.load(snapshot)
   }
-})
-
-const position = { partition: 0, offset: 7 }
-const claimOf = (lock: number, deliveryCount = lock) => ({ ...position, stateEpoch: 0, lock, deliveryCount })
-const counts = { turn: 1, priority: 0, addedAt: 0, dataAt: 0, revision: 0, attempts: 0, starts: 0, stalls: 0 }
-const waiting = inQueue({ ...counts, id: 'a', list: 'ready', run: 'x.1' }, position)
-
-test('a late worker may end its attempt until another has begun, and an expired lock is a stall', () => {
-  const first = begun(waiting, claimOf(1), 'one', 2, 0)
-  assert.deepEqual(
-    [endRule(inQueue(first, position), 1), beginRule(first, claimOf(1), false)],
-    ['end', 'repeat'],
-  )
-  const second = begun(first, claimOf(2), 'two', 3, 0)
-  assert.deepEqual(
-    [endRule(second, 1), endRule(second, 2), second.stalls, second.attempts],
-    ['lockLost', 'end', 1, 0],
-  )
-  // A job that was given back keeps its count of deliveries.
-  assert.equal(begun(first, claimOf(2, 1), 'two', 3, 0).stalls, 0)
-  assert.equal(beginRule(second, { ...claimOf(3), offset: 8 }, false), 'accept')
-})
-
-test('the record of a failed job that comes again still gets its dead letter, and only a redrive runs it', () => {
-  const failed: Status = {
-    ...begun(waiting, claimOf(1), 'one', 2, 0),
-    list: 'failed',
-    ended: { ...claimOf(1), type: 'reject', at: 0 },
-  }
-  assert.deepEqual(
-    [beginRule(failed, claimOf(2), false), beginRule(failed, claimOf(2), true), endRule(failed, 1)],
-    ['reject', 'begin', 'repeat'],
-  )
-  assert.equal(
-    beginRule(
-      { ...failed, list: 'completed', ended: { ...failed.ended!, type: 'accept' } },
-      claimOf(2),
-      true,
-    ),
-    'accept',
-  )
 })
 
 test('a restored schedule does not take the runs of its original for its own, also when it has counted past them', () => {

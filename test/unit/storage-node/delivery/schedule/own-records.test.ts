@@ -9,6 +9,8 @@ import {
 } from '../../../../../src/storage-node/delivery/schedule/own-records.ts'
 import {
   batchRecordOf,
+  loadBatch,
+  type NamedBatch,
   PendingBatches,
 } from '../../../../../src/storage-node/delivery/schedule/pending-batches.ts'
 
@@ -55,13 +57,13 @@ test('a pending batch keeps the order of its jobs, and its tombstone ends it', (
   const state = { kind: 'batch', producerId: 2 ** 50, producerEpoch: 4, fromOffset: 9 } as const
   const batch = { partition: 12, jobOffsets: [2 ** 40, 3, 4, 0], state }
   const stored = batchRecordOf(batch, state)
-  const pending = new PendingBatches()
-  pending.load(20, stored)
+  const pending = new PendingBatches<NamedBatch>(({ jobOffsets }) => jobOffsets)
+  loadBatch(pending, 20, stored)
   assert.deepEqual(
     [pending.all, pending.hasJob(3), pending.hasJob(1)],
     [[{ ...batch, offset: 20 }], true, false],
   )
-  pending.load(21, { key: stored.key, value: null })
+  loadBatch(pending, 21, { key: stored.key, value: null })
   assert.deepEqual([pending.all, pending.hasJob(3)], [[], false])
 })
 

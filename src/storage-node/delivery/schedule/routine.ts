@@ -1,19 +1,24 @@
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
-import { NotNow } from './store.ts'
+import { NotNow } from '../tracked/store.ts'
 
 const RETRY_MS = 200
+
+/** It may resolve with the milliseconds until it is due again. */
+type Work = () => Promise<number> | Promise<void>
 
 /** Work that runs when it is asked to, and when it has said so itself, but never twice at a time. */
 export class Routine {
   readonly #clock: Clock
-  readonly #work: () => Promise<number>
+  readonly #work: Work
+  readonly #onTimer: (() => void) | undefined
   #running: Promise<void> | null = null
   #queued: Promise<void> | null = null
   #timer: { readonly at: number; readonly timer: Timer } | null = null
   #isStopped = false
 
-  /** `work` resolves with the milliseconds until it is due again. */
-  constructor(clock: Clock, work: () => Promise<number>) {
+  /** `onTimer` may set the next timer before the work has ended: a clock that a test moves waits only for work that its timers begin. */
+  constructor(clock: Clock, work: Work, onTimer?: () => void) {
+    this.#onTimer = onTimer
     this.#clock = clock
     this.#work = work
   }
@@ -38,7 +43,7 @@ export class Routine {
       ? Number.POSITIVE_INFINITY
       : await this.#work().catch(error => (error instanceof NotNow ? RETRY_MS : Promise.reject(error)))
     this.#running = null
-    this.runWithin(nextMs)
+    if (typeof nextMs === 'number') this.runWithin(nextMs)
   }
 
   runWithin(ms: number): void {
@@ -48,6 +53,7 @@ export class Routine {
     // A clock that a test moves waits for the work.
     const timer = this.#clock.timer(ms, () => {
       this.#timer = null
+      this.#onTimer?.()
       return this.run()
     })
     this.#timer = { at, timer }

@@ -1,0 +1,27 @@
+// Whose finished jobs go when a node lacks capacity for new ones.
+
+/** `size`: all ids of the schedule. */
+export type History = { readonly size: number; readonly completed: number; readonly failed: number }
+/** At most `count` jobs of a list go, the oldest first. */
+export type Eviction<Owner> = {
+  readonly owner: Owner
+  readonly list: 'completed' | 'failed'
+  readonly count: number
+}
+
+/**
+ * Returns what may go, in its order. Each schedule has an equal share of `idsMax`. History beyond a share goes first. A schedule within
+ * its share loses only completed jobs: a failed one may be the only copy of work that is still to be done.
+ */
+export function evictionsOf<Owner extends History>(all: readonly Owner[], idsMax: number): Eviction<Owner>[] {
+  const share = Math.floor(idsMax / Math.max(1, all.length))
+  const largestFirst = all.toSorted((a, b) => b.completed + b.failed - a.completed - a.failed)
+  const beyond = ({ size }: History): number => Math.max(0, size - share)
+  const each = (list: Eviction<Owner>['list'], countOf: (owner: Owner) => number): Eviction<Owner>[] =>
+    largestFirst.map(owner => ({ owner, list, count: countOf(owner) })).filter(({ count }) => count > 0)
+  return [
+    ...each('completed', one => Math.min(one.completed, beyond(one))),
+    ...each('failed', one => Math.min(one.failed, beyond(one) - one.completed)),
+    ...each('completed', one => one.completed - beyond(one)),
+  ]
+}

@@ -1,0 +1,114 @@
+// The steps with which an attempt at a tracked job begins and ends.
+
+import { assert } from '../../../shared/base/assert.ts'
+import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { backoffMs } from '../backoff.ts'
+import { REASON_LENGTH_MAX } from '../share-partition.ts'
+import { type Claim, isAt, isAttempt, tokenOf, type Verdict } from './attempt.ts'
+import { type Active, isInQueue, type Queued, type Status, stateOf } from './status.ts'
+import {
+  finished,
+  inQueue,
+  type Moment,
+  runAnew,
+  type Step,
+  stepTo,
+  withFailure,
+  withNewRun,
+} from './step.ts'
+
+export type Begin = { readonly type: 'begin'; readonly claim: Claim; readonly worker: string }
+
+export type End = Omit<ChangeOf<'end'>, 'id' | 'lock' | 'fields'> & {
+  readonly type: 'end'
+  /** True if a job with a more urgent priority waits. */
+  readonly isOvertaken: boolean
+}
+
+export function begin(before: Status, { claim: locked, worker }: Begin, { now, sequence }: Moment): Step {
+  assert(before.list !== 'completed', 'a completed job never begins again')
+  const { id } = before
+  // The record of a failed job comes only by a redrive, which gives it all its attempts.
+  const isRedriven = before.list === 'failed'
+  const stalls = isRedriven ? locked.deliveryCount - 1 : stallsBefore(before, locked)
+  const lastToken = Math.max(tokenOf(before.claim), tokenOf(before.ended), before.lostToken ?? 0)
+  const status: Active = {
+    ...before,
+    list: 'active',
+    turn: sequence,
+    isNew: undefined,
+    position: { partition: locked.partition, offset: locked.offset },
+    claim: locked.lock > lastToken ? locked : { ...locked, token: lastToken + 1 },
+    lostToken: undefined,
+    attempts: isRedriven ? 0 : before.attempts,
+    starts: before.starts + 1,
+    stalls: before.stalls + stalls,
+    startedAt: now,
+    finishedAt: undefined,
+    result: undefined,
+    dueAt: undefined,
+    worker,
+  }
+  const wasActive = before.list === 'active'
+  const event = { event: 'active', id, from: wasActive ? 'waiting' : stateOf(before) }
+  return { ...stepTo(status), events: wasActive && stalls > 0 ? [{ event: 'stalled', id }, event] : [event] }
+}
+
+/** Counts the deliveries since the last known one whose locks have expired. One that was given back is not counted by the queue. */
+function stallsBefore({ claim: last, ended }: Status, claim: Claim): number {
+  if (last === undefined || !isAt(claim, last)) return claim.deliveryCount - 1
+  const wasReleased = ended?.type === 'release' && isAttempt(last, ended)
+  return Math.max(0, claim.deliveryCount - last.deliveryCount - (wasReleased ? 1 : 0))
+}
+
+export function end(before: Status, given: End, moment: Moment): Step {
+  assert(isInQueue(before) && before.claim !== undefined, 'only an attempt that has begun can end')
+  const step = stepAfter(before, before.claim, given, moment)
+  return { ...step, followUps: [followUpOf(step.status)] }
+}
+
+function stepAfter(before: Queued | Active, claim: Claim, given: End, moment: Moment): Step {
+  const { now, rules, sequence } = moment
+  const { outcome, reason } = given
+  const attempts = before.attempts + (outcome === 'postponed' ? 0 : 1)
+  const isLast =
+    outcome === 'failed' ||
+    (outcome === 'released' && attempts >= (before.attemptsMax ?? rules.deliveriesMax))
+  const isFailure = isLast || outcome === 'released' || (outcome === 'retried' && reason !== undefined)
+  const job = isFailure ? withFailure(before, reason ?? 'its worker has given no reason', now) : before
+  const ended = (verdict: Verdict) => ({ ...job, attempts, ended: { ...claim, ...verdict, at: now } })
+
+  if (outcome === 'completed') return finished(ended({ type: 'accept' }), 'completed', moment, given)
+  if (isLast) {
+    const hasLetter = given.hasNoLetter !== true && (given.keep ?? before.keepFailed)?.count !== 0
+    return finished(ended({ type: hasLetter ? 'reject' : 'accept' }), 'failed', moment, given)
+  }
+
+  const usualMs =
+    outcome === 'released' ? backoffMs(before.backoff ?? rules.backoff, attempts, before.turn) : 0
+  const at = given.deliverAt ?? now + (given.delayMs ?? usualMs)
+  const dueAt = at > now ? at : undefined
+  const keepsItsPlace = rules.runningPerKey > 0 || (outcome === 'postponed' && dueAt === undefined)
+  if (!keepsItsPlace) return runAnew(ended({ type: 'accept' }), dueAt, moment)
+
+  const type = outcome === 'postponed' ? 'giveBack' : 'release'
+  // Its record keeps the job ahead of those with its key, and of all others in the queue. It must not pass a more urgent job.
+  const next =
+    rules.runningPerKey === 0 && given.isOvertaken
+      ? withNewRun(ended({ type: 'accept' }), undefined, moment)
+      : { ...inQueue(ended({ type, delayMs: (dueAt ?? now) - now }), before.position), dueAt }
+  const starts = next.starts - (given.wasUnseen === true && type === 'giveBack' ? 1 : 0)
+  // A negative number makes it the first of its list.
+  const status = { ...next, starts, turn: -sequence }
+  return { ...stepTo(status), events: [{ event: 'waiting', id: before.id, from: 'active' }] }
+}
+
+/** Returns what the queue has to hear of the last attempt that has ended. */
+export function followUpOf({ ended, failures }: Status): FollowUp {
+  assert(ended !== undefined, 'an attempt has ended')
+  const { partition, offset, stateEpoch, lock, type, delayMs = 0 } = ended
+  if (type === 'accept') return { partition, offset, stateEpoch, lock, type }
+  const reason = type === 'giveBack' ? '' : (failures?.at(-1)?.reason.slice(0, REASON_LENGTH_MAX) ?? '')
+  return { partition, offset, stateEpoch, lock, type, delayMs, reason }
+}

@@ -1,0 +1,40 @@
+// One attempt at a tracked job: the lock of a worker on one of its records.
+
+export type Position = { readonly partition: number; readonly offset: number }
+
+/** `deliveryCount`: as the queue counts them for that record. */
+export type Claim = Position & {
+  readonly stateEpoch: number
+  readonly lock: number
+  readonly deliveryCount: number
+  /** Left out if it equals `lock`. See {@link tokenOf}. */
+  readonly token?: number | undefined
+}
+
+/** How a worker names its attempt: by its receipt, or by the token that it got with the status. */
+export type AttemptName = (Position & { readonly lock: number }) | { readonly token: number }
+
+/** What the queue is told when an attempt has ended. */
+export type Verdict = {
+  readonly type: 'accept' | 'reject' | 'release' | 'giveBack'
+  readonly delayMs?: number
+}
+
+export type EndedAttempt = Claim & Verdict & { readonly at: number }
+
+export function isAt({ partition, offset }: Position, other: Position | undefined): boolean {
+  return other?.partition === partition && other.offset === offset
+}
+
+/**
+ * Returns a number that grows with each attempt at one job; 0: there is no attempt. Lock numbers cannot serve as that: each partition
+ * counts its own, and a retry may go to another partition.
+ */
+export function tokenOf(claim: Claim | undefined): number {
+  return claim?.token ?? claim?.lock ?? 0
+}
+
+export function isAttempt(name: AttemptName, claim: Claim | undefined): boolean {
+  if (claim === undefined) return false
+  return 'lock' in name ? isAt(name, claim) && name.lock === claim.lock : name.token === tokenOf(claim)
+}

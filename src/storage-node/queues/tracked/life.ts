@@ -1,0 +1,121 @@
+// The life of a tracked job, as a pure function. Whoever stores statuses changes their states only through {@link advance}.
+
+import { assert } from '../../../shared/base/assert.ts'
+import type { Position } from './attempt.ts'
+import { type Begin, begin, type End, end } from './attempt-steps.ts'
+import type { Finding } from './finding.ts'
+import { isFinished, isInQueue, isUnsent, type Status, stateOf } from './status.ts'
+import {
+  finished,
+  inQueue,
+  type Moment,
+  runAnew,
+  type Step,
+  stepTo,
+  withdrawing,
+  withFailure,
+  withNewRun,
+} from './step.ts'
+
+/** `dueAt` undefined: now. */
+export type Command =
+  | { readonly type: 'add'; readonly dueAt: number | undefined }
+  /** Its delay is over. */
+  | { readonly type: 'promote' }
+  | { readonly type: 'sent'; readonly position: Position }
+  /** It leaves the queue for a more urgent job. */
+  | { readonly type: 'recall' }
+  | Begin
+  | End
+  /** It cannot run at all. */
+  | { readonly type: 'fail'; readonly reason: string }
+  /** A user retries it, or gives it another time or priority. */
+  | { readonly type: 'move'; readonly dueAt: number | undefined }
+  | { readonly type: 'remove'; readonly isSilent: boolean }
+  | { readonly type: 'reconcile'; readonly finding: Finding }
+
+/** Returns what follows from a command. The caller has checked that the job's state allows it. */
+export function advance(status: Status, command: Command, moment: Moment): Step {
+  const step = stepFor(status, command, moment)
+  assert(
+    step.status.list !== 'completed' || command.type === 'remove' || isSuccess(command),
+    'only the word of a worker or of a consumer completes a job',
+  )
+  return step
+}
+
+function isSuccess(command: Command): boolean {
+  if (command.type === 'end') return command.outcome === 'completed'
+  return command.type === 'reconcile' && command.finding === 'accepted'
+}
+
+function stepFor(status: Status, command: Command, moment: Moment): Step {
+  const { id } = status
+  switch (command.type) {
+    case 'add': {
+      assert(isUnsent(status) && status.run === '', 'a job is added once')
+      const step = runAnew({ ...status, firstDueAt: command.dueAt }, command.dueAt, moment)
+      return command.dueAt === undefined ? { ...step, events: [{ event: 'waiting', id }] } : step
+    }
+    case 'promote':
+      assert(status.list === 'delayed' && status.dueAt <= moment.now, 'only a job that is due is promoted')
+      return runAnew(status, undefined, moment)
+    case 'sent':
+      assert(isUnsent(status), 'a run is sent once')
+      return stepTo(inQueue(status, command.position))
+    case 'recall':
+      assert(status.list === 'offered', 'only a waiting job with a priority is recalled')
+      // It keeps its place among those with its priority.
+      return withdrawing(status, stepTo({ ...withNewRun(status, undefined, moment), turn: status.turn }))
+    case 'begin':
+      return begin(status, command, moment)
+    case 'end':
+      return end(status, command, moment)
+    case 'fail':
+      assert(isUnsent(status), 'a job in the queue fails only by an attempt')
+      return finished(withFailure(status, command.reason, moment.now), 'failed', moment)
+    case 'move':
+      return moved(status, command.dueAt, moment)
+    case 'remove': {
+      const events = command.isSilent ? [] : [{ event: 'removed', id, from: stateOf(status) }]
+      return withdrawing(status, { ...stepTo(status), events, isKept: false })
+    }
+    case 'reconcile':
+      return reconciled(status, command.finding, moment)
+  }
+}
+
+function moved(status: Status, dueAt: number | undefined, moment: Moment): Step {
+  assert(status.list !== 'active', 'a running job is not moved')
+  const isFirstTime = status.list === 'delayed' && status.worker === undefined
+  const firstDueAt = isFirstTime ? (dueAt ?? moment.now) : status.firstDueAt
+  const startedAt = isFinished(status) ? undefined : status.startedAt
+  return withdrawing(status, runAnew({ ...status, firstDueAt, startedAt }, dueAt, moment))
+}
+
+function reconciled(status: Status, finding: Finding, moment: Moment): Step {
+  assert(isInQueue(status), 'only a job in the queue can disagree with it')
+  const { id } = status
+  switch (finding) {
+    case 'accepted':
+      return finished({ ...status, attempts: status.attempts + 1 }, 'completed', moment)
+    case 'gone':
+      return runAnew(status, undefined, moment)
+    case 'dead': {
+      const reason =
+        status.claim === undefined
+          ? 'a share consumer has rejected it, or has used up its attempts'
+          : `its lock has expired too often: its queue delivers a record ${moment.rules.deliveriesMax} times at most`
+      return finished(withFailure(status, reason, moment.now), 'failed', moment)
+    }
+    case 'waiting':
+      assert(status.list === 'active', 'only a running job can lose its worker')
+      return {
+        ...stepTo(inQueue(status, status.position)),
+        events: [
+          { event: 'stalled', id },
+          { event: 'waiting', id, from: 'active' },
+        ],
+      }
+  }
+}

@@ -1,0 +1,122 @@
+// One step in the life of a tracked job, and the parts of which `life.ts` builds them.
+
+import { assert } from '../../../shared/base/assert.ts'
+import type { ShareRules } from '../../../shared/metadata/share-config.ts'
+import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { type Position, tokenOf } from './attempt.ts'
+import {
+  type Delayed,
+  type Finished,
+  isFinished,
+  isInQueue,
+  isUnsent,
+  type Keep,
+  type Queued,
+  type Status,
+  stateOf,
+  type Unsent,
+} from './status.ts'
+
+export type NewEvent = Omit<JobEvent, 'cursor' | 'at'>
+
+/** All that a step may know beside its job. `sequence` and `run` are unused so far. */
+export type Moment = {
+  readonly now: number
+  readonly sequence: number
+  readonly run: string
+  readonly rules: Pick<ShareRules, 'deliveriesMax' | 'backoff' | 'runningPerKey'>
+}
+
+export type Step = {
+  readonly status: Status
+  /** False: the job is deleted with all its records. */
+  readonly isKept: boolean
+  readonly events: readonly NewEvent[]
+  /** What the queue has to hear once the step is committed. */
+  readonly followUps: readonly FollowUp[]
+  /** A run that counts no more, and may be on its way to the queue. */
+  readonly withdrawnRun?: string
+  /** The job has finished, and asks that only so many of those with its state stay. */
+  readonly keep?: Keep | undefined
+}
+
+export function stepTo(status: Status): Step {
+  return { status, isKept: true, events: [], followUps: [] }
+}
+
+/** Adds to a step that the run which the job had before it reaches no worker. */
+export function withdrawing(before: Status, step: Step): Step {
+  if (isUnsent(before)) return { ...step, withdrawnRun: before.run }
+  return isInQueue(before) ? { ...step, followUps: [{ ...before.position, type: 'remove' }] } : step
+}
+
+/** Returns the job with a run that is still to be sent. Its earlier run counts no more. */
+export function withNewRun(
+  status: Status,
+  dueAt: number | undefined,
+  { run, sequence }: Pick<Moment, 'run' | 'sequence'>,
+): Delayed | Unsent {
+  const token = tokenOf(status.claim)
+  const next = {
+    ...status,
+    turn: sequence,
+    run,
+    lostToken: token > tokenOf(status.ended) ? token : status.lostToken,
+    position: undefined,
+    claim: undefined,
+    finishedAt: undefined,
+    result: undefined,
+  }
+  if (dueAt !== undefined) return { ...next, list: 'delayed', dueAt }
+  return { ...next, list: status.priority > 0 ? 'prioritized' : 'ready', dueAt }
+}
+
+export function runAnew(status: Status, dueAt: number | undefined, moment: Moment): Step {
+  const { id } = status
+  const event =
+    dueAt === undefined ? { event: 'waiting', id, from: stateOf(status) } : { event: 'delayed', id, dueAt }
+  return { ...stepTo(withNewRun(status, dueAt, moment)), events: [event] }
+}
+
+/** Returns the job as it waits in its queue. */
+export function inQueue(status: Exclude<Status, Finished>, position: Position): Queued {
+  return { ...status, list: status.priority > 0 ? 'offered' : 'waiting', position, isNew: undefined }
+}
+
+export function withFailure<Job extends Status>(status: Job, reason: string, now: number): Job {
+  const failure = {
+    at: now,
+    worker: status.worker ?? null,
+    reason: reason.slice(0, TRACKED_LIMITS.reasonLength).toWellFormed(),
+  }
+  return { ...status, failures: [...(status.failures ?? []).slice(1 - TRACKED_LIMITS.failures), failure] }
+}
+
+/** `keep` left out: as the job was sent. */
+export function finished(
+  status: Status,
+  list: Finished['list'],
+  { now, sequence }: Moment,
+  { result, keep }: { readonly result?: string | undefined; readonly keep?: Keep | undefined } = {},
+): Step {
+  assert(!isFinished(status), 'a finished job is not finished again')
+  const { id, attempts, attemptsMax } = status
+  const kept = keep ?? (list === 'completed' ? status.keepCompleted : status.keepFailed)
+  const details =
+    list === 'completed'
+      ? result !== undefined && { result }
+      : {
+          attempts,
+          ...(attemptsMax !== undefined && { attemptsMax }),
+          reason: status.failures?.at(-1)?.reason ?? '',
+        }
+  return {
+    status: { ...status, list, turn: sequence, finishedAt: now, dueAt: undefined, result },
+    isKept: kept?.count !== 0,
+    events: [{ event: list, id, from: stateOf(status), ...details }],
+    followUps: [],
+    keep: kept,
+  }
+}
