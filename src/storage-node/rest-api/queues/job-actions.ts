@@ -2,7 +2,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
+import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import type { JobAction, JobPosition, ReopenResult } from '../../delivery/workers/leaders.ts'
 import { REMOVED_MAX } from '../../queues/share-partition.ts'
 import type { RecordAccess } from '../record-access.ts'
@@ -104,6 +104,17 @@ export class JobActions {
   }
 
   async #reopenWithId(found: Found, leaderEpoch: number): Promise<ReopenResult> {
+    const id = await this.takeIdOf(found)
+    if (id === UNKNOWN) return UNKNOWN
+    const [result] = await this.#records.jobs.leaders.reopen(this.#topics.queue, [
+      { ...this.#positionOf(found), leaderEpoch },
+    ])
+    if (result !== UNKNOWN) await id.confirm()
+    return result!
+  }
+
+  /** Takes the id of a dead job again, if that was sent as a unique one. The caller confirms it when the job is back. */
+  async takeIdOf(found: Found): Promise<{ confirm(): Promise<void> } | Unknown> {
     const { queue, schedule, topic } = this.#topics
     const ids = new DeadIds(this.#records, queue)
     const letters = found.letters.slice(0, 1)
@@ -115,11 +126,7 @@ export class JobActions {
         'JOB_ID_TAKEN',
         'this job was sent as a unique one, and another job has taken its id. Retry it when that one is finished, or remove it',
       )
-    const [result] = await this.#records.jobs.leaders.reopen(queue, [
-      { ...this.#positionOf(found), leaderEpoch },
-    ])
-    if (result !== UNKNOWN) await ids.confirm(letters)
-    return result!
+    return { confirm: () => ids.confirm(letters) }
   }
 
   async #dropLetters({ letters }: Found): Promise<void> {

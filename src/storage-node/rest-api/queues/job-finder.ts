@@ -86,14 +86,8 @@ export class JobFinder {
     return { ...found, letters: dead?.letters ?? [] }
   }
 
-  /** Finds a job that is dying or dead. Unlike {@link find} it does not read its record, which may be in a bucket that does not answer. */
-  async deadAt(partition: number, offset: number): Promise<Found | undefined> {
-    const { queue, topic } = this.#topics
-    const state = (await this.#records.jobs.queues.unfinished(queue, topic.name))[partition]
-    if (state !== undefined && isUnfinished(state, offset)) {
-      const unfinished = await this.#unfinishedAt(partition, offset, undefined)
-      if (unfinished?.job.state === 'dying') return unfinished
-    }
+  /** Finds the dead letters of a job. Unlike {@link find} it does not read its record, which may be in a bucket that does not answer. */
+  async lettersAt(partition: number, offset: number): Promise<Found | undefined> {
     const isMeant = (letter: Letter): boolean => letter.partition === partition && letter.offset === offset
     return (await this.#dead(isMeant, undefined, 1))[0]
   }

@@ -18,6 +18,7 @@ import type { RecordAccess } from '../record-access.ts'
 import { DeadIds } from './dead-ids.ts'
 import type { LetterTest } from './letter.ts'
 import { type Letter, letterIn, letterTestOf } from './letter.ts'
+import { LetterStatuses } from './letter-statuses.ts'
 import { repeatedIn } from './repeated-letters.ts'
 
 /** All redrives of a queue are one worker, so each can take over what one that was killed has left locked. */
@@ -35,6 +36,7 @@ export class Redrive {
   readonly #group: string
   readonly #asked: CoordinatedRedriveBody
   readonly #matches: LetterTest
+  readonly #statuses: LetterStatuses
   readonly #done: Redriven = { ...NOTHING_REDRIVEN }
 
   constructor(records: RecordAccess, queue: string, asked: CoordinatedRedriveBody) {
@@ -42,6 +44,7 @@ export class Redrive {
     this.#queue = queue
     this.#group = redriveGroupOf(queue)
     this.#asked = asked
+    this.#statuses = new LetterStatuses(records, queue)
     this.#matches = letterTestOf(asked.filter)
     if (asked.drop === true) this.#done.dropped = 0
   }
@@ -108,13 +111,12 @@ export class Redrive {
 
     // Letters of other queues are finished only for this one's redrives.
     const others = inTime.filter((_, i) => letters[i] === null)
-    const first = own.filter(one => !repeated.has(one))
-    if (this.#asked.drop === true) this.#done.dropped! += first.length
-    const finished = [
-      ...others,
-      ...repeated,
-      ...(this.#asked.drop === true ? first : await this.#revive(first)),
-    ]
+    const { failed, outdated } = await this.#statuses.judge(own.filter(one => !repeated.has(one)))
+    this.#done.repeated += outdated.size
+    const first = own.filter(one => !repeated.has(one) && !outdated.has(one))
+    const handled =
+      this.#asked.drop === true ? await this.#drop(first, failed) : await this.#revive(first, failed)
+    const finished = [...others, ...repeated, ...outdated, ...handled]
     const accepted = finished.map(job => ({ ...job, topicId, type: 'accept' as const }))
     if ((await leaders.acknowledge(this.#group, accepted)).includes(UNKNOWN)) throw notServed(name)
     return inTime.length === all.length || this.#hasMore(name, partition, end)
@@ -143,8 +145,15 @@ export class Redrive {
     return (jobs[0]?.offset ?? end) < end || this.#records.client.leaderOf(topic, partition) === null
   }
 
+  /** `failed`: the ids of those that have a status. */
+  async #drop(all: readonly Taken[], failed: ReadonlyMap<Taken, string>): Promise<readonly Taken[]> {
+    await this.#statuses.change([...failed.values()], 'remove')
+    this.#done.dropped! += all.length
+    return all
+  }
+
   /** Resolves with the letters whose jobs are in the queue again. */
-  async #revive(all: readonly Taken[]): Promise<Taken[]> {
+  async #revive(all: readonly Taken[], failed: ReadonlyMap<Taken, string>): Promise<Taken[]> {
     const meant = all.filter(({ letter }) => this.#asked.topics.includes(letter.topic))
     this.#done.unusable += all.length - meant.length
     const ids = new DeadIds(this.#records, this.#queue)
@@ -155,10 +164,16 @@ export class Redrive {
       this.#done.stalled = 'unique jobs cannot take their ids again: the schedule has no leader, or no room'
 
     const withIds = meant.filter((_, i) => results[i] === 'stored')
-    const { revived, undecided } = await this.#bringBack(withIds)
+    const tracked = withIds.filter(job => failed.has(job))
+    await this.#statuses.change(
+      tracked.map(job => failed.get(job)!),
+      'retry',
+    )
+    this.#done.reopened += tracked.length
+    const { revived, undecided } = await this.#bringBack(withIds.filter(job => !failed.has(job)))
     const decided = withIds.filter(job => !undecided.has(job))
     await ids.confirm(decided, job => revived.get(job) ?? job.letter)
-    return [...revived.keys()]
+    return [...tracked, ...revived.keys()]
   }
 
   /** `revived`: with the positions that their jobs have now. */

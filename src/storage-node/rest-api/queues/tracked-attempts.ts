@@ -13,7 +13,7 @@ import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import { idHash } from '../../delivery/schedule/id-hash.ts'
 import { keyOf } from '../../delivery/tracked/keys.ts'
 import { runHeaderIn } from '../../delivery/tracked/run-record.ts'
-import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { Acknowledgement, AcknowledgeResult } from '../../delivery/workers/leaders.ts'
 import { trackedReceipt } from '../../delivery/workers/receipt.ts'
 import type { StorageContext } from '../context.ts'
@@ -92,15 +92,22 @@ export async function beginTracked(
 async function decide(context: StorageContext, taker: Taker, all: readonly Locked[]): Promise<Begun[]> {
   const { group, topic } = taker
   if (group !== topic.name) return all.map(forOtherQueue)
+  const { image } = context.node
   const schedule = all.some(({ received }) => hasRun(received))
     ? await statusesOfRuns(context, group)
-    : statusesOf(context.node.image, group)
-  if (schedule === UNKNOWN) return all.map(locked => (runOf(locked) === null ? 'untracked' : UNKNOWN))
-  return schedule === null ? all.map(forOtherQueue) : begin(context, schedule, taker, all)
+    : areStatusesCopied(image, group)
+      ? UNKNOWN
+      : statusesOf(image, group)
+  if (schedule === UNKNOWN) {
+    const waitsAll = taker.tracks && areStatusesCopied(image, group)
+    return all.map(locked => (runOf(locked) === null && !waitsAll ? 'untracked' : UNKNOWN))
+  }
+  // Without statuses nobody knows whether the attempt before a retry has run, so each record does.
+  return schedule === null ? all.map(() => 'untracked') : begin(context, schedule, taker, all)
 }
 
 /**
- * For a queue that has runs of tracked jobs. Null: its schedule is gone. A node whose metadata lags may not know the schedule yet,
+ * For a queue that has runs of tracked jobs. Null: its schedule is gone. One that is still a copy is waited for. A node whose metadata lags may not know the schedule yet,
  * or the level that it needs, so it asks the controller before it says that.
  */
 async function statusesOfRuns(
@@ -109,11 +116,13 @@ async function statusesOfRuns(
 ): Promise<Topic | null | typeof UNKNOWN> {
   const known = statusesOf(node.image, queue)
   if (known !== null) return known
+  if (areStatusesCopied(node.image, queue)) return UNKNOWN
   const timeoutMs = timeoutOf(clock, CATCH_UP_MS)
   const { body, version } = await node.controller.change(requestOf(routes.describeController), timeoutMs)
   if (body?.nodeState !== 'LEADER') return UNKNOWN
   await broker.waitForMetadata(image => image.version >= version, timeoutMs)
-  return statusesOf(node.image, queue) ?? (node.image.version >= version ? null : UNKNOWN)
+  const isGone = node.image.version >= version && !areStatusesCopied(node.image, queue)
+  return statusesOf(node.image, queue) ?? (isGone ? null : UNKNOWN)
 }
 
 /** Another queue on the topic runs each job once, and knows nothing of its retries in the first. */

@@ -66,22 +66,38 @@ export async function actOnTracked(
   // Where keys matter, a job waits for its retry in the queue.
   if (change === null)
     return job.state === 'waiting' ? new JobActions(context, topics).retry(found) : 'unchanged'
-  if (job.state === 'dead' && job.offset !== null) await dropLetter(context, topics, job)
   const schedule = statusesOf(context.node.image, topics.queue)!
+  const dead = job.state === 'dead' ? await lettersOf(context, topics, job) : undefined
+  const actions = new JobActions(context, topics)
+  const ids = action === 'retry' && dead !== undefined ? await actions.takeIdOf(dead) : null
+  if (ids === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+  // The letter goes before the status changes, which has all of the job. Left behind by a request that ends halfway, it would
+  // run the job once more when that status is no longer kept.
+  if (dead !== undefined) await actions.remove(dead)
   const changed = await context.jobs.tracked.change(schedule, topics.queue, { changes: [change] }, true)
   if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
-  const { error } = changed.results[0]!
+  await ids?.confirm()
+  const { error, state } = changed.results[0]!
   if (error?.code === 'UNKNOWN_JOB' && action === 'remove') return 'changed'
   if (error?.code === 'UNKNOWN_JOB' || error?.code === 'WRONG_JOB_STATE') return 'moved'
   if (error !== undefined) throw new DmqError('INVALID_REQUEST', error.message)
+  // It has failed between the search and its removal.
+  const late = state === 'failed' && job.state !== 'dead' ? await lettersOf(context, topics, job) : undefined
+  if (late !== undefined) await actions.remove(late)
   return 'changed'
 }
 
-/**
- * The letter goes before the status changes, which has all of the job. Left behind by a request that ends halfway, it would
- * run the job once more when that status is no longer kept.
- */
-async function dropLetter(context: StorageContext, topics: QueueTopics, job: FoundJob): Promise<void> {
-  const found = await new JobFinder(context, topics).deadAt(job.partition!, job.offset!)
-  if (found !== undefined) await new JobActions(context, topics).remove(found)
+/** A status is failed before the queue has heard of it. So the record is finished first, after which no letter can come. */
+async function lettersOf(
+  context: StorageContext,
+  topics: QueueTopics,
+  { partition, offset }: FoundJob,
+): Promise<Found | undefined> {
+  if (partition === null || offset === null) return undefined
+  const { topic, queue } = topics
+  const [result] = await context.jobs.leaders.change(queue, 'remove', [
+    { topicId: topic.id, partition, offset },
+  ])
+  if (result === UNKNOWN) throw statusesNotServed(topic, 'COMMIT_TIMEOUT')
+  return new JobFinder(context, topics).lettersAt(partition, offset)
 }
