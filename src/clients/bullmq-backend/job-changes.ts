@@ -1,7 +1,7 @@
 // Changes of single jobs, and of all in a state.
 
 import type { IQueueBackend } from 'bullmq'
-import { TRACKED_LIMITS, type TrackedState } from '../../shared/protocol/rest/tracked-limits.ts'
+import { NEXT_RUN, TRACKED_LIMITS, type TrackedState } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../queue-library/errors.ts'
 import { removeKey } from './adding.ts'
@@ -10,7 +10,6 @@ import { delayMsOf, jobJsonOf, priorityOf, within } from './job-json.ts'
 import { isPossibleId, type Link } from './link.ts'
 import { stateNamed } from './lookups.ts'
 import { missingJob, noLifo, notInState } from './refusals.ts'
-import { NEXT_RUN } from './schedulers.ts'
 
 /** What a retry by hand clears. A completed job keeps the reason of an earlier attempt. */
 const RETRIED = { failed: { processedOn: '', failedReason: '' }, completed: { processedOn: '' } }

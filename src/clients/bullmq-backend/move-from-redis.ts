@@ -1,7 +1,7 @@
 // Copies a queue from Redis. It only reads there. Each job is added under its own id, so a second run finds what the first has done.
 
 import type { IQueueBackend, JobJson, Queue } from 'bullmq'
-import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { invalid, QueueError, textOf } from '../queue-library/errors.ts'
 import { keyOf } from './adding.ts'
@@ -9,7 +9,7 @@ import { LINK } from './backend.ts'
 import { addOf, delayMsOf, failureFields, priorityOf, within } from './job-json.ts'
 import type { Link } from './link.ts'
 import { noFlows } from './refusals.ts'
-import { NEXT_RUN, schedulerNote } from './schedulers.ts'
+import { schedulerNote } from './schedulers.ts'
 import type { Moved } from './types.ts'
 
 const NOTE = 'moved from redis'

@@ -1,7 +1,7 @@
 // BullMQ's job schedulers. Each is a sorted note, and has one delayed job. The worker that takes that job adds the next.
 
 import type { IQueueBackend, JobsOptions } from 'bullmq'
-import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeResult, JobStatus } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../queue-library/errors.ts'
 import { addOf, type Fields, within } from './job-json.ts'
@@ -9,8 +9,6 @@ import type { Conditions, Link } from './link.ts'
 import { rangeOf } from './lookups.ts'
 import { Turns } from './turns.ts'
 
-/** The field of the job that a scheduler waits for. Without that job it would never run again, so nothing cleans it away. */
-export const NEXT_RUN = 'isNextRun'
 const NOTE = 'scheduler '
 const SLOTS_TRIED = 32
 

@@ -72,11 +72,26 @@ export class QueueParts {
         `${topic.name}: it may belong to the queue ${owner.name}, and is not copied: ${facts}`,
       )
     const belongs =
-      typeof facts !== 'string' &&
-      typeof ofOwner !== 'string' &&
-      (scheduleTargetOf(facts) === owner.name ||
-        (facts.config[TAKES_DEAD_LETTERS] === 'true' && ofOwner.config[RETENTION_WAITS_FOR] === owner.name))
+      typeof facts !== 'string' && typeof ofOwner !== 'string' && isPartOf(owner.name, ofOwner, facts)
     this.#isPart.set(topic.origin, belongs)
     return belongs
   }
+}
+
+type Configured = Pick<TopicFacts, 'config'>
+
+function isPartOf(name: string, owner: Configured, part: Configured): boolean {
+  const takesLetters =
+    part.config[TAKES_DEAD_LETTERS] === 'true' && owner.config[RETENTION_WAITS_FOR] === name
+  return takesLetters || scheduleTargetOf(part) === name
+}
+
+/** Returns a topic with the other topics of its queue. It comes last, so that no worker meets a queue that is only partly there. */
+export function withQueueParts(name: string, topics: ReadonlyMap<string, Configured>): string[] {
+  const owner = topics.get(name)
+  const parts = [`${USUAL_LETTER_PREFIX}${name}`, scheduleNameOf(name)].filter(one => {
+    const part = topics.get(one)
+    return owner !== undefined && part !== undefined && isPartOf(name, owner, part)
+  })
+  return [...parts, name]
 }

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { purgeAll } from '../../shared/protocol/rest/purge-all.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Shared } from './queue.ts'
@@ -25,7 +26,9 @@ export async function purge(
 ): Promise<number> {
   shared.requireOpen('send')
   const body = state === 'dead' ? { dead: true } : { state }
-  const request = requestOf(routes.purgeQueueAtStorage, { params: { groupId }, body })
-  const { jobs, scheduled, dead } = (await shared.nodes.retry(ask => ask(request), CHANGE_MS)).body
+  const { jobs, scheduled, dead } = await purgeAll(async dryRun => {
+    const request = requestOf(routes.purgeQueueAtStorage, { params: { groupId }, body: { ...body, dryRun } })
+    return (await shared.nodes.retry(ask => ask(request), CHANGE_MS)).body
+  })
   return jobs + scheduled + dead
 }

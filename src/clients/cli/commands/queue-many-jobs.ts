@@ -2,7 +2,9 @@
 
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
+import { purgeAll } from '../../../shared/protocol/rest/purge-all.ts'
 import { countAllReasons, redriveAll } from '../../../shared/protocol/rest/queue-counts.ts'
+import type { Purged } from '../../../shared/protocol/rest/queue-schemas.ts'
 import {
   type DeadFilter,
   type JobState,
@@ -213,10 +215,7 @@ export function purge(group: Command): void {
         if (filter !== undefined && !dead) command.error('error: --reason, --search and --where need --dead')
         const answer =
           filter === undefined
-            ? await session.client.call(routes.purgeQueue, {
-                params: { groupId },
-                body: { state, dead, dryRun: !yes },
-              })
+            ? await purgeWhole(session, groupId, { state, dead }, yes)
             : { jobs: 0, scheduled: 0, dead: await purgeSome(session, groupId, filter, yes) }
         const what = dead
           ? counted(answer.dead, 'dead job')
@@ -226,6 +225,18 @@ export function purge(group: Command): void {
         )
       }),
     )
+}
+
+function purgeWhole(
+  { client, note }: Session,
+  groupId: string,
+  which: { readonly state: PurgeFlags['state']; readonly dead: boolean },
+  isMeant: boolean,
+): Promise<Purged> {
+  const ask = (dryRun: boolean): Promise<Purged> =>
+    client.call(routes.purgeQueue, { params: { groupId }, body: { ...which, dryRun } })
+  if (!isMeant) return ask(true)
+  return purgeAll(ask, (left, total) => note('PURGING', `${counted(left, 'job')} of ${total} left`))
 }
 
 async function purgeSome(

@@ -5,11 +5,14 @@ import { nodeClock } from '../../../shared/io/node-clock.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import { ClusterTarget } from '../../copy/cluster-target.ts'
 import { Patience } from '../../copy/patience.ts'
+import { withQueueParts } from '../../copy/queue-parts.ts'
 import { clusterOptions, inSession } from '../session.ts'
 
 export function promote(group: Command): void {
   clusterOptions(group.command('promote [names...]'))
-    .description('stop copying into topics and open them for producers, when their source is lost')
+    .description(
+      'stop copying into topics and open them for producers, when their source is lost. A queue is opened with its schedule and its dead-letter queue',
+    )
     .option('--all', 'all topics that are being copied')
     .addHelpText('after', '\nExample:\n  dmq topic promote --all')
     .action((names: string[], { all = false }: { all?: boolean }, command: Command) => {
@@ -36,10 +39,11 @@ async function promoteIn(
     new Patience({ clock: nodeClock, timeoutMs }).retry(work)
   const topics = await retry(() => target.topics())
   const isCopy = (name: string): boolean => topics.get(name)?.origin != null
-  const other = names?.find(name => !isCopy(name))
+  const other = names?.find(name => !withQueueParts(name, topics).some(isCopy))
   if (other !== undefined)
     throw new RequestFailed('NO_COPY', `there is no topic ${other} that is being copied; nothing was changed`)
-  const promoted = names ?? [...topics.keys()].filter(isCopy)
+  const meant = (names ?? [...topics.keys()]).flatMap(name => withQueueParts(name, topics))
+  const promoted = [...new Set(meant)].filter(isCopy)
   for (const name of promoted) await retry(() => target.promote(name))
   await retry(() => target.assertPromoted())
   return promoted

@@ -15,10 +15,12 @@ import { explainPartition } from './explain-partition.ts'
 import {
   blockedForLong,
   deadJobs,
+  droppedHistory,
   fullSchedule,
   hungJob,
   lagging,
   lateSchedule,
+  partlyPromoted,
   paused,
   unwrittenLetters,
 } from './explain-queue.ts'
@@ -297,7 +299,7 @@ function groupFindings({ round, now }: ClusterFacts): Ranked[] {
     })
 }
 
-function queueFindings({ round }: ClusterFacts): Ranked[] {
+function queueFindings({ round, image }: ClusterFacts): Ranked[] {
   return round.queues.flatMap(queue => {
     const hung = hungJob(queue, QUEUE_LAG_MS)
     const risks = [
@@ -307,6 +309,8 @@ function queueFindings({ round }: ClusterFacts): Ranked[] {
       ...unwrittenLetters(queue, queue.letterFault),
       ...lateSchedule(queue),
       ...fullSchedule(queue),
+      ...partlyPromoted(queue, image),
+      ...(queue.tracked?.droppedEarly?.failed ? droppedHistory(queue) : []),
     ]
     const remedy = `dmq explain group ${shellWord(queue.name)}`
     return [

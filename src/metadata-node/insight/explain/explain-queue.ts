@@ -4,6 +4,7 @@ import { shellWord } from '../../../shared/base/shell-word.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import type {
   JobView,
@@ -42,7 +43,13 @@ export function explainQueue(
 ): Finding[] {
   const { queue, firstJobs, now } = known
   const oldest = firstJobs.toSorted((a, b) => (a.sentAt ?? now) - (b.sentAt ?? now))[0]
-  const holds = [...paused(queue), ...copied(known), ...limited(queue), ...limits(queue)]
+  const holds = [
+    ...paused(queue),
+    ...copied(known),
+    ...partlyPromoted(queue, known.image),
+    ...limited(queue),
+    ...limits(queue),
+  ]
   const findings = [
     ...queue.partitions
       .filter(({ end }) => end === null)
@@ -60,6 +67,7 @@ export function explainQueue(
     ...skippedRuns(queue),
     ...pausedRepeats(queue),
     ...fullSchedule(queue),
+    ...droppedHistory(queue),
     ...lost(known),
     ...retention(known),
     ...transactions(queue),
@@ -120,6 +128,27 @@ function copied({ queue, image }: KnownQueue): Finding[] {
     )
 }
 
+export function partlyPromoted({ name, topics, letterTopic }: QueueRow, image: Image): Finding[] {
+  const isCopy = (topic: string | null): boolean =>
+    topic !== null && Boolean(image.topic(topic)?.config[COPY_OF])
+  if (topics.some(isCopy)) return []
+  const waiting = [
+    [scheduleNameOf(name), 'its delayed and tracked jobs'],
+    [letterTopic, 'its dead letters'],
+  ] as const
+  return waiting
+    .filter(([topic]) => isCopy(topic))
+    .map(([topic, what]) =>
+      finding(
+        'TOPIC_IS_COPY',
+        `a queue is only partly promoted: ${topic} is still the target of dmq copy, so ${name} waits with ${what}`,
+        {
+          remedy: `dmq topic promote ${topic}`,
+        },
+      ),
+    )
+}
+
 /** These limits are intended, so nothing advises to raise them. */
 function limited(queue: QueueView): Finding[] {
   const { name, limitedBy, heldUntil = null, settings, available } = queue
@@ -173,6 +202,14 @@ export function fullSchedule({ schedule, tracked }: QueueRow): Finding[] {
       remedy: `${waiting === 0 ? 'give unique jobs a shorter time' : 'start more workers'}, or give that node more --memory`,
     }),
   ]
+}
+
+export function droppedHistory({ name, tracked }: QueueRow): Finding[] {
+  const { completed = 0, failed = 0 } = tracked?.droppedEarly ?? {}
+  if (completed + failed === 0) return []
+  const what = `a queue has lost history to make room on its node: ${name} has dropped ${counted(failed, 'failed job')} and ${counted(completed, 'completed job')} early`
+  const remedy = 'let workers catch up with the queues of that node, or give it more --memory'
+  return [finding('HISTORY_DROPPED', what, { remedy })]
 }
 
 function limits(queue: QueueView): Finding[] {
@@ -307,9 +344,9 @@ export function lateSchedule({ schedule }: QueueRow): Finding[] {
   return [finding('SCHEDULE_LATE', what, { because: [finding('SCHEDULE_LATE', why)] })]
 }
 
-function refusedJobs({ queue, refused }: KnownQueue): Finding[] {
+function refusedJobs({ queue, refused, image }: KnownQueue): Finding[] {
   const { schedule } = queue
-  if (schedule?.count === null)
+  if (schedule?.count === null && !image.topic(schedule.topic)?.config[COPY_OF])
     return [
       finding(
         'SCHEDULE_LATE',

@@ -47,6 +47,7 @@ export type FindingCode =
   | 'REPEATS_PAUSED'
   | 'JOB_RUNS_LONG'
   | 'SCHEDULE_FULL'
+  | 'HISTORY_DROPPED'
   | 'WORKERS_BUSY'
   | 'OLDEST_JOB'
   | 'LIMIT_REACHED'

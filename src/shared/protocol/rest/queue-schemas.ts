@@ -551,6 +551,7 @@ export const Purged = Type.Object(
   },
   { description: 'counted just before the purge' },
 )
+export type Purged = Static<typeof Purged>
 
 export const CoordinatedResumeBody = Type.Object({ topics: Type.Array(Type.String()) })
 
