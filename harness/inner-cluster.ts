@@ -15,6 +15,8 @@ const PATIENT = { ...TIMEOUTS, 'session-timeout-ms': '600000' }
 type InnerOptions = {
   readonly rackOf?: (brokerId: number) => string
   readonly lacksBucket?: boolean
+  /** Of `metadata.version`; left out: the highest. */
+  readonly level?: number | undefined
   /** With it, Kafka's clients authenticate as one of these users. */
   readonly security?: SecurityOptions | undefined
   /** Sees the requests of Kafka's clients, and may change their outcome. */
@@ -33,7 +35,7 @@ export class InnerCluster implements Reachable {
   static async start(
     brokers = 1,
     flags: Readonly<Record<string, string>> = {},
-    { security, gate = new Gate(), ...more }: InnerOptions = {},
+    { security, gate = new Gate(), level, ...more }: InnerOptions = {},
   ): Promise<InnerCluster> {
     const layout = {
       brokers,
@@ -41,7 +43,8 @@ export class InnerCluster implements Reachable {
       flags: { ...TIMEOUTS, ...flags, ...saslFlags(security) },
       ...more,
     }
-    const nodes = await Nodes.start({ ...layout, controllerFlags: PATIENT }, gate)
+    const controllerFlags = { ...PATIENT, ...(level && { 'first-metadata-version': `${level}` }) }
+    const nodes = await Nodes.start({ ...layout, controllerFlags }, gate)
     const { body } = await ask('GET', `${nodes.controllerUrl}/api/v1/metadata/brokers`)
     const storage = body.brokers.map(({ brokerId: id, host, port }: any) => ({
       entry: { id, host, port },
