@@ -13,15 +13,27 @@ type Job = {
   /** When its completion, or its removal, was confirmed. */
   endedAt: number
   mayBeRemoved: boolean
+  /** The results with which workers have tried to complete it. */
+  readonly successes: Set<string>
   /** That of the attempt whose completion was confirmed. */
   result: string | null
   readonly events: JobEvent[]
 }
 
-/** Judges the statuses, results, priorities and events of the tracked jobs of one queue with one partition. */
+/** Judges the statuses, results, priorities and events of the tracked jobs of one queue. */
 export class TrackedInvariants {
   readonly jobs = new Map<string, Job>()
+  /** The job of the last event that has told of a failure. */
+  lastFailed: string | undefined
   readonly #now: () => number
+  /** The purges that may still take effect. */
+  #purges = 0
+  /** True once the queue may have dropped records, and the schedule statuses, without an event. */
+  #isDisturbed = false
+  /** The run id and the due time of each job's first attempt. */
+  readonly #keys = new Map<string, string>()
+  /** When a worker first had each run of the repeating job, by the time at which that was due. */
+  readonly #runs = new Map<number, number>()
 
   constructor(now: () => number) {
     this.#now = now
@@ -34,7 +46,8 @@ export class TrackedInvariants {
       sentAt: this.#now(),
       addedAt: never,
       endedAt: never,
-      mayBeRemoved: false,
+      mayBeRemoved: this.#purges > 0,
+      successes: new Set(),
       result: null,
       events: [],
     })
@@ -46,6 +59,45 @@ export class TrackedInvariants {
 
   removing(id: string): void {
     this.jobs.get(id)!.mayBeRemoved = true
+  }
+
+  /** Returns a function for when the purge is known to be over. */
+  purging(): () => void {
+    this.disturbing()
+    this.#purges += 1
+    for (const job of this.jobs.values()) job.mayBeRemoved = true
+    return () => {
+      this.#purges -= 1
+    }
+  }
+
+  disturbing(): void {
+    this.#isDisturbed = true
+  }
+
+  /** `job`: names it among all that have had its id. */
+  keyed(job: string, runId: string, dueAt: string): void {
+    const [first = `${runId} due at ${dueAt}`] = [this.#keys.get(job)]
+    if (first !== `${runId} due at ${dueAt}`)
+      violated('Q19', `${job} was ${first}, and is ${runId} due at ${dueAt}`)
+    this.#keys.set(job, first)
+  }
+
+  /** For an attempt at a run of the repeating job, which skips while its last run is unfinished. */
+  runBegan(dueAt: number, askedAt: number): void {
+    const later = this.#runs.entries().find(([due, beganAt]) => due > dueAt && beganAt < askedAt)
+    if (later !== undefined && !this.#isDisturbed)
+      violated('Q19', `the run due at ${dueAt} has an attempt after the one due at ${later[0]} has begun`)
+    if (!this.#runs.has(dueAt)) this.#runs.set(dueAt, this.#now())
+  }
+
+  completing(id: string, result: string): void {
+    this.jobs.get(id)!.successes.add(result)
+  }
+
+  #checkSuccess(id: string, result: string | null | undefined): void {
+    if (!this.jobs.get(id)!.successes.has(result ?? ''))
+      violated('Q18', `${id} is completed with ${result}, and no worker has said so`)
   }
 
   removed(id: string): void {
@@ -73,6 +125,7 @@ export class TrackedInvariants {
 
   read(id: string, status: JobStatus | null, askedAt: number): void {
     const { addedAt, endedAt, mayBeRemoved, result } = this.jobs.get(id)!
+    if (status?.state === 'completed') this.#checkSuccess(id, status.result)
     if (status === null) {
       if (askedAt > addedAt && !mayBeRemoved) violated('Q15', `${id} was added, and has no status`)
     } else if (askedAt > endedAt && (result === null || status.result !== result))
@@ -85,12 +138,15 @@ export class TrackedInvariants {
   heard(event: JobEvent): void {
     const { events } = this.jobs.get(event.id ?? '') ?? {}
     if (events === undefined) return
+    if (event.event === 'completed') this.#checkSuccess(event.id!, event.result)
     const before = events.at(-1)?.event
+    if (event.event === 'failed') this.lastFailed = event.id
+    const isRetried = before === 'failed' && event.event === 'waiting'
     const fits =
       before === undefined
         ? event.event === 'added'
         : event.event !== 'added' &&
-          (!ENDS.includes(before) || (event.event === 'removed' && before !== 'removed'))
+          (!ENDS.includes(before) || isRetried || (event.event === 'removed' && before !== 'removed'))
     if (!fits)
       violated('Q17', `${event.id} has the event ${event.event} after [${events.map(one => one.event)}]`)
     events.push(event)
@@ -98,6 +154,8 @@ export class TrackedInvariants {
 
   /** For a job that will change no more, when all events are read. */
   checkEnd(id: string, status: JobStatus | null): void {
+    // A purge emits no events.
+    if (status === null && this.#isDisturbed) return
     const last = this.jobs.get(id)!.events.at(-1)
     if (last?.event !== (status?.state ?? 'removed') || (last.result ?? null) !== (status?.result ?? null))
       violated(

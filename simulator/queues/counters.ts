@@ -32,6 +32,11 @@ export const QUEUE_COUNTERS = {
   resultsStored: 'must',
   lateResultsRefused: 'must',
   trackedJobsRemoved: 'must',
-  prioritiesKept: 'must',
+  trackedJobsRetried: 'may',
+  trackedJobsRedriven: 'may',
+  trackedQueuesPurged: 'may',
+  trackedQueuesReset: 'may',
+  trackedRunsRetried: 'may',
+  prioritiesKept: 'may',
   queuesDrained: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

@@ -6,6 +6,8 @@ import { COMPACTED } from '../brokers/operator.ts'
 export const JOBS = 'jobs'
 export const SCHEDULE = 'jobs.scheduled'
 export const LETTERS = 'dlq.all'
+export const TRACKED = 'tracked'
+export const TRACKED_LETTERS = 'dlq.tracked'
 
 /** Plan for the queues of a run. Its limits are so small that a few workers reach them. */
 export type QueuePlan = {
@@ -28,6 +30,9 @@ export type QueuePlan = {
   readonly pauses: boolean
   /** The topic for letters is created this long after the work has begun. */
   readonly lettersAfterMs: number
+  readonly trackedPartitions: number
+  /** Whether the operator also purges and resets the queue of tracked jobs. */
+  readonly purgesTracked: boolean
 }
 
 const WAITING = { 'retention.ms': '1', [RETENTION_WAITS_FOR]: JOBS }
@@ -53,6 +58,8 @@ export function drawQueuePlan(chance: Chance): QueuePlan {
     redrives: chance.happens(0.6),
     pauses: chance.happens(0.3),
     lettersAfterMs: chance.pick([0, 0, 8_000]),
+    trackedPartitions: chance.pick([1, 2, 6]),
+    purgesTracked: chance.happens(0.5),
   }
 }
 

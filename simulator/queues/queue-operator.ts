@@ -55,7 +55,7 @@ export class QueueOperator {
   async setStates(group: string, resets: () => readonly ShareReset[]): Promise<void> {
     const { world } = this.#run
     for (; ; await this.#run.sleep(50)) {
-      const isDone = await this.#inProcess(
+      const isDone = await this.inProcess(
         this.#chance.pick(world.machines).process,
         async ({ assembled }) => {
           const shard = await assembled!.coordinators.groups.shardOf(group)
@@ -93,7 +93,7 @@ export class QueueOperator {
     const { value, epoch: leaderEpoch } = committed[offset]!.record
     const at = run.timeline.now
     judge.redriving(offset)
-    const results = await this.#inProcess(this.#chance.pick(run.world.machines).process, ({ assembled }) =>
+    const results = await this.inProcess(this.#chance.pick(run.world.machines).process, ({ assembled }) =>
       assembled!.jobs.leaders.reopen(group, [{ topicId, partition, offset, leaderEpoch }]),
     )
     if (results?.[0] !== 'reopened') return
@@ -102,7 +102,7 @@ export class QueueOperator {
   }
 
   /** Null: there is no answer. */
-  #inProcess<T>(
+  inProcess<T>(
     process: BrokerProcess | null,
     work: (process: BrokerProcess) => Promise<T>,
   ): Promise<T | null> {

@@ -17,11 +17,11 @@ import type { Plan } from '../plan.ts'
 import type { RunOptions } from '../run.ts'
 import { Controls, LIMITED, LIMITED_CONFIG } from './controls.ts'
 import { queuesDrain, storedOf } from './liveness.ts'
-import { drawQueuePlan, groupConfigOf, JOBS, LETTERS, SCHEDULE } from './plan.ts'
+import { drawQueuePlan, groupConfigOf, JOBS, LETTERS, SCHEDULE, TRACKED, TRACKED_LETTERS } from './plan.ts'
 import { QueueOperator } from './queue-operator.ts'
 import { Senders } from './senders.ts'
 import { consumeShared } from './share-consumer.ts'
-import { TRACKED, TRACKED_CONFIG, Tracked } from './tracked.ts'
+import { TRACKED_CONFIG, Tracked } from './tracked.ts'
 import { Trials } from './trials.ts'
 import { Worker } from './worker.ts'
 
@@ -106,13 +106,14 @@ export class QueuesRun extends ClientsRun {
     await this.createTopic(JOBS, plan.partitions, plan.cleanup)
     await this.createTopic(SCHEDULE, 1, { ...COMPACTED, ...scheduleTopicConfig(JOBS), 'segment.ms': '1000' })
     for (const name of [LIMITED, TRACKED]) {
-      await this.createTopic(name, 1, {})
+      await this.createTopic(name, name === TRACKED ? plan.trackedPartitions : 1, {})
       await this.createTopic(scheduleNameOf(name), 1, {
         ...COMPACTED,
         ...scheduleTopicConfig(name),
         'segment.ms': '1000',
       })
     }
+    await this.createTopic(TRACKED_LETTERS, 1, { [TAKES_DEAD_LETTERS]: 'true' })
     const configs = {
       [JOBS]: groupConfigOf(plan),
       [OUTPUT]: groupConfigOf(plan),
@@ -129,7 +130,7 @@ export class QueuesRun extends ClientsRun {
       )
     }
     await super.work()
-    this.records.spared = new Set([...this.records.spared, LETTERS])
+    this.records.spared = new Set([...this.records.spared, LETTERS, TRACKED_LETTERS])
 
     for (const name of [JOBS, OUTPUT]) this.#guard(this.#serve(name))
     this.#guard(this.#createLetters())

@@ -1,21 +1,25 @@
 import type { Chance } from '../../harness/chance.ts'
+import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
 import type { AcknowledgeAnswer, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type {
   Change,
   ChangeResult,
   EventsAnswer,
+  JobStatus,
   ReadAnswer,
 } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { TrackedInvariants } from '../invariants/tracked.ts'
 import { violated } from '../invariants/violation.ts'
+import { TRACKED, TRACKED_LETTERS } from './plan.ts'
 import type { QueuesRun } from './run.ts'
+import { REPEAT, TrackedOperator } from './tracked-operator.ts'
 
-/** A topic, and the queue on it. */
-export const TRACKED = 'tracked'
-
+const WORKERS = 5
 const LOCK_MS = 2_000
 /** The first is shorter than a node's own patience, so that repeats meet requests that are still under way. */
 const TIMEOUTS_MS = [1_500, 8_000]
+/** Faults leave few moments in which a job gets anywhere. So after them all go on for this long, and much faster. */
+const BUSY_MS = 6_000
 const DRAIN_MS = 240_000
 /** Longer than the moment in which the window of priorities counts begins. */
 const QUIET_MS = 400
@@ -26,6 +30,14 @@ export const TRACKED_CONFIG = {
   'share.record.lock.duration.ms': `${LOCK_MS}`,
   'share.release.backoff.mode': 'fixed',
   'share.release.backoff.ms': '300',
+  'dmq.share.tracked': 'true',
+  'errors.deadletterqueue.topic.name': TRACKED_LETTERS,
+  'errors.deadletterqueue.copy.record.enable': 'true',
+}
+
+/** True for a run of the repeating job. */
+function isRun(status: JobStatus | undefined): boolean {
+  return status?.id.startsWith(REPEAT) ?? true
 }
 
 type Client = { readonly id: string; request: number }
@@ -35,31 +47,38 @@ export class Tracked {
   readonly #run: QueuesRun
   readonly #chance: Chance
   readonly #judge: TrackedInvariants
+  readonly #operator: TrackedOperator
   #cursor = '0'
   #sending: Promise<unknown> = Promise.resolve()
   #working: Promise<unknown> = Promise.resolve()
-  #isDrained = false
+  #phase: 'faults' | 'busy' | 'draining' | 'drained' = 'faults'
 
   constructor(run: QueuesRun, chance: Chance) {
     this.#run = run
     this.#chance = chance
     this.#judge = new TrackedInvariants(() => run.timeline.now)
+    this.#operator = new TrackedOperator(run, chance.fork(), this.#judge)
+  }
+
+  get #isEnding(): boolean {
+    return this.#phase === 'draining' || this.#phase === 'drained'
   }
 
   async work(): Promise<void> {
     const run = this.#run
     await run.queueOperator.setStates(TRACKED, () => [])
-    const steps = [this.#send, this.#send, this.#remove, this.#look].map(async step => {
+    const act = (): Promise<void> => this.#operator.act()
+    const steps = [this.#send, this.#send, act, act, act, this.#look].map(async step => {
       for (
         const client = { id: this.#chance.uuid(), request: 0 };
-        !run.isAtPeace;
-        await run.sleep(this.#chance.exponential(700))
+        !this.#isEnding;
+        await run.sleep(this.#chance.exponential(this.#phase === 'busy' ? 250 : 700))
       )
         await step.call(this, client)
     })
-    const loops = [this.#runJobs, this.#runJobs, this.#follow].map(
+    const loops = [...Array(WORKERS).fill(this.#runJobs), this.#follow].map(
       async (step: (name: string) => Promise<unknown>) => {
-        for (const name = this.#chance.uuid(); !this.#isDrained; ) await step.call(this, name)
+        for (const name = this.#chance.uuid(); this.#phase !== 'drained'; ) await step.call(this, name)
       },
     )
     this.#sending = Promise.all(steps)
@@ -99,23 +118,8 @@ export class Tracked {
     }
   }
 
-  #recentId(): string | undefined {
-    const id = `t${this.#judge.jobs.size - this.#chance.between(1, 12)}`
-    return this.#judge.jobs.has(id) ? id : undefined
-  }
-
-  async #remove(client: Client): Promise<void> {
-    const id = this.#recentId()
-    if (id === undefined || this.#chance.happens(0.5)) return
-    this.#judge.removing(id)
-    const [result] = await this.#change(client, [{ remove: { id, evenIfActive: true } }])
-    if (result!.error !== undefined) return
-    this.#judge.removed(id)
-    this.#run.coverage.add('trackedJobsRemoved')
-  }
-
   async #look(): Promise<void> {
-    const id = this.#recentId()
+    const id = this.#operator.recentId()
     const askedAt = this.#run.timeline.now
     if (id !== undefined)
       this.#judge.read(id, (await this.#ask<ReadAnswer>('tracked/read', { ids: [id] })).jobs[0]!, askedAt)
@@ -141,7 +145,18 @@ export class Tracked {
       waitMs,
       requestId: this.#chance.uuid(),
     })
-    for (const { status } of records) this.#judge.began(status!, askedAt)
+    for (const { status, headers } of records) {
+      const header = (name: string): string => `${headers.findLast(one => one.name === name)?.value}`
+      const [runId, dueAt] = [header(SCHEDULE_HEADERS.runId), header(SCHEDULE_HEADERS.dueAt)]
+      // A run goes without a status while the disk of its schedule is full.
+      if (status === undefined) continue
+      this.#judge.keyed(`${status.id} added at ${status.addedAt}`, runId, dueAt)
+      if (!isRun(status)) this.#judge.began(status, askedAt)
+      else {
+        this.#judge.runBegan(Number(dueAt), askedAt)
+        if (status.attempts > 0) this.#run.coverage.add('trackedRunsRetried')
+      }
+    }
     return records
   }
 
@@ -149,7 +164,7 @@ export class Tracked {
     const run = this.#run
     const chance = this.#chance
     for (const job of await this.#receive(worker, chance.pick([1, 3]), chance.pick([200, 700]))) {
-      const how = run.isAtPeace
+      const how = this.#isEnding
         ? 'completes'
         : chance.pick([
             'completes',
@@ -165,17 +180,25 @@ export class Tracked {
       await run.sleep(
         how === 'isLate'
           ? LOCK_MS + chance.exponential(LOCK_MS)
-          : chance.exponential(run.isAtPeace ? 10 : 80),
+          : chance.exponential(this.#isEnding ? 10 : 40),
       )
       const failure = [{ receipt: job.receipt, reason: 'no good' }]
-      if (how === 'fails' || how === 'rejects')
-        await this.#ask('acknowledge', how === 'fails' ? { release: failure } : { reject: failure })
+      // Its retry comes when the next run is due.
+      if (isRun(job.status) && !this.#isEnding && chance.happens(0.5))
+        await this.#ask('acknowledge', { release: [{ ...failure[0], delayMs: 1_500 }] })
+      else if (how === 'fails' || how === 'rejects')
+        await this.#ask(
+          'acknowledge',
+          how === 'fails' || isRun(job.status) ? { release: failure } : { reject: failure },
+        )
       else if (how !== 'crashes') await this.#complete(job)
     }
   }
 
   async #complete({ receipt, status }: ReceivedJob): Promise<void> {
+    if (isRun(status)) return void (await this.#ask('acknowledge', { accept: [receipt] }))
     const result = `${status!.id} by lock ${status!.lock}`
+    this.#judge.completing(status!.id, result)
     const { lost } = await this.#ask<AcknowledgeAnswer>('acknowledge', { complete: [{ receipt, result }] })
     if (lost.length === 0) this.#judge.completed(status!.id, result)
     this.#run.coverage.add(lost.length === 0 ? 'resultsStored' : 'lateResultsRefused')
@@ -184,16 +207,22 @@ export class Tracked {
   /** After the last fault: each job comes to an end, of which its events tell, and an idle queue keeps the order of priorities. */
   async drain(): Promise<void> {
     const { timeline, truth } = this.#run
+    this.#phase = 'busy'
+    await this.#run.sleep(BUSY_MS)
+    this.#phase = 'draining'
     await this.#sending
+    await this.#operator.finish()
     for (const end = timeline.now + DRAIN_MS; ; await this.#run.sleep(500)) {
       const { counts } = await this.#ask<ReadAnswer>('tracked/read', {})
       if (counts.delayed + counts.prioritized + counts.waiting + counts.active === 0) break
       if (timeline.now > end)
         violated('Q6', `not within ${DRAIN_MS} ms of peace: tracked jobs are ${JSON.stringify(counts)}`)
     }
-    this.#isDrained = true
+    this.#phase = 'drained'
     await this.#working
-    await this.#runByPriority()
+    // Partitions are served side by side, so a queue keeps an order only if it has one.
+    const isOrdered = this.#run.queuePlan.trackedPartitions === 1
+    if (isOrdered) await this.#runByPriority()
     while ((await this.#follow()) > 0);
     for (const ids = [...this.#judge.jobs.keys()]; ids.length > 0; ) {
       const page = ids.splice(0, 500)
@@ -203,6 +232,7 @@ export class Tracked {
         this.#judge.checkEnd(id, jobs[i]!)
       }
     }
+    if (!isOrdered) return
     this.#judge.checkOrder(
       truth.committed({ topic: TRACKED, partition: 0 }).map(({ record }) => record.value),
     )
@@ -219,6 +249,10 @@ export class Tracked {
     const ran: number[] = []
     while (ran.length < priorities.length)
       for (const job of await this.#receive(client.id, 1, 700)) {
+        if (isRun(job.status)) {
+          await this.#complete(job)
+          continue
+        }
         if (job.status!.priority < (ran.at(-1) ?? 0))
           violated('Q16', `in an idle queue, priority ${job.status!.priority} runs after ${ran}`)
         ran.push(job.status!.priority)

@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { TRACKED } from '../../simulator/queues/plan.ts'
 import { QueuesRun } from '../../simulator/queues/run.ts'
-import { TRACKED, TRACKED_CONFIG } from '../../simulator/queues/tracked.ts'
+import { TRACKED_CONFIG } from '../../simulator/queues/tracked.ts'
 import { resultOf } from '../../simulator/run.ts'
 import { scheduleNameOf } from '../../src/shared/base/schedule-name.ts'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../src/shared/metadata/internal-topics.ts'

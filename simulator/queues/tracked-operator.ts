@@ -1,0 +1,133 @@
+import type { Chance } from '../../harness/chance.ts'
+import { DmqError } from '../../src/shared/base/errors.ts'
+import { scheduleNameOf } from '../../src/shared/metadata/schedule-topic.ts'
+import type { CoordinatedPurgeBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { Redrive } from '../../src/storage-node/rest-api/queues/redrive.ts'
+import type { BrokerProcess } from '../brokers/broker-process.ts'
+import type { TrackedInvariants } from '../invariants/tracked.ts'
+import { violated } from '../invariants/violation.ts'
+import { TRACKED, TRACKED_LETTERS } from './plan.ts'
+import type { QueuesRun } from './run.ts'
+
+/** The name of a repeating job, whose runs get their statuses from workers. */
+export const REPEAT = 'repeating'
+
+const SCHEDULE = scheduleNameOf(TRACKED)
+const TIMEOUT_MS = 3_000
+const PURGES: readonly CoordinatedPurgeBody[] = [
+  { scheduleTopic: SCHEDULE },
+  { scheduleTopic: SCHEDULE, state: 'scheduled' },
+  { state: 'available' },
+  { state: 'available' },
+  { state: 'waiting' },
+  { letterTopic: TRACKED_LETTERS },
+]
+
+/** Gives the queue of tracked jobs all commands of an operator, beside its senders and workers. */
+export class TrackedOperator {
+  readonly #run: QueuesRun
+  readonly #chance: Chance
+  readonly #judge: TrackedInvariants
+  #repeats = false
+
+  constructor(run: QueuesRun, chance: Chance, judge: TrackedInvariants) {
+    this.#run = run
+    this.#chance = chance
+    this.#judge = judge
+  }
+
+  async act(): Promise<void> {
+    const repeat = { name: REPEAT, overlap: 'skip', every: 1_000, value: REPEAT }
+    this.#repeats ||= (await this.#ask('PUT', `schedules/${SCHEDULE}/repeats`, repeat)) !== null
+    const purges =
+      this.#run.queuePlan.purgesTracked && this.#chance.happens(0.4) ? [this.#purge, this.#reset] : []
+    await this.#chance.pick([this.#remove, this.#retry, this.#redrive, ...purges]).call(this)
+  }
+
+  async finish(): Promise<void> {
+    // It is refused if the repeating job was never stored.
+    const { id } = this.#chance.pick(this.#run.world.machines)
+    const path = `/api/v1/storage/schedules/${SCHEDULE}/repeats/stop`
+    const request = { method: 'POST', path, body: JSON.stringify({ name: REPEAT }) }
+    if (((await this.#run.records.ask(id, request, TIMEOUT_MS))?.status ?? 503) < 500) return
+    await this.#run.sleep(200)
+    await this.finish()
+  }
+
+  recentId(): string | undefined {
+    const id = `t${this.#judge.jobs.size - this.#chance.between(1, 12)}`
+    return this.#judge.jobs.has(id) ? id : undefined
+  }
+
+  async #remove(): Promise<void> {
+    const id = this.#chance.happens(0.3) ? this.#judge.lastFailed : this.recentId()
+    if (id === undefined) return
+    this.#judge.removing(id)
+    if (
+      (await this.#ask<{ isChanged: boolean }>('POST', `queues/${TRACKED}/remove`, { id }))?.isChanged !==
+      true
+    )
+      return
+    this.#judge.removed(id)
+    this.#run.coverage.add('trackedJobsRemoved')
+  }
+
+  async #retry(): Promise<void> {
+    const id = this.#judge.lastFailed ?? this.recentId()
+    const answer =
+      id === undefined
+        ? null
+        : await this.#ask<{ isChanged: boolean }>('POST', `queues/${TRACKED}/retry`, { id })
+    if (answer?.isChanged === true) this.#run.coverage.add('trackedJobsRetried')
+  }
+
+  async #redrive(): Promise<void> {
+    const body = { topics: [TRACKED], letterTopic: TRACKED_LETTERS }
+    const answer = await this.#asController(({ context, jobs }) =>
+      jobs.queues.redrives.run(() => new Redrive(context, TRACKED, body).step()),
+    )
+    if ((answer?.reopened ?? 0) > 0) this.#run.coverage.add('trackedJobsRedriven')
+  }
+
+  /** One without an answer may take effect at any later time. */
+  async #purge(): Promise<void> {
+    const ended = this.#judge.purging()
+    const body = this.#chance.pick(PURGES)
+    if ((await this.#asController(({ jobs }) => jobs.queues.purge(TRACKED, body))) === null) return
+    ended()
+    this.#run.coverage.add('trackedQueuesPurged')
+  }
+
+  /** The group passes over all that a partition has, as after the restore of a group that is newer than its schedule. */
+  async #reset(): Promise<void> {
+    const run = this.#run
+    const partition = this.#chance.between(0, run.queuePlan.trackedPartitions - 1)
+    const committed = run.truth.committed({ topic: TRACKED, partition })
+    const topicId = run.truth.keyOf({ topic: TRACKED, partition }).split('/')[0]!
+    const leaderEpoch = committed.at(-1)?.record.epoch ?? 0
+    this.#judge.disturbing()
+    await run.queueOperator.setStates(TRACKED, () => [
+      { topicId, partition, leaderEpoch, next: committed.length },
+    ])
+    run.coverage.add('trackedQueuesReset')
+  }
+
+  /** Does what only a metadata node may ask a storage node for. Null: it has failed, or its outcome is unknown. */
+  #asController<T>(work: (node: NonNullable<BrokerProcess['assembled']>) => Promise<T>): Promise<T | null> {
+    const { process } = this.#chance.pick(this.#run.world.machines)
+    return this.#run.queueOperator.inProcess(process, ({ assembled }) =>
+      work(assembled!).catch(error => (error instanceof DmqError ? null : Promise.reject(error))),
+    )
+  }
+
+  /** Asks once. Null: it is refused, or its outcome is unknown. */
+  async #ask<Body>(method: string, path: string, asked: object): Promise<Body | null> {
+    const run = this.#run
+    const request = { method, path: `/api/v1/storage/${path}`, body: JSON.stringify(asked) }
+    const { id } = this.#chance.pick(run.world.machines)
+    const answer = await run.records.ask(id, request, TIMEOUT_MS)
+    run.trace.note(id, path, () => `${request.body} -> ${JSON.stringify(answer)}`)
+    if (answer?.status === 500) violated('Q6', `${path} fails: ${JSON.stringify(answer.body)}`)
+    return answer !== null && answer.status < 300 ? ((answer.body ?? {}) as Body) : null
+  }
+}
