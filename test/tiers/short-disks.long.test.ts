@@ -119,6 +119,41 @@ test('records that only the bucket has are restored, although the metadata is fr
   assert.deepEqual(await readSoon(cluster), [0, 1, 2])
 })
 
+test('a search in the bucket costs no record of a disk whose object the original has deleted', async () => {
+  await using cluster = await startOnFirst(ON_DISKS)
+  await cluster.upload(0, 1)
+  await write(cluster, [0], 'y')
+  const early = await cluster.snapshot('early', [...cluster.metadata, cluster.first])
+  await cluster.upload(2)
+  await cluster.moveToSecond()
+  await cluster.dmq('reassign', 'start', 'x-0=101')
+  await until(
+    'the second broker has deleted its log',
+    async () => cluster.second.logged('records.deleted').length > 0,
+  )
+  const late = await cluster.snapshot('late', [cluster.second])
+  await cluster.stop()
+  for (const path of cluster.objects().slice(0, 2)) rmSync(path)
+  await cluster.restore([early, late])
+  assert.deepEqual(await readSoon(cluster), [0, 1, 2])
+})
+
+test('records that have expired in the bucket since the snapshots are named, and no later object takes their place', async () => {
+  await using cluster = await startOnFirst({ ...ON_DISKS, 'segment.ms': '86400000' })
+  await write(cluster, [0, 1])
+  await write(cluster, [0], 'y')
+  const early = await cluster.snapshot('early', [...cluster.metadata, cluster.second])
+  await cluster.write('PATCH', '/topics/x', { config: ON_DISKS })
+  await cluster.upload(2)
+  await cluster.moveToSecond()
+  const late = await cluster.snapshot('late', [cluster.first])
+  await cluster.upload(3)
+  await cluster.stop()
+  for (const path of cluster.objects().slice(0, -1)) rmSync(path)
+  await cluster.restore([early, late])
+  await findingOf(cluster, /no snapshot has offsets 0 to 2 of x-0/)
+})
+
 test('a partition that has moved since the snapshots of its replicas waits if its former replica is gone without a trace', async () => {
   await using cluster = await startOnFirst(ON_DISKS)
   await write(cluster, [0])

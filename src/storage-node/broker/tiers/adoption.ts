@@ -120,7 +120,7 @@ export async function segmentAtLocalStart(
   return null
 }
 
-/** Returns the first successor of the row's segments that reaches an offset; if none does, the one that goes furthest. */
+/** Returns the first successor of the row's segments that has the record before `end`; if none has, the last one before that. */
 export async function segmentReaching(
   end: number,
   held: HeldPartition,
@@ -133,6 +133,8 @@ export async function segmentReaching(
   const folder = isClone ? clusterView.image.cluster.tiers!.formerIds[0]! : clusterFoldersOf(clusterView)[0]!
   for await (const name of store.list(folderOf(folder, ownerOf(held)), row.number + 1)) {
     const found = await opened(name, store)
+    // The original has deleted the wanted objects since. What it has written later is no part of the snapshots.
+    if (found !== null && found.footer.span.from >= end) break
     if (found !== null && found.footer.span.to > (furthest?.footer.span.to ?? row.end)) furthest = found
     if (furthest !== null && furthest.footer.span.to >= end) break
   }

@@ -1,5 +1,7 @@
 import { awaitsReplicas } from '../../../shared/metadata/recovery.ts'
+import type { TierRow } from '../../../shared/metadata/tier.ts'
 import type { LogTrace } from '../../../shared/protocol/rest/log-traces.ts'
+import type { EpochStart } from '../../records/leader-epochs.ts'
 import { UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import { segmentReaching } from './adoption.ts'
@@ -7,17 +9,22 @@ import type { TierParts } from './tier-parts.ts'
 
 type SearchState = NonNullable<LogTrace['search']>
 
+type BucketSearchParts = TierParts & {
+  /** Uploads the records of the disk that such a row lists, and that the bucket has lost. */
+  readonly saveLocalRecords: (row: TierRow, epochs: readonly EpochStart[]) => Promise<void>
+}
+
 /**
  * After a restore, takes committed records from the bucket that neither a disk nor the metadata has: they were uploaded after the
  * metadata's snapshot, by a broker that deleted its log before its own. The log goes on behind them, as if it had evicted them.
  */
 export class BucketSearch {
   readonly #held: HeldPartition
-  readonly #parts: TierParts
+  readonly #parts: BucketSearchParts
   #last: (SearchState & { readonly at: number }) | null = null
   #isRunning = false
 
-  constructor(held: HeldPartition, parts: TierParts) {
+  constructor(held: HeldPartition, parts: BucketSearchParts) {
     this.#held = held
     this.#parts = parts
   }
@@ -47,7 +54,7 @@ export class BucketSearch {
 
   async #search(end: number): Promise<void> {
     const held = this.#held
-    const { store, tie, clusterView, events, sweeps } = this.#parts
+    const { store, tie, clusterView, events, sweeps, saveLocalRecords } = this.#parts
     await tie.refuseIfWrong()
     const row = clusterView.image.tierOf(held.topicId, held.id)
     const found = await sweeps.run(() => segmentReaching(end, held, row, this.#parts))
@@ -56,12 +63,10 @@ export class BucketSearch {
     const producers = await store.part(key, found.footer.producers)
     // A log that is as long may end with records that were never committed.
     if (span.to < Math.min(held.end + 1, end) || !this.#mayChange) return
-    await held.resume({
-      logStart: Math.min(span.to, Math.max(logStart, row.start)),
-      end: span.to,
-      epochs,
-      producers,
-    })
+    const start = Math.min(span.to, Math.max(logStart, row.start))
+    await saveLocalRecords({ ...row, start, end: span.to, last: found.ref }, epochs)
+    if (!this.#mayChange) return
+    await held.resume({ logStart: start, end: span.to, epochs, producers })
     events.resumed({ topicId: held.topicId, partition: held.id, end: span.to })
   }
 

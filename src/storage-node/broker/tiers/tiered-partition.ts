@@ -73,7 +73,10 @@ export class TieredPartition {
     })
     this.#replacements = replacements
     this.reuploads = new Reuploads(held, parts)
-    this.search = new BucketSearch(held, parts)
+    this.search = new BucketSearch(held, {
+      ...parts,
+      saveLocalRecords: (row, epochs) => this.#saveLocalRecords(row, epochs),
+    })
     this.#lost = new LostObjects(held, { ...parts, replacements, probe: offset => this.remote.probe(offset) })
     this.remote = new RemoteLog(held, {
       ...parts,
