@@ -1,5 +1,6 @@
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { originalReplicas } from '../../../shared/metadata/reassignment.ts'
 import { awaitsReplicas, isFromSnapshot } from '../../../shared/metadata/recovery.ts'
 import type { Partition } from '../../../shared/metadata/table/partition-table.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
@@ -54,15 +55,15 @@ export async function reportsOn(
   const answers = all.flatMap(one =>
     one && image.broker(one.brokerId)?.brokerEpoch === one.brokerEpoch ? [one] : [],
   )
-  const absent = absentBrokers(image, answers)
-  return places.flatMap(place => caseOf(image, place, answers, absent))
+  const roll = rollCall(image, answers)
+  return places.flatMap(place => caseOf(image, place, answers, roll))
 }
 
-/** Returns the brokers that may have a log of any partition, and those of them that have started without their volume. */
-function absentBrokers(
+/** Returns the silent brokers that may have a log of any partition, those that have started without their volume, and those that have answered. */
+function rollCall(
   image: Image,
   answers: readonly BrokerAnswer[],
-): Pick<RecoveryCase, 'silent' | 'blank'> {
+): Pick<RecoveryCase, 'silent' | 'blank' | 'heard'> {
   const isSettled = (id: number): boolean => answers.some(one => one.brokerId === id && one.isSettled)
   const silent = image
     .brokers()
@@ -72,14 +73,14 @@ function absentBrokers(
   const blank = answers
     .filter(({ brokerId, isBlank }) => isBlank && image.broker(brokerId)!.missingDisks !== undefined)
     .map(({ brokerId }) => brokerId)
-  return { silent, blank }
+  return { silent, blank, heard: answers.map(({ brokerId }) => brokerId) }
 }
 
 function caseOf(
   image: Image,
   place: TopicPartition,
   answers: readonly BrokerAnswer[],
-  absent: Pick<RecoveryCase, 'silent' | 'blank'>,
+  roll: Pick<RecoveryCase, 'silent' | 'blank' | 'heard'>,
 ): ReportedPartition[] {
   const partition = partitionAt(image, place)
   if (partition === null) return []
@@ -91,14 +92,16 @@ function caseOf(
       const isReplica = replicas.includes(report.brokerId)
       // The broker may not have heard yet of the move that takes a log back, or of one that makes it a kept log.
       const other = isAwaited ? (kept ?? (isReplica ? undefined : log)) : undefined
-      return { ...report, ...(isReplica && log && { log }), ...(other && { kept: other }) }
+      // A move may begin while the partition waits. The replica that it adds knows nothing.
+      const { wasReplica = originalReplicas(partition).includes(report.brokerId) } = report
+      return { ...report, wasReplica, ...(isReplica && log && { log }), ...(other && { kept: other }) }
     })
   const hasTold = (brokerId: number): boolean =>
     reports.some(one => one.brokerId === brokerId && one.log !== undefined) &&
     answers.some(one => one.brokerId === brokerId && one.isSettled)
-  const silent = [...new Set([...replicas.filter(one => !hasTold(one)), ...absent.silent])]
+  const silent = [...new Set([...replicas.filter(one => !hasTold(one)), ...roll.silent])]
   const tier = isTiered(image.topicById(topicId)!.config) ? image.tierOf(topicId, id) : null
-  return [{ ...place, replicas, tier, silent, blank: absent.blank, reports, isAwaited }]
+  return [{ ...place, ...roll, replicas, tier, silent, reports, isAwaited }]
 }
 
 export function partitionAt(image: Image, { topic, partition }: TopicPartition): Partition | null {

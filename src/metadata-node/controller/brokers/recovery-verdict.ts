@@ -24,6 +24,8 @@ export type RecoveryCase = {
   readonly silent: readonly number[]
   /** Those that have started without their volume. */
   readonly blank: readonly number[]
+  /** Those that have answered. One that knows nothing of the partition has no report. */
+  readonly heard: readonly number[]
   readonly reports: readonly LogReport[]
 }
 
@@ -78,7 +80,7 @@ export function judgeRecovery(one: RecoveryCase): RecoveryVerdict {
     if (tier !== null && !isSearched) return { kind: 'search', brokerId, to, fault: search?.fault ?? null }
     return { kind: 'missing', brokerId, from, to, deletedBy }
   }
-  if (hasWitness(one)) return { kind: 'elect', brokerId }
+  if (hasWitness(one) || hasLeftSince(one)) return { kind: 'elect', brokerId }
   return { kind: 'missing', brokerId, from: Math.max(best.end, tier?.end ?? 0), to: null, deletedBy: null }
 }
 
@@ -110,5 +112,14 @@ function hasWitness({ replicas, reports }: RecoveryCase): boolean {
       wasReplica ||
       kept !== undefined ||
       (deleted !== undefined && replicas.some(id => id === brokerId || id in deleted.inSyncFrom)),
+  )
+}
+
+/** True if the partition has moved away after the time of the metadata, to a broker whose disk is from before that move. */
+function hasLeftSince({ replicas, heard, reports }: RecoveryCase): boolean {
+  const untouched = heard.filter(id => !reports.some(({ brokerId, deleted }) => brokerId === id && deleted))
+  return reports.some(
+    ({ brokerId, deleted }) =>
+      deleted !== undefined && replicas.includes(brokerId) && untouched.some(id => id in deleted.inSyncFrom),
   )
 }

@@ -107,7 +107,7 @@ function differences(own: Image, recovered: Image, brokerId: number): Saved['was
       if (then === undefined || now === undefined) continue
       // A replica that a move was still adding may have only a part of the log.
       const was = originalReplicas(then).includes(brokerId)
-      if (was !== now.replicas.includes(brokerId)) wasReplica[keyOf(place)] = was
+      if (was !== originalReplicas(now).includes(brokerId)) wasReplica[keyOf(place)] = was
     }
   return wasReplica
 }

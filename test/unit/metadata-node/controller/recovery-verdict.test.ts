@@ -12,7 +12,7 @@ const deleted = (end: number, more = {}) => ({
   ...more,
 })
 const judge = (reports: object[], more = {}) =>
-  judgeRecovery({ replicas: [1], tier: null, silent: [], blank: [], reports, ...more } as never)
+  judgeRecovery({ replicas: [1], tier: null, silent: [], blank: [], heard: [], reports, ...more } as never)
 const elect = (brokerId: number) => ({ kind: 'elect', brokerId })
 const missing = (from: number, to: number | null, deletedBy: number | null = 2) => ({
   kind: 'missing',
@@ -109,4 +109,17 @@ test('recovery: the word of a disk from before its replica came counts only besi
     judge([newcomer, { brokerId: 2, deleted: deleted(0, { inSyncFrom: { 3: 0 } }) }]),
     missing(0, null, null),
   )
+})
+
+test('recovery: a replica that has handed its log on since leads, once its successor has said that it has nothing', () => {
+  const former = {
+    brokerId: 1,
+    log: log(3),
+    wasReplica: false,
+    deleted: deleted(3, { inSyncFrom: { 2: 3 } }),
+  }
+  assert.deepEqual(judge([former], { heard: [1, 2] }), elect(1))
+  assert.deepEqual(judge([former], { heard: [1] }), missing(3, null, null))
+  const passedOn = { brokerId: 2, deleted: deleted(3, { inSyncFrom: { 3: 3 } }) }
+  assert.deepEqual(judge([former, passedOn], { heard: [1, 2] }), missing(3, null, null))
 })
