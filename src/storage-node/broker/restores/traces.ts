@@ -18,7 +18,7 @@ export type TracesParts = {
 /** Returns what this node knows of partitions that wait for their longest log, for the controller. */
 export function tracesOf(
   places: readonly TopicPartition[],
-  replicas: Pick<Replicas, 'of' | 'isChecked'>,
+  replicas: Pick<Replicas, 'of' | 'isWorking' | 'isChecked'>,
   { clusterView: { image }, keptLogs, deletedLogs, rollbackNote }: TracesParts,
 ): LogTraces {
   const partitions = places.flatMap((place): LogTrace[] => {
@@ -39,6 +39,8 @@ export function tracesOf(
     }
     return Object.keys(trace).length === 0 ? [] : [{ ...place, ...trace }]
   })
+  // After a full disk nothing else may try again: while all partitions wait for this answer, the metadata does not change.
+  if (!replicas.isWorking) keptLogs.save()
   const recoveredAt = replicas.isChecked ? (image.cluster.recoveredAt ?? 0) : null
   return { recoveredAt, isBlank: rollbackNote.isBlank, partitions }
 }

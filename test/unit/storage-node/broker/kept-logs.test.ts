@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemError } from '../../../../harness/disks/memory-disk.ts'
-import { Machine } from '../../shared/metadata/machine.ts'
+import { Machine, moved, raised } from '../../shared/metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
 import { appendTo, Brokers, until } from './brokers.ts'
 
@@ -150,4 +150,48 @@ test('kept logs that an operator has deleted stay deleted', async () => {
   brokers.recoveryEpoch += 1
   addTopic(brokers)
   assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [0, []])
+})
+
+test('a broker vouches for its logs only once their list is saved, and tries again when it is asked', async () => {
+  await using brokers = await withRecords()
+  brokers.keptLists.fault = ({ path }) => {
+    throw systemError('ENOSPC', path)
+  }
+  brokers.recoveryEpoch += 1
+  removeTopic(brokers)
+  assert.equal(brokers.broker(1).tracesOf([]).recoveredAt, null)
+  brokers.keptLists.fault = () => {}
+  assert.equal(brokers.broker(1).tracesOf([]).recoveredAt, 0)
+})
+
+/** Broker 1 has five records. It is about to get recovered metadata, in which only broker 2 has a replica of their partition. */
+async function recoveredElsewhere(): Promise<Brokers> {
+  const brokers = await withRecords()
+  brokers.machine.withBrokers(2).accept(raised(20))
+  brokers.machine.accept({ type: 'DeleteTopicCommand', topicName: 't' })
+  brokers.machine.accept({ type: 'CreateTopicCommand', ...TOPIC, assignments: [[2]] })
+  brokers.recoveryEpoch += 1
+  return brokers
+}
+
+function move(brokers: Brokers, replicas: readonly number[] | null): void {
+  brokers.machine.accept(moved('t', replicas))
+  brokers.changed()
+}
+
+test('a waiting partition takes a kept log back with a move, and gives it back if that is cancelled', async () => {
+  await using brokers = await recoveredElsewhere()
+  brokers.machine.accept({ type: 'RaiseLeaderEpochsCommand', firstEpoch: 5_000 })
+  brokers.changed()
+  move(brokers, [1])
+  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [5, []])
+  move(brokers, null)
+  assert.deepEqual(keptEnds(brokers), [5])
+})
+
+test('a move of a partition that has a leader begins a new log beside the kept one', async () => {
+  await using brokers = await recoveredElsewhere()
+  brokers.changed()
+  move(brokers, [1])
+  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [0, [5]])
 })
