@@ -150,10 +150,12 @@ function partitionsWith(trouble: Trouble, { image, history, recoveries }: Cluste
 
 /** The first partition without a leader is explained with their count. */
 function missingRecords({ image, recoveries = new Map() }: ClusterFacts): Ranked[] {
-  return [...recoveries].slice(1).flatMap(([name, verdict]) => {
-    if (verdict.kind !== 'missing') return []
+  const [first] = troublesOf(image).examples.leaderless.map(row => image.named(row))
+  const explained = first && `${first.topic.name}-${first.partition.id}`
+  return [...recoveries].flatMap(([name, verdict]) => {
+    if (verdict.kind !== 'missing' || name === explained) return []
     const topic = name.slice(0, name.lastIndexOf('-'))
-    return ranked('BROKEN', 'topic', topic, recordsMissing(name, verdict, image.cluster.recoveredAt!))
+    return ranked('BROKEN', 'topic', topic, recordsMissing(image, name, verdict))
   })
 }
 

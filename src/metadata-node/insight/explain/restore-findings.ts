@@ -1,8 +1,13 @@
 import { counted } from '../../../shared/base/counted.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
-import { RECOVERIES_OUTLAST_MOVES } from '../../../shared/metadata/features.ts'
+import {
+  CLONES_KEEP_THEIR_TIERS,
+  RECOVERIES_OUTLAST_MOVES,
+  supports,
+} from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { awaitsReplicas } from '../../../shared/metadata/recovery.ts'
+import { adoptionOf } from '../../../shared/metadata/tier.ts'
 import type { StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
 import { nameOf, partitionAt, reportsOn } from '../../controller/brokers/log-reports.ts'
 import { canTakeBack } from '../../controller/brokers/longest-logs.ts'
@@ -46,6 +51,7 @@ export function whyItWaits({ image, history, name }: Waiting, verdict: RecoveryV
     case 'waits': {
       const { silent, blank } = verdict
       const away = silent.filter(id => !image.isActive(id))
+      const running = silent.filter(id => image.isActive(id))
       const steps = [
         ...(away.length === 0 ? [] : [`start broker ${away.join(' and ')}`]),
         ...(blank.length === 0
@@ -58,8 +64,11 @@ export function whyItWaits({ image, history, name }: Waiting, verdict: RecoveryV
           ...blank.map(id =>
             finding('DISK_MISSING', `broker ${id} has started with an empty data directory`),
           ),
+          ...running.map(id => finding('BROKER_LATE', `broker ${id} has not told of its logs yet`)),
         ],
-        ...(steps.length > 0 && { remedy: `${steps.join('; ')}; ${giveUp} gives up what only others hold` }),
+        ...(steps.length > 0 && {
+          remedy: `${steps.join('; ')}; ${giveUp} gives up what only others hold${blank.length === 0 ? '' : ', and --all in place of the name does so for every partition'}`,
+        }),
       })
     }
     case 'takeBack':
@@ -79,29 +88,47 @@ export function whyItWaits({ image, history, name }: Waiting, verdict: RecoveryV
           : { remedy: `it is tried again by itself. ${giveUp} goes on without them` },
       )
     case 'missing':
-      return recordsMissing(name, verdict, since)
+      return recordsMissing(image, name, verdict)
     case 'elect':
       return waits(`broker ${verdict.brokerId} has its longest log, and is about to lead it`)
   }
 }
 
-export function recordsMissing(
-  name: string,
-  { from, to, deletedBy }: Extract<RecoveryVerdict, { kind: 'missing' }>,
-  since: number,
-): Finding {
+type Missing = Extract<RecoveryVerdict, { kind: 'missing' }>
+
+export function recordsMissing(image: Image, name: string, missing: Missing): Finding {
+  const { cluster } = image
+  const isRecovered = supports(cluster, CLONES_KEEP_THEIR_TIERS) && adoptionOf(cluster) === 'own'
+  const { what, remedy } = isRecovered
+    ? missingAfterRecovery(image, name, missing)
+    : missingInSnapshots(name, missing)
+  return finding('RECORDS_MISSING', what, {
+    since: cluster.recoveredAt!,
+    remedy: `${remedy}. To go on without these records: dmq leader elect ${name} --unclean`,
+  })
+}
+
+function missingInSnapshots(name: string, { from, to, deletedBy }: Missing) {
   const what =
     to === null
       ? `no snapshot has the records of ${name} from offset ${from} on, if it had any: the volumes of its replicas were copied before it moved there, and no former replica has its log`
       : `no snapshot has offsets ${from} to ${to - 1} of ${name}: broker ${deletedBy} had deleted its log before its volume was copied, after a move or with the topic, and the other volumes are older`
-  const other =
+  const remedy =
     deletedBy === null
       ? 'start the former replica too, or restore later snapshots'
       : `restore again with an earlier snapshot of broker ${deletedBy}, or with later ones of the others`
-  return finding('RECORDS_MISSING', what, {
-    since,
-    remedy: `${other}. To go on without these records: dmq leader elect ${name} --unclean`,
-  })
+  return { what, remedy }
+}
+
+/** `dmq recover` takes no disk back in time. So the records are on a broker that does not run, unless they were deleted. */
+function missingAfterRecovery(image: Image, name: string, { from, to, deletedBy }: Missing) {
+  const what =
+    to === null
+      ? `no running broker has the records of ${name} from offset ${from} on, if it had any: it was moved away, and the recovered metadata is older`
+      : `no running broker has offsets ${from} to ${to - 1} of ${name}: broker ${deletedBy} has deleted its log, after a move or with the topic, and the recovered metadata is older`
+  const away = image.brokers().flatMap(({ brokerId }) => (image.isActive(brokerId) ? [] : brokerId))
+  const known = away.length === 0 ? '' : `broker ${away.join(' and ')}, and `
+  return { what, remedy: `if it was moved, start ${known}any broker that has joined since` }
 }
 
 export function keptLogs(brokerId: number, { count, logs }: NonNullable<StorageHealth['keptLogs']>): Finding {

@@ -4,6 +4,7 @@ import { historyDiff } from '../../../../src/metadata-node/history/history-diff.
 import { Elections } from '../../../../src/metadata-node/insight/elections.ts'
 import { explainCluster } from '../../../../src/metadata-node/insight/explain/explain-cluster.ts'
 import { NO_ROUND } from '../../../../src/metadata-node/insight/figures/round.ts'
+import { raised } from '../../shared/metadata/machine.ts'
 import { HistoryMachine } from '../controller/history-machine.ts'
 
 const NOW = 10_000_000
@@ -217,4 +218,54 @@ test('a quorum with fewer voters than are configured is at risk, and so is one o
   assert.equal(withVoters([1, 2], [1, 2]).verdict, 'Everything is served, but the quorum has 2 voters')
   assert.match(withVoters([1, 2, 3], [1]).verdict, /but metadata node 1 knows only of itself$/)
   assert.deepEqual([withVoters([1, 2, 4], [1, 2, 3]).state, withVoters([1], [1]).state], ['SERVED', 'SERVED'])
+})
+
+test('nothing is called served while a broker that leads partitions has fallen silent', () => {
+  const machine = cluster().withTopic('t', [[1, 2]])
+  const verdictWithout = (silent: number) => {
+    const brokers = machine.image.brokers().map(broker => ({
+      ...broker,
+      ...machine.image.countsOf(broker.brokerId),
+      ...(broker.brokerId === silent && { status: 'UNREACHABLE' }),
+    }))
+    return explained(machine, { brokers }).verdict
+  }
+  assert.deepEqual(
+    [verdictWithout(1), verdictWithout(2)],
+    ['Broker 1 is UNREACHABLE', 'Everything is served, but broker 2 is UNREACHABLE'],
+  )
+})
+
+const MISSING = { kind: 'missing', brokerId: 1, from: 0, to: 10, deletedBy: 1 }
+
+function recovered(machine: HistoryMachine): HistoryMachine {
+  machine.accept(raised(20))
+  machine.accept({ type: 'RaiseLeaderEpochsCommand', firstEpoch: 5_000 })
+  return machine
+}
+
+test('records that are missing after dmq recover are looked for on brokers that do not run, and in no snapshot', () => {
+  const machine = recovered(cluster().withTopic('t', [[1]]))
+  machine.lose(3)
+  const [first] = explained(machine, { recoveries: new Map([['t-0', MISSING]]) }).findings
+  assert.match(first!.remedy!, /^if it was moved, start broker 3, .*dmq leader elect t-0 --unclean$/)
+  assert.doesNotMatch(JSON.stringify(first), /snapshot/)
+})
+
+test('missing records are named although the first partition without a leader has another cause', () => {
+  const machine = recovered(cluster().withTopic('t', [[2], [1]]))
+  machine.accept({
+    type: 'ElectLeadersCommand',
+    electionType: 'UNCLEAN',
+    partitions: [{ topic: 't', partition: 0 }],
+  })
+  machine.lose(2)
+  const { findings } = explained(machine, { recoveries: new Map([['t-1', MISSING]]) })
+  assert.match(JSON.stringify(findings), /offsets 0 to 9 of t-1/)
+})
+
+test('a running broker that holds up the partitions of a recovery is named', () => {
+  const recoveries = new Map([['t-0', { kind: 'waits', silent: [3], blank: [] }]])
+  const { findings } = explained(recovered(cluster().withTopic('t', [[1]])), { recoveries })
+  assert.match(JSON.stringify(findings), /broker 3 has not told of its logs yet/)
 })
