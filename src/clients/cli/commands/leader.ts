@@ -41,7 +41,8 @@ export function leader(program: Command): void {
         }
 
         await inSession(command, async ({ client, print }) => {
-          const answer = await client.call(routes.electLeaders, { body })
+          const elect = () => client.call(routes.electLeaders, { body })
+          const answer = unclean === true && all === true ? await inRounds(elect) : await elect()
           print(answer, () => resultsText(answer.results))
 
           // Fails if no leader could be elected for a partition that was named. A command for all partitions may leave some as they are.
@@ -53,6 +54,20 @@ export function leader(program: Command): void {
         })
       },
     )
+}
+
+/** One request elects the leaders of 10,000 partitions at most. Repeats it for as long as it finds some. */
+async function inRounds(
+  elect: () => Promise<{ readonly results: readonly Result[] }>,
+): Promise<{ results: Result[] }> {
+  const latest = new Map<string, Result>()
+  for (let hasElected = true; hasElected; ) {
+    const { results } = await elect()
+    const nameOf = ({ topic, partition }: Result): string => `${topic}-${partition}`
+    hasElected = results.some(one => one.error === undefined && !latest.has(nameOf(one)))
+    for (const one of results) latest.set(nameOf(one), one)
+  }
+  return { results: [...latest.values()] }
 }
 
 function resultsText(results: readonly Result[]): string {
