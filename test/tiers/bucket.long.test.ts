@@ -14,7 +14,7 @@ import { METADATA, SecureCluster } from '../../harness/secure-cluster.ts'
 import { TcpProxy } from '../../harness/tcp-proxy.ts'
 import { allEvicted, bucketRequests, EVICTING } from '../../harness/tiers.ts'
 import { until } from '../../harness/until.ts'
-import { ledBy, logOf, numbers, read, write } from './scene.ts'
+import { findingOf, ledBy, logOf, numbers, read, write } from './scene.ts'
 
 const MIB = 2 ** 20
 
@@ -109,6 +109,8 @@ describe('tiered storage in SeaweedFS', unlessInstalled(SEAWEEDFS), () => {
 
     await cluster.dmq('recover', metadata!.folder, '--without-copies', '--yes')
     await cluster.startAll()
+    await findingOf(cluster, /broker 101 has started with an empty data directory/)
+    await cluster.dmq('leader', 'elect', '--all', '--unclean')
     await tier(cluster, [3])
     assert.deepEqual(await read(cluster), [0, 1, 2, 3])
 

@@ -40,11 +40,12 @@ export async function growth({ release, passed }: Part): Promise<void> {
   passed(`three voters have become five; all ${await load.check()} records are there`)
 
   await loseMajority(release)
-  const [look, recover] = commandsUnder('Recover') as [string, string]
+  const [look, recover, giveUp] = commandsUnder('Recover') as [string, string, string]
   await release.must(look)
   assert.equal(await checkBeforeSync(release, 'tlsSecret=not-made-yet'), null, 'no server runs')
   await release.must(recover)
   assert.deepEqual(await release.voters(), [1, 2, 3, 4, 5])
+  await release.must(giveUp)
   await load.resume()
   passed('recovered from the loss of three volumes')
 
