@@ -6,7 +6,7 @@ import { nodeClock } from '../../../src/shared/io/node-clock.ts'
 import { NO_TIER } from '../../../src/shared/metadata/tier.ts'
 import { baseOffsetOf } from '../../../src/shared/protocol/kafka/record-batch.ts'
 import { newestSegment } from '../../../src/storage-node/broker/tiers/adoption.ts'
-import { expiredObjects } from '../../../src/storage-node/broker/tiers/sweeps.ts'
+import { expiredObjects, unlistedObjects } from '../../../src/storage-node/broker/tiers/sweeps.ts'
 import { ChunkCache } from '../../../src/storage-node/tiers/chunk-cache.ts'
 import { keyOf, nameIn } from '../../../src/storage-node/tiers/keys.ts'
 import { TIER_LIMITS } from '../../../src/storage-node/tiers/limits.ts'
@@ -148,6 +148,29 @@ test('no object is deleted that a damaged footer may list', async () => {
     [...tier.bucket.objects.keys()].map(key => nameIn(key)!.number),
     [5, 6],
   )
+})
+
+/** Returns the numbers of the objects in the folder of its original that a sweep of a clone would delete. */
+async function sweptByClone(sweep: typeof expiredObjects, tier: Tier, row: object, keepsNewer = true) {
+  const clusterView = { clusterId: 'clone', image: { cluster: { tiers: { formerIds: ['c'] } } } }
+  const rules = { store: tier.newStore(), clusterView, keepsNewer }
+  const objects = sweep({ topicId: 't', partition: 0 }, { ...tier.row, ...row }, rules as never)
+  return Array.fromAsync(objects, ({ key }) => nameIn(key)!.number)
+}
+
+test('a plain claim spares the objects that a list which was cut back has lost', async () => {
+  const tier = await new Tier().add(4)
+  const cutBack = { start: 2, end: 2, last: null, inherited: { c: 4 } }
+  assert.deepEqual(await sweptByClone(expiredObjects, tier, cutBack), [1])
+})
+
+test('a plain claim spares an orphan of the original, which may be longer than the listed object', async () => {
+  const tier = await new Tier().add(2)
+  const orphan = keyOf('c/t/0', { number: 2, leaderEpoch: 1, attempt: 1 }, '0'.repeat(8))
+  tier.bucket.objects.set(orphan, tier.bucket.objects.get(tier.row.last!.key)!)
+  const row = { inherited: { c: 2 } }
+  assert.deepEqual(await sweptByClone(unlistedObjects, tier, row), [])
+  assert.deepEqual(await sweptByClone(unlistedObjects, tier, row, false), [2])
 })
 
 test('the footer of each segment names a transaction that is aborted across three', async () => {
