@@ -19,7 +19,8 @@ import { Application } from './application.ts'
 const users = {
   root: { password: 'secret', roles: ['admin'] },
   sender: { password: 'secret', send: ['guarded', 'missing'] },
-  runner: { password: 'secret', work: ['guarded'] },
+  runner: { password: 'secret', work: ['guarded', 'shared'] },
+  web: { password: 'secret', send: ['shared'], acls: [{ operation: 'ALTER_CONFIGS', group: 'shared' }] },
   shop: {
     password: 'secret',
     send: ['guarded'],
@@ -194,6 +195,31 @@ test('with logins, a refusal names the permission and the command that gives it'
     [await shop.getGlobalConcurrency(), await shop.getCompletedCount(), await shop.isPaused()],
     [null, 0, false],
   )
+})
+
+test('a sender and a worker need no further permission for the options of their jobs, and a refusal fails no job beside it', async () => {
+  await app.queue('shared').waitUntilReady()
+  const queue = as('web').queue('shared')
+  const own = scene.connect({ user: 'web', password: 'secret' }).queue('shared', { track: true })
+  await queue.pause()
+  const options = { deduplication: { id: 'a', ttl: HOUR_MS }, removeOnComplete: 10, priority: 1 }
+  const { id } = await queue.add('a', {}, options)
+  assert.equal((await queue.add('a', {}, options)).id, id)
+  await own.send(1, { id: 'replaced', delayMs: HOUR_MS })
+  const sends = await Promise.allSettled([
+    own.send(2, { id: 'replaced', keepCompleted: { count: 10 }, keepFailed: { ms: HOUR_MS } }),
+    own.send(3, { id: 'repeat:payroll:1800000000000' }),
+    own.send(4, { id: 'unique', unique: '1h' }),
+  ])
+  assert.deepEqual(
+    sends.map(({ status }) => status),
+    ['fulfilled', 'rejected', 'fulfilled'],
+  )
+  assert.match((await failureOf(queue.rateLimit(HOUR_MS))).message, /dmq acl add web --manage shared$/)
+  await queue.resume()
+  as('runner').worker('shared', async (job: any) => job.data)
+  const results = [id, 'replaced', 'unique'].map(one => library('shared').result(one))
+  assert.deepEqual(await Promise.all(results), [{}, 2, 4])
 })
 
 test('another process renews and finishes a job by its id and token, and a wrong token is refused', async () => {

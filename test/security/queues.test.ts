@@ -70,9 +70,38 @@ describe('rights on queues', () => {
     await lacks(/WRITE/, 'worker', 'POST', '/storage/records/mails', '{"value":"x"}')
     await lacks(/ALTER_CONFIGS/, 'worker', 'POST', '/queues/mails/pause')
     await lacks(/DELETE/, 'worker', 'DELETE', '/queues/mails')
-    await lacks(/WRITE.*mails.scheduled/, 'worker', 'POST', '/queues/mails/purge', {})
+    for (const state of [undefined, 'available', 'waiting', 'scheduled'])
+      await lacks(/WRITE.*mails.scheduled/, 'worker', 'POST', '/queues/mails/purge', { state })
     await lacks(/READ.*dlq.mails/, 'worker', 'POST', '/queues/mails/redrive', {})
     await lacks(/READ.*dlq.mails/, 'worker', 'POST', '/queues/mails/purge', { dead: true })
+  })
+
+  test('a change of tracked jobs needs the rights for what it does, whatever its name', async () => {
+    const path = '/storage/queues/mails/tracked/change'
+    const add = (more = {}) => ({ add: { value: '1', ...more } })
+    const changes = [
+      add({ unless: { note: 'scheduler payroll' } }),
+      add({ unless: { note: 'window count' } }),
+      add({ past: { attempts: 1, starts: 1, failure: '' }, keepFailed: { ms: 0 } }),
+      ...['active', 'waiting', 'prioritized'].map(state => add({ id: '1', replaces: ['failed', state] })),
+      add({ id: '1', replaces: 'active' }),
+      add({ id: 'repeat:payroll:1800000000000', replaces: ['delayed'] }),
+      add({ fields: { isNextRun: '1' } }),
+      add({ fields: { scheduler: 'payroll' } }),
+      { note: { name: 'scheduler payroll', value: null } },
+      ...['completed', 'completed:1', 'paused'].map(event => ({ publish: { event } })),
+      { count: { lastId: 0, lock: 1 } },
+      { end: { id: '1', outcome: 'completed', lock: null } },
+    ]
+    const bodies = [
+      ...changes.map(change => ({ changes: [change] })),
+      { changes: [add()], ifNotes: [{ name: 'scheduler payroll', value: 'a guess' }] },
+      { changes: [add()], ifJobs: [{ id: '1', state: 'active' }] },
+    ]
+    for (const body of bodies) {
+      await lacks(/READ.*mails.scheduled/, 'sender', 'POST', path, body)
+      await lacks(/(READ|WRITE).*mails.scheduled/, 'worker', 'POST', path, body)
+    }
   })
 
   test('records and reasons are shown only to those who may read the topic', async () => {

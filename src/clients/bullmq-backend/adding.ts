@@ -80,7 +80,7 @@ export function adding(link: Link) {
 
 export async function removeKey(link: Link, id: string, jobId: string): Promise<number> {
   const changes = [keyOf(id), successorOf(id)].map(name => ({ note: { name, value: null } }))
-  return (await link.changeIf('send', { ifNotes: [{ name: keyOf(id), value: jobId }] }, changes)) === null
+  return (await link.changeIf('manage', { ifNotes: [{ name: keyOf(id), value: jobId }] }, changes)) === null
     ? 0
     : 1
 }

@@ -117,7 +117,7 @@ export function publishing(link: Link) {
       const fields = Object.fromEntries(Object.entries(given).map(([name, value]) => [name, `${value}`]))
       within('event', JSON.stringify(fields), TRACKED_LIMITS.fieldsLength)
       return (
-        await link.change('send', {
+        await link.change('manage', {
           publish: { event: within('name of the event', `${event}`, 1_000), fields },
         })
       ).cursor!

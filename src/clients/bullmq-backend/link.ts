@@ -147,7 +147,7 @@ export class Link {
 
   /** For the event of something that is done. A full disk takes none, and must not fail what frees it. */
   async tell(event: string, fields: Record<string, string> = {}): Promise<void> {
-    await this.change('send', { publish: { event, fields } }).catch(
+    await this.change('manage', { publish: { event, fields } }).catch(
       error => error.code === 'KAFKA_STORAGE_ERROR' || Promise.reject(error),
     )
   }

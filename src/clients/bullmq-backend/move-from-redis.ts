@@ -82,7 +82,7 @@ export async function moveFromRedis({
   const redis = await (from.getBackend() as unknown as { client: Promise<Redis> }).client
   const lastIdIn = async (): Promise<number> => Number(await redis.get(from.keys.id!))
   const save = (progress: Progress) =>
-    link.change('send', { note: { name: NOTE, value: JSON.stringify(progress) } })
+    link.change('manage', { note: { name: NOTE, value: JSON.stringify(progress) } })
 
   const before: Progress | null = JSON.parse((await link.note(NOTE))?.value ?? 'null')
   if (before?.done !== undefined && before.done.lastId !== (await lastIdIn()))
@@ -156,7 +156,7 @@ async function copyAll(from: AnyQueue, to: AnyQueue, redis: Redis, link: Link): 
     )
   }
   for (const { id, next } of schedulers)
-    await link.change('send', schedulerNote(id, { next, fields: await backend.getJobSchedulerData(id) }))
+    await link.change('manage', schedulerNote(id, { next, fields: await backend.getJobSchedulerData(id) }))
   const { concurrency, max, duration } = await from.getMeta()
   if (concurrency) await to.setGlobalConcurrency(concurrency)
   if (max && duration) await to.setGlobalRateLimit(max, duration)
@@ -285,7 +285,7 @@ async function addNew(link: Link, add: ChangeOf<'add'>, log: readonly string[]):
   const id = add.id!
   const result =
     log.length === 0
-      ? await link.change('send', { add })
+      ? await link.change('manage', { add })
       : (
           await link.changeIf('manage', { ifJobs: [{ id, state: null }] }, [
             { add },

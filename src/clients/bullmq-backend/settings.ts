@@ -56,7 +56,7 @@ export function settings(link: Link) {
         { note: { name: META, value: JSON.stringify(after) } },
         { note: { name: WINDOW_NOTES.rule, value: rule } },
       ]
-      if ((await link.changeIf('send', { ifNotes: [{ name: META, value }] }, changes)) !== null)
+      if ((await link.changeIf('manage', { ifNotes: [{ name: META, value }] }, changes)) !== null)
         return Math.abs(Object.keys(after).length - Object.keys(before).length)
     }
   }
@@ -115,7 +115,7 @@ export function settings(link: Link) {
     },
 
     async setRateLimit(ms) {
-      await link.change('send', {
+      await link.change('manage', {
         note: {
           name: WINDOW_NOTES.count,
           value: `${Number.MAX_SAFE_INTEGER}`,
@@ -126,7 +126,7 @@ export function settings(link: Link) {
 
     async removeRateLimitKey() {
       const wasOpen = (await windowLeftMs(link)) > 0
-      await link.change('send', { note: { name: WINDOW_NOTES.count, value: null } })
+      await link.change('manage', { note: { name: WINDOW_NOTES.count, value: null } })
       return Number(wasOpen)
     },
 

@@ -3,6 +3,7 @@ import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/ticket-writer.ts'
+import { type Given, kindOfChange } from '../../../shared/protocol/rest/tracked-change-kind.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 
@@ -59,6 +60,6 @@ export class ChangeWriter {
 
 /** Changes of one kind need the same permissions. */
 function kindOf(line: string): string {
-  const [name, fields] = Object.entries<object>(JSON.parse(line))[0]!
-  return `${name} ${'lock' in fields}`
+  const [name, given] = Object.entries<Given>(JSON.parse(line))[0]!
+  return `${name} ${kindOfChange(name, given)}`
 }

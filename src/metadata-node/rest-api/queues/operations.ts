@@ -94,13 +94,17 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
     return { jobs: 0, scheduled: 0, dead: dead ?? 0 }
   }
   // The schedule of a topic with another name is for all who read that topic.
-  const own =
-    schedule?.topic === scheduleNameOf(groupId) && (state ?? 'scheduled') === 'scheduled' ? schedule : null
+  const own = schedule?.topic === scheduleNameOf(groupId) ? schedule : null
+  // The purge of any state removes tracked jobs from the schedule, also one that leaves the scheduled jobs.
   requireAll(access, [
     ...topics.map(topic => onJobs(access, 'READ', topic)),
     ...(own === null ? [] : [onJobs(access, 'WRITE', own.topic)]),
   ])
-  await purge({ ...(own !== null && { scheduleTopic: own.topic }), ...(state !== undefined && { state }) })
+  const cleared = (state ?? 'scheduled') === 'scheduled' ? own : null
+  await purge({
+    ...(cleared !== null && { scheduleTopic: cleared.topic }),
+    ...(state !== undefined && { state }),
+  })
   const jobs = state === undefined ? lag : { available: available + blocked, waiting, scheduled: 0 }[state]
-  return { jobs, scheduled: own?.count ?? 0, dead: 0 }
+  return { jobs, scheduled: cleared?.count ?? 0, dead: 0 }
 })

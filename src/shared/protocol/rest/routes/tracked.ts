@@ -1,9 +1,9 @@
 import { scheduleNameOf } from '../../../base/schedule-name.ts'
-import type { Access } from '../../../security/access.ts'
-import { type Need, onCluster, onGroup, onTopic } from '../../../security/acl.ts'
+import { onTopic } from '../../../security/acl.ts'
 import { QueueParams } from '../job-schemas.ts'
 import { rights, textIn } from '../needs.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
+import { needsOfChanges, onStatuses } from '../tracked-needs.ts'
 import {
   ChangesAnswer,
   ChangesBody,
@@ -14,48 +14,18 @@ import {
 } from '../tracked-schemas.ts'
 
 const BODY_BYTES_MAX = 16 * 1024 * 1024
-const MOVES = ['move', 'moveAll', 'remove', 'removeAll']
-const ONLY_WRITE = ['add', 'note', 'publish']
-
-/** An operator handles jobs without seeing what is in them. */
-function onStatuses(access: Access, operation: 'READ' | 'WRITE', queue: string): Need {
-  return onTopic(access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : operation, scheduleNameOf(queue))
-}
-
-type Kind = 'send' | 'work' | 'operate' | 'manage'
-
-/** Senders add, and workers change the jobs whose locks they name. An operator moves and removes jobs, and writes nothing into them. */
-function kindOf(name: string, given: unknown): Kind {
-  const { lock, fields } = (given ?? {}) as { lock?: unknown; fields?: unknown }
-  if (ONLY_WRITE.includes(name)) return 'send'
-  if (MOVES.includes(name)) return fields === undefined ? 'operate' : 'manage'
-  return lock === undefined ? 'manage' : 'work'
-}
-
-function needsOfChanges(access: Access, queue: string, changes: unknown): Need[] {
-  const all = Array.isArray(changes) ? changes.flatMap(change => Object.entries(change ?? {})) : []
-  const kinds = new Set<Kind>(all.length === 0 ? ['manage'] : all.map(([name, given]) => kindOf(name, given)))
-  const schedule = scheduleNameOf(queue)
-  const needs: Record<Kind, Need[]> = {
-    send: [onTopic('WRITE', schedule)],
-    work: [onGroup('READ', queue), onTopic('READ', queue)],
-    operate: [onStatuses(access, 'READ', queue), onStatuses(access, 'WRITE', queue)],
-    manage: [onTopic('READ', schedule), onTopic('WRITE', schedule)],
-  }
-  return [...kinds].flatMap(kind => needs[kind])
-}
 
 export const changeTrackedJobs = storageRoute({
   name: 'changeTrackedJobs',
   method: 'POST',
   path: '/queues/:groupId/tracked/change',
-  needs: rights(({ params, body }, access) => needsOfChanges(access, textIn(params.groupId), body.changes)),
+  needs: rights(({ params, body }, access) => needsOfChanges(access, textIn(params.groupId), body)),
   audit: 'use',
   bodyBytesMax: BODY_BYTES_MAX,
   schema: {
     summary: 'Adds tracked jobs, and changes their statuses.',
     description:
-      "To add needs WRITE on the queue's schedule. A change that names a lock needs what a worker needs. All else needs READ and WRITE on the schedule.",
+      "To add needs WRITE on the queue's schedule. A change that names a lock needs what a worker needs. All else needs READ and WRITE on the schedule. So does an add that has `past`, replaces a job that waits or runs, names a note in `unless` that does not begin with `deduplication `, or has the id or the fields of a job scheduler of BullMQ. `ifNotes` and `ifJobs` need READ on the schedule. To publish `paused` or `resumed`, ALTER_CONFIGS on the group stands in for READ.",
     params: QueueParams,
     body: ChangesBody,
     response: { 200: ChangesAnswer },

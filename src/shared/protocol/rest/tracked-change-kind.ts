@@ -1,0 +1,56 @@
+// Whose business a change of tracked jobs is. That follows from what it does: its fields may make an `add` a removal.
+
+export type Kind = 'send' | 'work' | 'operate' | 'tellOfPause' | 'manage'
+/** Nothing has passed a schema yet. So a value of an unexpected type never counts as a harmless one. */
+export type Given = Readonly<Record<string, unknown>>
+
+/** A send with the id of a job in one of these states takes its place, as it does for jobs that are not tracked. */
+const REPLACED_BY_SENDERS: readonly unknown[] = ['delayed', 'completed', 'failed']
+/** `unless` returns the text of its note, or sets it. Other notes hold job schedulers, rate limits and the data of jobs. */
+const DEDUPLICATION_NOTE = /^deduplication /
+/** A job scheduler of BullMQ ends if its next job is replaced, or if the id of a later one is taken. */
+const ID_OF_SCHEDULER = /^repeat:.*:\d{13,}$/s
+/** With these a job passes for that of a scheduler, which `drain` and `clean` leave, and no stall fails. */
+const FIELDS_OF_SCHEDULER = ['scheduler', 'isNextRun']
+const EVENTS_OF_PAUSE: readonly unknown[] = ['paused', 'resumed']
+
+/** Senders add, and workers change the jobs whose locks they name. An operator moves and removes jobs, and writes nothing into them. */
+export function kindOfChange(name: string, given: Given): Kind {
+  switch (name) {
+    case 'add':
+      return onlySends(given) ? 'send' : 'manage'
+    case 'end':
+    case 'update':
+    case 'log':
+      return typeof given.lock === 'number' ? 'work' : 'manage'
+    case 'move':
+    case 'moveAll':
+    case 'remove':
+    case 'removeAll':
+      return given.fields === undefined ? 'operate' : 'manage'
+    // Any other name is refused, and not only those of the queue's own events: BullMQ takes `completed:7` for the end of job 7.
+    case 'publish':
+      return EVENTS_OF_PAUSE.includes(given.event) && Object.keys(fieldsOf(given.fields)).length === 0
+        ? 'tellOfPause'
+        : 'manage'
+    default:
+      return 'manage'
+  }
+}
+
+/** A job with a `past` can be failed from the start, and then its `keepFailed` removes the other failed jobs at once. */
+function onlySends({ id = '', replaces = [], unless, past, fields }: Given): boolean {
+  const { note } = fieldsOf(unless)
+  return (
+    past === undefined &&
+    Array.isArray(replaces) &&
+    replaces.every(state => REPLACED_BY_SENDERS.includes(state)) &&
+    (unless === undefined || (typeof note === 'string' && DEDUPLICATION_NOTE.test(note))) &&
+    !(typeof id === 'object' || ID_OF_SCHEDULER.test(`${id}`)) &&
+    !FIELDS_OF_SCHEDULER.some(name => Object.hasOwn(fieldsOf(fields), name))
+  )
+}
+
+export function fieldsOf(value: unknown): Given {
+  return typeof value === 'object' && value !== null ? (value as Given) : {}
+}
