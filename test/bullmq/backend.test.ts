@@ -409,6 +409,26 @@ test('jobs that were fetched for slots which a worker no longer has go back, and
   )
 })
 
+test('a worker that has given jobs back fetches for all its slots again when it asks for more', async () => {
+  const [name, relay] = [newName(), await scene.relay()]
+  const queue = app.queue(name)
+  await queue.addBulk(Array.from({ length: 20 }, () => ({ name: 'a', data: {} })))
+  const [first, others] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const handler = (job: any) => (job.id === '1' ? first : others).promise
+  const worker = as('root', { urls: relay.url }).worker(name, handler, { concurrency: 20, autorun: false })
+  worker.concurrency = 1
+  void worker.run()
+  await new Promise(resolve => worker.once('active', resolve))
+  await until('the others wait again', async () => (await queue.getWaitingCount()) === 19)
+  const before = relay.bodiesOf('/receive').length
+  worker.concurrency = 20
+  first.resolve()
+  await until('all run', async () => (await queue.getActiveCount()) === 19)
+  const asked = relay.bodiesOf('/receive').map(({ max }) => max)
+  assert.ok(Math.max(...asked.slice(before)) >= 18, `it has asked for ${asked}`)
+  others.resolve()
+})
+
 test('a job whose outcome cannot be stored for a while is not failed for that', async () => {
   const name = newName()
   const relay = await scene.relay()

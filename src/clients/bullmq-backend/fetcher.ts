@@ -13,7 +13,7 @@ import type { Link } from './link.ts'
 
 /** A short wait, because a node that has gone silent is noticed only after it. */
 const WAIT_MS = 5_000
-/** A worker with free slots takes its jobs within a turn. One that has not by now was paused, or has fewer slots. */
+/** A worker with free slots takes its jobs within a turn. One that has not by now is slow, was paused, or has fewer slots. */
 const SPARE_MS = 50
 const LOCK_MS = { min: 1_000, usual: 30_000, max: 12 * 3_600_000 }
 const TOKEN_OF_LOOP = /^([0-9a-f-]{36}):\d+$/
@@ -58,12 +58,14 @@ export class Fetcher {
     )
   }
 
-  next(token: string): Promise<Fetched> {
+  /** `isBeside`: the job takes the slot of one that is still counted as running. */
+  next(token: string, isBeside = false): Promise<Fetched> {
     if (this.#worker === null) {
       const owner = ownerOf(token)
       this.#worker = workerText(this.#options.name, owner ?? randomUUID())
       if (owner !== null) this.#slots = this.#options.concurrency ?? 1
     }
+    if (!isBeside) this.#noteFreeSlot(token)
     const job = this.#spare.shift() ?? null
     // While a wait is open, it gets the next job.
     if (job !== null || this.#heldMs > 0 || this.#wait !== null)
@@ -72,6 +74,16 @@ export class Fetcher {
     this.#asking.push(asking)
     this.#serving ??= this.#serve()
     return asking.promise
+  }
+
+  /**
+   * A worker that asks while it seems full has more slots: it was only slow or paused, or its concurrency was raised. BullMQ begins no
+   * job and renews no lock until it has filled them all, so it must not get them one by one. A guess that is too high falls again.
+   */
+  #noteFreeSlot(token: string): void {
+    const running = this.#running()
+    if (running >= this.#slots && ownerOf(token) !== null)
+      this.#slots = Math.max(this.#options.concurrency ?? 1, 2 * running)
   }
 
   #takeHeldMs(): number {

@@ -112,7 +112,7 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
     const ending = end(job.id!, token, 'moveToFinished', given, job.opts)
     const isBeside =
       fetchesNext && claims.own(job.id!)?.token === token && !job.opts.deduplication?.keepLastIfActive
-    const fetch = (): Promise<Fetched | null> => fetcher.next(token).catch(() => null)
+    const fetch = (): Promise<Fetched | null> => fetcher.next(token, isBeside).catch(() => null)
     const fetching = isBeside ? fetch() : null
     const finishedOn = await ending.catch(async error => {
       const spare = (await fetching)?.job
