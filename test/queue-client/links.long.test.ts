@@ -8,6 +8,7 @@ import { after, afterEach, before, test } from 'node:test'
 import { LACKS_NGINX, Nginx } from '../../harness/nginx.ts'
 import { until } from '../../harness/until.ts'
 import { Reject } from '../../src/clients/queue-library/index.ts'
+import { Transport } from '../../src/clients/queue-library/transport.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -69,6 +70,32 @@ test('silent nodes: a send ends at its deadline, before it has waited for each',
   assert.deepEqual([code, mayBeStored], ['UNREACHABLE', false])
   assert.ok(relays.filter(({ seen }) => seen.length > 0).length <= 2)
   assert.equal((await failureOf(queue.reschedule('a', { delayMs: 0 }))).code, 'UNREACHABLE')
+})
+
+test('a silent node: a reader of events and a worker without a stream leave it by their pings, before their requests time out', async t => {
+  t.mock.method(Math, 'random', () => 0)
+  const [name, relay] = [await scene.newQueue(), await scene.relay()]
+  const queue = () =>
+    scene.connect({ urls: [relay.url, ...scene.cluster.urls], stream: false, timeoutMs: 30_000 }).queue(name)
+  const asked = t.mock.method(Transport.prototype, 'send')
+  const events = await queue().events()
+  const worker = queue().work(() => 'done', QUIETLY)
+  await until('the worker is connected', async () => worker.status().isConnected)
+  relay.fate = () => 'hold'
+  const id = await scene.connect().queue(name).send(1, { track: true })
+  for await (const event of events) if (event.event === 'added') break
+  // The job may be locked for a response that is held back. The worker asks for that again at the next node.
+  assert.equal(await scene.connect().queue(name).result(id), 'done')
+  const calls = asked.mock.calls.filter(({ arguments: [{ node }] }) => node === relay.url)
+  const failures = await Promise.all(
+    calls.map(({ result }) =>
+      result!.then(
+        () => [],
+        ({ message }) => [message],
+      ),
+    ),
+  )
+  assert.deepEqual(failures.flat(), ['silent for 3000 ms', 'silent for 3000 ms'])
 })
 
 test('a socket that has died while idle: the send is repeated on another within its time', async () => {

@@ -1,20 +1,55 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Nodes } from '../../src/clients/queue-library/nodes.ts'
+import { Pulse } from '../../src/clients/queue-library/pulse.ts'
+import { Transport } from '../../src/clients/queue-library/transport.ts'
 
-test('a node that has waited in vain for a leader is left the second time, and one that refuses at once the first', t => {
+/** Returns a function that tells of a refusal by the present node, and resolves with the name of the one that is asked next. */
+function refusals(t: TestContext, names: readonly string[]) {
   let now = 0
   t.mock.method(performance, 'now', () => now)
   t.mock.method(Math, 'random', () => 0)
-  const nodes = new Nodes({ urls: ['http://127.0.0.1:1', 'http://127.0.0.1:2'] })
-  const portAfter = (askedAt: number, refusedAt: number) => {
+  t.mock.method(Transport.prototype, 'ping', async (url: string) => url !== 'http://silent.invalid')
+  const nodes = new Nodes({ urls: names.map(name => `http://${name}.invalid`) })
+  const present = () => nodes.urlFor({ path: '/' } as never)
+  return async (askedAt: number, refusedAt: number) => {
     now = refusedAt
-    nodes.lackedLeader(askedAt, nodes.urlFor({ path: '/' } as never))
-    return /:(\d) /.exec(nodes.silence().message)![1]
+    nodes.lackedLeader(askedAt, present())
+    await nextTurn()
+    return new URL(present()).hostname.split('.')[0]
   }
-  assert.equal(portAfter(0, 5_000), '1')
-  assert.equal(portAfter(100, 5_100), '1')
-  assert.equal(portAfter(60_000, 65_000), '1')
-  assert.equal(portAfter(65_000, 70_000), '2')
-  assert.equal(portAfter(70_000, 70_010), '1')
+}
+
+test('a node that has waited in vain for a leader is left the second time, and one that refuses at once the first', async t => {
+  const nodeAfter = refusals(t, ['a', 'b'])
+  assert.equal(await nodeAfter(0, 5_000), 'a')
+  assert.equal(await nodeAfter(100, 5_100), 'a')
+  assert.equal(await nodeAfter(60_000, 65_000), 'a')
+  assert.equal(await nodeAfter(65_000, 70_000), 'b')
+  assert.equal(await nodeAfter(70_000, 70_010), 'a')
+})
+
+test('a node that gives up on a write after 2 s has waited too, and is not left for a silent one', async t => {
+  const nodeAfter = refusals(t, ['a', 'silent', 'b'])
+  assert.equal(await nodeAfter(0, 2_000), 'a')
+  assert.equal(await nodeAfter(2_000, 4_000), 'b')
+})
+
+test('a node that lacks a leader is kept while all others are silent', async t => {
+  const nodeAfter = refusals(t, ['a', 'silent'])
+  for (const askedAt of [0, 5_000, 10_000, 15_000])
+    assert.equal(await nodeAfter(askedAt, askedAt + 5_000), 'a')
+})
+
+test('a plain request waits while its node responds to pings, and ends after two that it does not', async () => {
+  let pings = 0
+  const pulse = new Pulse(async () => ++pings <= 5, 6)
+  const { promise, resolve } = Promise.withResolvers<Error>()
+  // Its own timer keeps no process alive.
+  using _ = setInterval(() => {}, 1_000)
+  const endWatch = pulse.watch(resolve)
+  assert.match((await promise).message, /silent for 6 ms/)
+  endWatch()
+  assert.equal(pings, 7)
 })

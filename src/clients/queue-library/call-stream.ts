@@ -9,6 +9,7 @@ import {
 } from '../../shared/protocol/rest/call-frames.ts'
 import type { RestAnswer, RestRequest } from '../../shared/protocol/rest/request.ts'
 import { AbortWatch } from './abort-watch.ts'
+import { QUIET_PERIODS } from './pulse.ts'
 
 /** Far above what a node hands out at once. It only keeps other bytes from being taken for the length of a frame. */
 const RESPONSE_BYTES_MAX = 2 ** 29
@@ -16,8 +17,6 @@ const RESPONSE_BYTES_MAX = 2 ** 29
 const IDLE_MS = 30_000
 /** No call has this id. A node responds at once to a route that it does not know. */
 const PING = frameOf([0, 'ping'])
-/** A node that stays silent for so many periods, and so through two pings, is gone. */
-const QUIET_PERIODS = 3
 
 type OpenCall = {
   readonly id: number

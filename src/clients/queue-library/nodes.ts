@@ -24,10 +24,10 @@ import type { ConnectOptions } from './types.ts'
 export const ANSWER_MS = 10_000
 export const ANSWER_MS_MIN = 1_000
 const TIMEOUT_MS = 30_000
-/** On a stream, pings tell sooner: after this, or after a tenth of a longer timeout. */
-const STREAM_SILENCE_MS = 3_000
-/** A node that refuses only after this long has waited for a leader. */
-const WAITED_MS = 3_000
+/** Pings tell sooner: after this, or after a tenth of a longer timeout. */
+const SILENCE_MS = 3_000
+/** A node that refuses only after this long has waited for a leader. Its shortest wait, that of a write with a ticket, is 2 s. */
+const WAITED_MS = 1_500
 /** A silent node is fenced within this time, and then the others have leaders again. */
 const FENCE_MS = 15_000
 const PAUSE_MS = { first: 25, max: 500 }
@@ -56,15 +56,15 @@ export class Nodes {
     brokerAt: url => this.#transport.brokerAt(url),
   })
   #hasAnswered = false
-  /** The last time that a node lacked a leader, and was not left for it. */
-  #doubt: { readonly url: string; readonly at: number } | null = null
+  /** The last time that a node lacked a leader, and was not left for it. `silent`: the others, until they respond to a ping. */
+  #doubt: { readonly url: string; readonly at: number; readonly silent: ReadonlySet<string> } | null = null
 
   constructor(options: ConnectOptions) {
     this.timeoutMs = options.timeoutMs ?? TIMEOUT_MS
     this.answerMs = Math.round(Math.min(ANSWER_MS, Math.max(ANSWER_MS_MIN, this.timeoutMs / 3)))
     this.#login = loginOf(options, this.timeoutMs)
     this.#given = urlsOf(options)
-    const silenceMs = Math.min(TIMEOUT_MS, Math.max(STREAM_SILENCE_MS, Math.round(this.timeoutMs / 10)))
+    const silenceMs = Math.min(TIMEOUT_MS, Math.max(SILENCE_MS, Math.round(this.timeoutMs / 10)))
     this.#transport = new Transport(checked('tls', options.tls ?? {}), options.stream ?? true, silenceMs)
     // Processes with one configuration spread over the nodes.
     const first = Math.floor(Math.random() * this.#given.length)
@@ -182,14 +182,24 @@ export class Nodes {
 
   /**
    * Notes that a node has waited in vain for a leader. The first time it is kept: that leader has probably fallen silent, and may be
-   * the next in the list. `askedAt`: by `performance.now()`; requests that waited side by side count once.
+   * the next in the list. Later it is left only for one that has responded since. `askedAt`: by `performance.now()`; requests that waited side by side count once.
    */
   lackedLeader(askedAt: number, url: string): void {
     const now = performance.now()
     const before = this.#doubt
     const isAgain = before?.url === url && now - before.at < FENCE_MS
-    if (now - askedAt < WAITED_MS || (isAgain && askedAt >= before.at)) this.moveOn(url)
-    else if (!isAgain) this.#doubt = { url, at: now }
+    if (now - askedAt < WAITED_MS || (isAgain && askedAt >= before.at)) {
+      this.moveOn(url)
+      if (before !== null && now - before.at < FENCE_MS)
+        for (const next of this.#urls) if (before.silent.has(next)) this.moveOn(next)
+    } else if (!isAgain) this.#doubt = { url, at: now, silent: this.#pingOthers(url) }
+  }
+
+  #pingOthers(url: string): ReadonlySet<string> {
+    const silent = new Set(this.#urls.filter(other => other !== url))
+    for (const other of silent)
+      void this.#transport.ping(other).then(isThere => isThere && silent.delete(other))
+    return silent
   }
 
   async #exchange<R extends Route>(

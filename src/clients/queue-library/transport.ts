@@ -4,13 +4,16 @@ import { clearTimeout, setTimeout } from 'node:timers'
 import { bodyIn } from '../../shared/base/body-text.ts'
 import { CONNECT_TIMEOUT } from '../../shared/base/network-errors.ts'
 import type { Sent } from '../../shared/protocol/rest/call.ts'
-import { SEND_PLAINLY } from '../../shared/protocol/rest/call-frames.ts'
+import { SEND_PLAINLY, STREAMED_ROUTES } from '../../shared/protocol/rest/call-frames.ts'
 import { BROKER_HEADER } from '../../shared/protocol/rest/job-limits.ts'
 import type { RestAnswer, RestRequest } from '../../shared/protocol/rest/request.ts'
+import { Pulse } from './pulse.ts'
 import { Streams, type StreamsParts } from './streams.ts'
 import type { TlsOptions } from './types.ts'
 
 const CONNECT_MS = 3_000
+/** The node, or a proxy before it, is there. It may be shutting down, and still finish its requests. */
+const SIGNS_OF_LIFE: readonly unknown[] = ['ECONNREFUSED', 'ECONNRESET']
 const PIECE_BYTES = 2 ** 16
 /** Sockets have no limit, since each idle worker keeps one waiting. An unused one closes before its node would close it. */
 const SOCKETS = { keepAlive: true, timeout: 30_000 }
@@ -24,8 +27,11 @@ export class Transport {
   readonly #secure: SecureAgent
   readonly #streams: Streams | null
   readonly #request: StreamsParts['request']
+  readonly #silenceMs: number
+  /** By the address of their node. */
+  readonly #pulses = new Map<string, Pulse>()
 
-  /** `silenceMs`: a node that responds to no ping on a stream for so long is gone. */
+  /** `silenceMs`: a node that responds to no ping for so long is gone. */
   constructor({ ca, cert, key }: TlsOptions, usesStreams: boolean, silenceMs: number) {
     const pem = (given: TlsOptions['ca']) => (typeof given === 'object' ? Buffer.from(given) : given)
     const tls = { ca: pem(ca), cert: pem(cert), key: pem(key) }
@@ -37,6 +43,7 @@ export class Transport {
       silenceMs,
     }
     this.#request = parts.request
+    this.#silenceMs = silenceMs
     this.#streams = usesStreams ? new Streams(parts) : null
   }
 
@@ -50,9 +57,40 @@ export class Transport {
       if (answer.status === SEND_PLAINLY || answer.status >= 500) stream.retire()
       if (answer.status !== SEND_PLAINLY) return answer
     }
-    const answer = await this.#sendPlainly(sent, signal)
+    // A request that cannot be repeated has nothing to gain from an early end.
+    const mayEndEarly = request.isIdempotent || STREAMED_ROUTES.has(request.route.name)
+    const answer = await this.#sendPlainly(sent, mayEndEarly ? this.#pulseOf(node) : null, signal)
     if (answer.status === 200) this.#streams?.served(node, login, request)
     return answer
+  }
+
+  #pulseOf(node: string): Pulse {
+    const pulse = this.#pulses.get(node) ?? new Pulse(() => this.ping(node), this.#silenceMs)
+    this.#pulses.set(node, pulse)
+    return pulse
+  }
+
+  /** Resolves with false if an address is silent. A response of any status will do. It does not keep the process alive. */
+  ping(url: string): Promise<boolean> {
+    return new Promise(resolve => {
+      const asking = request(`${url}/health/live`, { agent: this.#agentFor(url) })
+      const timer = setTimeout(() => {
+        resolve(false)
+        asking.destroy()
+      }, this.#silenceMs).unref()
+      asking.on('socket', socket => socket.unref())
+      asking.on('response', response => {
+        resolve(true)
+        response.on('error', () => {}).resume()
+      })
+      asking.on('error', ({ code }: NodeJS.ErrnoException) => resolve(SIGNS_OF_LIFE.includes(code)))
+      asking.on('close', () => clearTimeout(timer))
+      asking.end()
+    })
+  }
+
+  #agentFor(url: string): Agent {
+    return url.startsWith('https:') ? this.#secure : this.#plain
   }
 
   /** Resolves with the id of the broker that is ready at an address; null: none is. It does not keep the process alive. */
@@ -82,10 +120,15 @@ export class Transport {
       for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy()
   }
 
-  #sendPlainly({ method, url, body, headers, timeoutMs }: Sent, signal?: AbortSignal): Promise<RestAnswer> {
+  #sendPlainly(
+    { method, url, body, headers, timeoutMs }: Sent,
+    pulse: Pulse | null,
+    signal?: AbortSignal,
+  ): Promise<RestAnswer> {
     const timers: NodeJS.Timeout[] = []
+    let endWatch: (() => void) | undefined
     return new Promise<RestAnswer>((resolve, reject) => {
-      const agent = url.startsWith('https:') ? this.#secure : this.#plain
+      const agent = this.#agentFor(url)
       const type =
         body === undefined
           ? {}
@@ -93,9 +136,10 @@ export class Transport {
       const sent = request(url, { method, agent, signal, headers: { ...type, ...headers } }, response => {
         const { socket } = response
         const chunks: Buffer[] = []
+        pulse?.heard()
         response.on('data', chunk => {
           chunks.push(chunk)
-          silence.refresh()
+          moved()
         })
         response.on('error', reject)
         response.on('end', () => {
@@ -123,11 +167,20 @@ export class Transport {
         giveUp(new Error(`silent for ${timeoutMs} ms`))
       }, timeoutMs)
       timers.push(silence)
+      const moved = (): void => {
+        silence.refresh()
+        pulse?.heard()
+      }
+      endWatch = pulse?.watch(error => {
+        this.#dropIdleSockets()
+        giveUp(error)
+      })
       sent.on('error', reject)
       if (body === undefined || body.length <= PIECE_BYTES) sent.end(body)
-      else writeInPieces(sent, Buffer.from(body), () => silence.refresh())
+      else writeInPieces(sent, Buffer.from(body), moved)
     }).finally(() => {
       for (const timer of timers) clearTimeout(timer)
+      endWatch?.()
     })
   }
 
