@@ -479,3 +479,35 @@ test('waitUntilFinished outlasts an outage, and a refusal fails only that wait',
     /--manage guarded/,
   )
 })
+
+test('waitUntilFinished ends when its reader has lost the event, and other listeners get no event for that', async () => {
+  const [name, relay] = [newName(), await scene.relay()]
+  const far = as('root', { urls: relay.url })
+  const [queue, events] = [app.queue(name), await far.events(name)]
+  const heard: string[] = []
+  for (const event of ['gap', 'completed', 'failed']) events.on(event, () => heard.push(event))
+  relay.fate = ({ path }) => (path.endsWith('/events') ? 'drop' : 'pass')
+  const add = (kind: string, options = {}) => queue.add(kind, {}, options)
+  const jobs = [await add('good'), await add('bad'), await add('good', { removeOnComplete: true })]
+  const later = await add('good', { delay: 100 * HOUR_MS })
+  const waits = [...jobs, later].map(job =>
+    job.waitUntilFinished(events).catch((error: Error) => error.message),
+  )
+  await later.getState()
+  app.worker(name, async (job: any) =>
+    job.name === 'bad' ? Promise.reject(new Error('a bug')) : { pages: 1 },
+  )
+  await until('they have run', async () => (await queue.getJobCountByTypes('waiting', 'active')) === 0)
+  await scene.cluster.advance(2 * HOUR_MS)
+  await until('their events are gone', async () => {
+    const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${name}/tracked/events`
+    const { body } = await ask('POST', url, { after: '0' }, { authorization: `Basic ${btoa('root:secret')}` })
+    return body.events.length === 0
+  })
+  relay.fate = () => 'pass'
+  assert.deepEqual([await waits[0], await waits[1]], [{ pages: 1 }, 'a bug'])
+  assert.match(await waits[2], /no longer kept, and the event of that is lost/)
+  assert.deepEqual(heard, ['gap'])
+  await later.promote()
+  assert.deepEqual(await waits[3], { pages: 1 })
+})

@@ -9,6 +9,7 @@ import {
   Reject,
   Retry,
 } from '../../src/clients/queue-library/index.ts'
+import { TrackedCalls } from '../../src/clients/queue-library/tracked/tracked-calls.ts'
 import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
@@ -398,4 +399,32 @@ test('a wait for a result outlasts an outage that is longer than the timeout of 
   relay.fate = () => (performance.now() < endsAt ? 'drop' : 'pass')
   queue.work(() => 'done')
   assert.equal(await result, 'done')
+})
+
+test('a wait for a result ends when the event is lost and the job is not kept, however busy its queue is', async t => {
+  const [relay, queue] = [await scene.relay(), await newQueue()]
+  const id = await queue.send(1, { keepCompleted: { count: 0 } })
+  const failure = failureOf(scene.connect({ urls: relay.url }).queue(queue.name).result(id))
+  await until('it waits', async () => relay.seen.some(({ path, answer }) => path.endsWith('/read') && answer))
+  relay.fate = () => 'drop'
+  await runAll(queue)
+  await scene.cluster.advance(2 * HOUR_MS)
+  const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/tracked/events`
+  await until(
+    'its events are gone',
+    async () => (await ask('POST', url, { after: '0' })).body.events.length === 0,
+  )
+  // Each request for events finds a new one.
+  const { events } = TrackedCalls.prototype
+  t.mock.method(
+    TrackedCalls.prototype,
+    'events',
+    async function (this: TrackedCalls, ...given: Parameters<typeof events>) {
+      await queue.send(2).catch(() => {})
+      return events.apply(this, given)
+    },
+  )
+  relay.fate = () => 'pass'
+  const { code, message } = await failure
+  assert.deepEqual([code, /the event of its end is lost/.test(message)], ['JOB_REMOVED', true])
 })

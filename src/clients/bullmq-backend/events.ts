@@ -6,6 +6,7 @@ import type { JobEvent } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { deduplicationIdIn } from './adding.ts'
 import { type Fields, within } from './job-json.ts'
 import type { Link } from './link.ts'
+import { Waits } from './waits.ts'
 
 const CURSOR = /^\d{1,15}(-\d{1,6})?$/
 
@@ -71,6 +72,8 @@ export class EventReader {
   /** BullMQ asks with `$` until it has got an event, and then with the id of the last one. Either would lose or repeat some. */
   #cursor: Promise<string> | null = null
   #hasRead = false
+  /** Null: it has not begun, as that of a Queue or a Worker never does. */
+  #waits: Waits | null = null
 
   constructor(link: Link, closing: AbortSignal) {
     this.#link = link
@@ -79,6 +82,7 @@ export class EventReader {
 
   /** Resolves when no later event can be missed. */
   begin(): Promise<string> {
+    this.#waits ??= new Waits(this.#link, this.#closing)
     this.#cursor ??= this.#link
       .call('manage', () => this.#link.calls.events(undefined, this.#closing))
       .then(
@@ -93,16 +97,21 @@ export class EventReader {
 
   readonly read: IQueueBackend['readEvents'] = async (id, waitMs) => {
     try {
+      this.#waits ??= new Waits(this.#link, this.#closing)
+      const waits = this.#waits
       const after = !this.#hasRead && CURSOR.test(id) ? id : await this.begin()
-      const { events, next, hasGap } = await this.#link.call('manage', () =>
-        this.#link.calls.events(after, this.#closing, waitMs || undefined),
+      const answer = await this.#link.call('manage', () =>
+        this.#link.calls.events(after, this.#closing, waits.isCatchingUp ? 0 : waitMs || undefined),
       )
+      const { events, next, hasGap } = answer
+      const ends = await waits.after(answer, this.#closing)
       this.#cursor = Promise.resolve(next)
       this.#hasRead = true
       const all = events.flatMap(one =>
-        eventsOf(one).map(fields => [one.cursor, Object.entries(fields).flat()]),
+        eventsOf(one).map((fields): unknown[] => [one.cursor, Object.entries(fields).flat()]),
       )
       if (hasGap) all.unshift([after, ['event', 'gap']])
+      for (const end of ends) all.push([next, end])
       return (all.length === 0 ? null : [['events', all]]) as Awaited<ReturnType<IQueueBackend['readEvents']>>
     } catch (error) {
       if (this.#closing.aborted) return null

@@ -148,7 +148,7 @@ function faultIn(value: Content): string | undefined {
   }
 }
 
-function parsed(text: string): unknown {
+export function parsed(text: string): unknown {
   return faultIn(text) === undefined ? JSON.parse(text) : text
 }
 

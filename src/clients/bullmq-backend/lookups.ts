@@ -12,6 +12,7 @@ import { textOf } from '../queue-library/errors.ts'
 import { throughOutages } from '../queue-library/tracked/tracked-calls.ts'
 import { jobJsonOf, priorityOf, workerIn } from './job-json.ts'
 import { isPossibleId, type Link } from './link.ts'
+import { announceWait } from './waits.ts'
 
 /** Null: no job is ever in that state, such as `waiting-children`. */
 export function stateNamed(name: string): TrackedState | null {
@@ -57,10 +58,14 @@ export function lookups(link: Link, clientName: string, qualifiedName: string, c
     isJobInState: async (name, id) => (await stateOf(id)) === stateNamed(name),
 
     async isFinished(id, withValue) {
+      // Before the status is read, so that no gap falls between the two.
+      const takeBack = withValue ? announceWait(link.queue, `${id}`) : null
       // `waitUntilFinished` asks where no error is caught, and one would end the process. -1 fails only that wait.
       const status = await (withValue
         ? throughOutages(() => link.status(id), closing).catch(textOf)
         : link.status(id))
+      if (typeof status === 'string' || status === null || ['completed', 'failed'].includes(status.state))
+        takeBack?.()
       if (typeof status === 'string') return [-1, status]
       const { returnvalue = '', failedReason = '' } =
         status === null ? {} : jobJsonOf(status, status.data!.value)

@@ -18,6 +18,7 @@ type Waiter = {
   /** All that is left of a job that was not to be kept. */
   end?: JobEvent
   hasHadStatus?: true
+  hasHadGap?: true
 }
 
 /** Waits for the results of one queue's jobs. All who wait share one request for events, which says when to read a status. */
@@ -70,6 +71,8 @@ export class Results {
         following.cursor = next
         const ends = events.filter(({ event, id }) => ENDS.includes(event) && this.#waiters.has(id ?? ''))
         for (const end of ends) for (const waiter of this.#waiters.get(end.id!)!) waiter.end = end
+        if (hasGap)
+          for (const all of this.#waiters.values()) for (const waiter of all) waiter.hasHadGap = true
         const checksAll = hasGap || performance.now() > checkedAt + RECHECK_MS
         if (checksAll) checkedAt = performance.now()
         this.#check(checksAll ? this.#waiters.keys() : ends.map(({ id }) => id!))
@@ -123,10 +126,18 @@ export class Results {
     if (tracksAll && waiter.end === undefined && (await this.#calls.read({ ids: [id] })).jobs[0] != null)
       return this.#check([id])
     // The event of its end may still be on its way.
-    const late = await this.#lateEnd(id)
+    const late = waiter.end === undefined ? await this.#lateEnd(id) : undefined
     const end = waiter.end ?? late
     if (end?.event === 'completed') return this.#end(waiter, end.result ?? null)
     if (end?.event === 'failed') return this.#end(waiter, failure(id, end.reason))
+    if (end === undefined && waiter.hasHadStatus && waiter.hasHadGap)
+      return this.#end(
+        waiter,
+        new QueueError(
+          'JOB_REMOVED',
+          `the job ${shown(id)} is gone, and the event of its end is lost: it was removed, or has finished and was not kept, or its cluster was restored to a time before it`,
+        ),
+      )
     if (end !== undefined || waiter.hasHadStatus)
       return this.#end(
         waiter,
@@ -146,11 +157,14 @@ export class Results {
 
   async #lateEnd(id: string): Promise<JobEvent | undefined> {
     let found: JobEvent | undefined
-    for (let after = this.#following?.cursor, count = 1; after !== undefined && count > 0; ) {
+    let after = this.#following?.cursor
+    // A busy queue always has further events, and none of those can be meant.
+    const last = Number((await this.#calls.events(undefined)).next)
+    for (let count = 1; after !== undefined && count > 0 && Number(after) !== last; ) {
       const { events, next } = await this.#calls.events(after, undefined, 0)
       found = events.findLast(one => one.id === id && ENDS.includes(one.event)) ?? found
       after = next
-      count = events.length
+      count = Number(next) < last ? events.length : 0
     }
     return found
   }
