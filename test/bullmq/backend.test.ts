@@ -222,6 +222,17 @@ test('a sender and a worker need no further permission for the options of their 
   assert.deepEqual(await Promise.all(results), [{}, 2, 4])
 })
 
+test('a sender can neither cancel nor postpone the next job of a scheduler', async () => {
+  const queue = app.queue('shared')
+  const { id } = await queue.upsertJobScheduler('payroll', { pattern: '0 0 1 1 *' })
+  const before = await library('shared').status(id)
+  const sender = scene.connect({ user: 'web', password: 'secret' }).queue('shared')
+  await sender.cancel(id)
+  assert.equal(await sender.reschedule(id, { delayMs: HOUR_MS }), null)
+  assert.deepEqual(await library('shared').status(id), before)
+  await queue.removeJobScheduler('payroll')
+})
+
 test('another process renews and finishes a job by its id and token, and a wrong token is refused', async () => {
   const name = newName()
   const { id } = await app.queue(name).add('a', {})

@@ -3,6 +3,7 @@ import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type {
   ChangeResult,
   ChangesBody,
@@ -12,7 +13,7 @@ import type {
   TrackedSummary,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { isScheduled, stateOf } from '../../queues/tracked/status.ts'
+import { isScheduled, type Status, stateOf } from '../../queues/tracked/status.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
@@ -255,7 +256,7 @@ export class TrackedJobs {
       ),
       async (transaction, id) => {
         const status = await transaction.status(id)
-        if (status !== undefined && isScheduled(status)) await remove(transaction, status, { id })
+        if (status !== undefined && isOfSenders(status)) await remove(transaction, status, { id })
         await freeId(transaction, id)
       },
     )
@@ -271,7 +272,7 @@ export class TrackedJobs {
     let result: MoveResult = 'missing'
     const moving = this.#serve(async transaction => {
       const status = await transaction.status(id)
-      if (status !== undefined && isScheduled(status))
+      if (status !== undefined && isOfSenders(status))
         result = version >= 0 && store.rowOf('status', id)!.offset >= version ? 'changed' : 'moved'
       if (result === 'moved')
         await carryOut(transaction, status!, {
@@ -412,4 +413,9 @@ function repeatOf({ request, results, followUps }: StoredRequest, asked: number)
     results: [refusal('INVALID_REQUEST', `the client has sent request ${request} since; this is ${asked}`)],
     followUps: [],
   }
+}
+
+/** Any sender may cancel or move a scheduled job. A job scheduler of BullMQ would end with its next one, and that needs more rights. */
+function isOfSenders(status: Status): boolean {
+  return isScheduled(status) && !status.fields?.[NEXT_RUN]
 }
