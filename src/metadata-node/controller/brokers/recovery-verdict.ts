@@ -111,7 +111,7 @@ function hasWitness({ replicas, reports }: RecoveryCase): boolean {
     ({ brokerId, wasReplica = replicas.includes(brokerId), kept, deleted }) =>
       wasReplica ||
       kept !== undefined ||
-      (deleted !== undefined && replicas.some(id => id === brokerId || id in deleted.inSyncFrom)),
+      (deleted !== undefined && replicas.some(id => id in deleted.inSyncFrom)),
   )
 }
 
