@@ -12,6 +12,7 @@ import { placePartitions } from './placement/place-partitions.ts'
 import { preferring } from './placement/preferred-leader.ts'
 import type { Intent, Proposer, Write } from './proposer.ts'
 import { checkRegistryConfig, checkRegistryMark, ofRegistry } from './schemas-topic-rules.ts'
+import { checkTierSwitch } from './tier-rules.ts'
 
 export type TopicRequest = {
   readonly topicName: string
@@ -141,8 +142,12 @@ export class Topics {
   ): Promise<void> {
     if (topicName === AUDIT_TOPIC) checkAuditConfig(config)
     return this.#submit(write, () => {
-      const topic = this.#parts.metadata.image.topic(topicName)
-      if (topic !== undefined) checkRegistryConfig(topic, config)
+      const { image } = this.#parts.metadata
+      const topic = image.topic(topicName)
+      if (topic !== undefined) {
+        checkRegistryConfig(topic, config)
+        checkTierSwitch(image, topic, config)
+      }
       return { type: 'UpdateTopicConfigCommand', topicName, config }
     })
   }

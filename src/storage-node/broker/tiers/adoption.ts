@@ -51,13 +51,15 @@ export function commonEnd(held: HeldPartition, epochs: readonly EpochStart[], ti
 
 /**
  * Returns the segment in a folder that was uploaded last, if that is a successor of the row's. It passes over one only if the log
- * contradicts it and ends in a later epoch: an unclean election has given that one up.
+ * contradicts it and ends in a later epoch: an unclean election has given that one up. Throws {@link DamagedObject} for one that
+ * may have records which the log lacks, unless it `mayBeLost`.
  */
 export async function newestSegment(
   held: HeldPartition,
   row: TierRow,
   folder: string,
   store: TierStore,
+  mayBeLost = false,
 ): Promise<FoundSegment | null> {
   for (
     let some = await successors(row, folder, store);
@@ -65,7 +67,9 @@ export async function newestSegment(
     some = await successors(row, folder, store, some.at(-1))
   )
     for (const segment of some) {
-      const found = await opened(segment, store)
+      // A log of a later epoch has all of it that counts.
+      const isNeeded = !mayBeLost && (held.lastEpoch ?? -1) <= segment.leaderEpoch
+      const found = await (isNeeded ? open(segment, store) : opened(segment, store))
       if (found === null || found.footer.span.to < row.end) continue
       if (!contradicts(held, found.footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch) return found
     }
@@ -153,8 +157,11 @@ async function* knownAndForgottenFolders(clusterView: ClusterView, store: TierSt
 }
 
 /** Null: it is damaged. */
-export async function opened(segment: ListedSegment, store: TierStore): Promise<FoundSegment | null> {
-  const ref = await store.refOf(segment).catch(nullIfDamaged)
-  const footer = ref && (await store.footer(ref).catch(nullIfDamaged))
-  return footer && { ref: ref!, footer }
+export function opened(segment: ListedSegment, store: TierStore): Promise<FoundSegment | null> {
+  return open(segment, store).catch(nullIfDamaged)
+}
+
+async function open(segment: ListedSegment, store: TierStore): Promise<FoundSegment> {
+  const ref = await store.refOf(segment)
+  return { ref, footer: await store.footer(ref) }
 }

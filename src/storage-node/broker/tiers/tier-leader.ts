@@ -135,7 +135,10 @@ export class TierLeader {
     const own = await tie.require()
     const { formerIds } = clusterView.image.cluster.tiers ?? NO_TIERS
     const folder = where === 'own' ? own : formerIds[0]!
-    const found = await newestSegment(this.#held, row, folderOf(folder, ownerOf(this.#held)), store)
+    const objects = folderOf(folder, ownerOf(this.#held))
+    const found = await newestSegment(this.#held, row, objects, store, givesUpLast).catch(error =>
+      this.#waitFor(error),
+    )
     // What it adopts is no longer newer than the snapshot, and so must outlast `--delete-newer`.
     const inheritance = where === 'original' && {
       inherited: { ...inheritedIn(row, formerIds), ...(found && { [folder]: found.ref.number }) },
@@ -172,13 +175,18 @@ export class TierLeader {
   /** Null: the row names no object, or it is lost and `mayBeLost`. */
   async #lastFooter({ last }: TierRow, mayBeLost: boolean): Promise<Footer | null> {
     if (last === null) return null
-    return this.#parts.store.readFooter(last).catch(error => {
-      if (mayBeLost || !(error instanceof DamagedObject)) return nullIfDamaged(error)
-      const name = `${this.#parts.clusterView.image.topicById(this.#held.topicId)?.name}-${this.#held.id}`
-      throw new DamagedObject(
-        `it waits for its last object. Put that back, or go on without it by dmq topic damage ${name} --give-up. ${error.message}`,
-      )
-    })
+    return this.#parts.store
+      .readFooter(last)
+      .catch(error => (mayBeLost ? nullIfDamaged(error) : this.#waitFor(error)))
+  }
+
+  /** Throws the error. To that of a lost object it adds what an operator can do. */
+  #waitFor(error: unknown): never {
+    if (!(error instanceof DamagedObject)) throw error
+    const name = `${this.#parts.clusterView.image.topicById(this.#held.topicId)?.name}-${this.#held.id}`
+    throw new DamagedObject(
+      `it waits for its last object. Put that back, or go on without it by dmq topic damage ${name} --give-up. ${error.message}`,
+    )
   }
 
   /** Takes it from the best source that there is. Without any, producers are forgotten, as they are after their expiry. */
