@@ -40,6 +40,8 @@ import { BrokerWorld } from './world.ts'
 
 const ASK_AGAIN_MS = 2_000
 const ASK_MS = 10_000
+/** Why a follower may be unable to go on where the bucket ends. */
+const WAITS_FOR_BUCKET = /bucket|upload|the request has failed/
 
 const COPIED_BY = {
   push: 'copiesByPush',
@@ -421,8 +423,7 @@ export class BrokerRun extends Run {
         this.coverage.add('logsCopiedAnew')
         note('copies anew')(event)
       },
-      // A follower may have to wait for the bucket.
-      notCopied: event => (this.brokerPlan.tier === undefined ? ofDamage(event) : note('copies not')(event)),
+      notCopied: event => (WAITS_FOR_BUCKET.test(event.reason) ? note('copies not')(event) : ofDamage(event)),
     }
   }
 

@@ -2,6 +2,7 @@ import type { Command } from '../../src/shared/metadata/command.ts'
 import type { TierCommit } from '../../src/shared/metadata/commands/commit-tier.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import { isAdopted, type SegmentRef, type TierRow } from '../../src/shared/metadata/tier.ts'
+import { isTiered } from '../../src/shared/metadata/tier-config.ts'
 import {
   baseOffsetOf,
   batchBytes,
@@ -11,7 +12,8 @@ import {
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { isUnreadable, type ReadResult } from '../../src/storage-node/broker/partition-reads.ts'
 import { decodeFooter, type Footer } from '../../src/storage-node/tiers/footer.ts'
-import { nameIn } from '../../src/storage-node/tiers/keys.ts'
+import { folderIn, nameIn, replacementIn } from '../../src/storage-node/tiers/keys.ts'
+import { rangesWithout } from '../../src/storage-node/tiers/offset-ranges.ts'
 import { type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
 import type { TIER_COUNTERS } from '../tiers/counters.ts'
 import type { VirtualBucket } from '../tiers/virtual-bucket.ts'
@@ -169,9 +171,30 @@ export class TierInvariants {
     for (const { listed, row, expiredBefore } of this.#tiers.values())
       for (const { key, span } of listed) {
         const isNeeded = span.to > expiredBefore && span.from < span.to
-        if ((isNeeded || key === row!.last!.key) && !this.#bucket.memory.objects.has(key))
+        if (
+          (isNeeded || key === row!.last!.key) &&
+          !this.#bucket.memory.objects.has(key) &&
+          !this.#bucket.lost.has(key)
+        )
           violated('R1', `${key} is listed, and is not in the bucket`)
       }
+  }
+
+  isOfDeletedTopic(key: string): boolean {
+    return this.#image!.topicById(key.split('/')[1]!) === undefined
+  }
+
+  /** True if this is a segment with records, and replicas have uploaded them all again. */
+  isReplaced(key: string): boolean {
+    const span = this.#footers.get(key)?.span
+    if (span === undefined || span.from === span.to) return false
+    const beside = [...this.#bucket.memory.objects.keys()].filter(other => folderIn(other) === folderIn(key))
+    return (
+      rangesWithout(
+        [span],
+        beside.flatMap(other => replacementIn(other) ?? []),
+      ).length === 0
+    )
   }
 
   checkReplica(held: HeldPartition, serves: boolean): void {
@@ -239,7 +262,7 @@ export class TierInvariants {
       if (name === null) continue
       if (topic === undefined) return `${key} of a deleted topic is left`
       const row = image.tierOf(topicId, Number(id))
-      if (!isAdopted(image.cluster, topic, row)) return `${key} is not adopted`
+      if (isTiered(topic.config) && !isAdopted(image.cluster, topic, row)) return `${key} is not adopted`
       const isListed = this.#of(`${topicId}/${id}`).listed.some(footer => footer.key === key)
       if (!isListed && name.number <= row.number) return `${key} is left`
     }

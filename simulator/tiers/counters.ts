@@ -7,6 +7,7 @@ export const TIER_COUNTERS = {
   uploadsLate: 'must',
   objectsDeleted: 'must',
   objectsDamaged: 'must',
+  objectsReplaced: 'must',
   tiersAdopted: 'must',
   tiersSwitchedOff: 'must',
   abortsTiered: 'must',

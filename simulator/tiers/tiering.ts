@@ -23,14 +23,22 @@ const TROUBLE_MS = 2_000
 const LATE_COMMITS = 0.2
 const SETTLE_MS = 120_000
 
-/** One of these in a run. A recovery cannot know of damage, or of a switch that its copy of the metadata has missed. */
-type Trouble = 'none' | 'damage' | 'recoveries' | 'switches'
+type Trouble = 'damage' | 'recoveries' | 'switches'
+
+/** A run has one of these sets. */
+const HARMLESS: Trouble[][] = [[], ['damage']]
+const LOSING: Trouble[][] = [
+  ['switches'],
+  ['recoveries'],
+  ['recoveries', 'damage'],
+  ['recoveries', 'switches'],
+]
 
 /** Tiers all topics that are not compacted, with tiny segments, chunks and groups, and troubles their bucket. */
 export class Tiering implements Layer {
   readonly #hasClients: boolean
   readonly #mayLose: boolean
-  #trouble: Trouble = 'none'
+  #troubles: readonly Trouble[] = []
   #chance!: Chance
   #run!: BrokerRun
   #bucket!: VirtualBucket
@@ -38,6 +46,8 @@ export class Tiering implements Layer {
   #recoveries: Recoveries | null = null
   #restores: Restores | null = null
   #isCalm = false
+  /** `dmq recover` runs while the controller is stopped, so no switch is checked before a recovery and decided after it. */
+  #switchesUnderWay = 0
 
   /** `mayLose` false: somebody must get all that was written, so there is no trouble that may lose records. */
   constructor({ hasClients, mayLose }: { hasClients: boolean; mayLose: boolean }) {
@@ -47,8 +57,7 @@ export class Tiering implements Layer {
 
   plan(drawn: BrokerPlan, chance: Chance): BrokerPlan {
     this.#chance = chance
-    const losing: Trouble[] = ['switches', 'recoveries', 'recoveries', 'recoveries']
-    this.#trouble = chance.pick<Trouble>(['none', 'damage', ...(this.#mayLose ? losing : [])])
+    this.#troubles = chance.pick([...HARMLESS, ...(this.#mayLose ? LOSING : [])])
     const limits = {
       segmentBytes: chance.pick([200, KIB, 4 * KIB]),
       chunkBytes: chance.pick([1, 300, KIB]),
@@ -73,19 +82,24 @@ export class Tiering implements Layer {
       'local.retention.bytes': `${'retention.bytes' in cleanup ? Math.min(localBytes, 500) : localBytes}`,
     })
     const controller = { ...drawn.controller, foundingLevels: { 'metadata.version': NEWEST } }
-    const careful = drawn.careful && this.#trouble !== 'recoveries'
+    // After a recovery, a partition waits for an operator if any of its replicas has lost its disk.
+    const careful = drawn.careful && !this.#has('recoveries')
     return { hastyFromMs: 1_000, ...drawn, careful, controller, tier: { limits, configFor } }
+  }
+
+  #has(trouble: Trouble): boolean {
+    return this.#troubles.includes(trouble)
   }
 
   attach(run: BrokerRun): void {
     const { timeline, coverage, trace, world } = run
     this.#run = run
-    trace.note(0, 'plan', () => `the bucket's trouble: ${this.#trouble}`)
+    trace.note(0, 'plan', () => `the bucket's troubles: ${this.#troubles.join(', ') || 'none'}`)
     this.#bucket = new VirtualBucket(timeline, this.#chance.fork(), counter => coverage.add(counter))
     this.#invariants = new TierInvariants(this.#bucket, run.recordInvariants, counter =>
       coverage.add(counter),
     )
-    if (this.#trouble === 'recoveries') this.#recoveries = new Recoveries(this.#chance.fork())
+    if (this.#has('recoveries')) this.#recoveries = new Recoveries(this.#chance.fork())
     // The rows that those recoveries put back are not in the Raft log, so a snapshot would not have them.
     else
       this.#restores = new Restores(run, this.#chance.fork(), this.#bucket, { hasClients: this.#hasClients })
@@ -124,6 +138,7 @@ export class Tiering implements Layer {
       const { topicId, partition: id } = command
       this.#recoveries?.committed(keyOf({ topicId, id }), image.tierOf(topicId, id))
     }
+    if (command.type === 'UpdateTopicConfigCommand') this.#recoveries?.configured(image, command.topicName)
     this.#invariants.versionSeen(image, command)
   }
 
@@ -139,10 +154,12 @@ export class Tiering implements Layer {
       if (this.#isCalm) return
       bucket.faultShare = chance.pick([0, 0, 0.05, 0.3])
       bucket.memory.isDown = chance.happens(0.1)
-      if (this.#trouble === 'damage') bucket.damage()
-      if (this.#trouble === 'switches') this.#switchOne()
-      if (this.#trouble === 'recoveries' && chance.happens(0.4)) this.#recoveries!.recover(world)
-      else if (this.#trouble === 'recoveries') void operator.ask('POST', '/tiers/claim')
+      // An object that is gone, and that recovered metadata does not name, has left no trace.
+      if (this.#has('damage')) bucket.damage({ mayDelete: !this.#has('recoveries') })
+      if (this.#has('recoveries') && this.#switchesUnderWay === 0 && chance.happens(0.4))
+        this.#recoveries!.recover(world)
+      else if (this.#has('recoveries')) void operator.ask('POST', '/tiers/claim')
+      if (this.#has('switches') && !this.#recoveries?.isUnderWay(world)) this.#switchOne()
       this.#troubleLater()
     })
   }
@@ -154,7 +171,9 @@ export class Tiering implements Layer {
     if (switchable.length === 0) return
     const { name, config: before } = this.#chance.pick(switchable)
     const config = { 'remote.storage.enable': `${!isTiered(before)}`, 'remote.log.delete.on.disable': 'true' }
+    this.#switchesUnderWay += 1
     void operator.ask('PATCH', `/topics/${name}`, { config }).then(answer => {
+      this.#switchesUnderWay -= 1
       if (answer?.status === 200 && isTiered(before)) coverage.add('tiersSwitchedOff')
     })
   }
@@ -185,7 +204,10 @@ export class Tiering implements Layer {
   stopFaults(): void {
     this.#isCalm = true
     this.#restores?.stop()
-    this.#bucket.mend()
+    // Nobody puts back the objects of a deleted topic.
+    for (const key of this.#bucket.lost)
+      if (this.#invariants.isOfDeletedTopic(key)) this.#bucket.lost.delete(key)
+    this.#bucket.mend(key => this.#invariants.isReplaced(key))
   }
 
   async settle(): Promise<void> {
@@ -207,6 +229,7 @@ export class Tiering implements Layer {
       )
     await run.until(() => left === 0, 10 * SETTLE_MS, 'all records are read')
     run.coverage.add('tiersSettled')
+    this.#bucket.mend(() => false)
     await this.#restores?.restoreTwice()
   }
 

@@ -12,6 +12,8 @@ export class VirtualBucket {
   readonly memory = new MemoryBucket()
   /** Every object as it was written, also when it is deleted or damaged. */
   readonly written = new Map<string, Buffer>()
+  /** Objects that are gone, although nobody has deleted them. */
+  readonly lost = new Set<string>()
   /** The share of requests that go wrong. */
   faultShare = 0
   readonly #timeline: Timeline
@@ -41,6 +43,7 @@ export class VirtualBucket {
       list: (folder, range) => this.#request(clock, () => memory.list(folder, range)),
       remove: key =>
         this.#request(clock, async () => {
+          this.lost.delete(key)
           if (memory.objects.delete(key)) this.#count('objectsDeleted')
         }),
       write: async (key, body) => {
@@ -56,23 +59,35 @@ export class VirtualBucket {
     }
   }
 
-  /** Flips a bit in some object. */
-  damage(): void {
+  /** Flips a bit in some object, or loses it. Often that is the newest, whose records a replica is likely to have. */
+  damage({ mayDelete }: { readonly mayDelete: boolean }): void {
     const { objects } = this.memory
     if (objects.size === 0) return
-    const key = this.#chance.pick([...objects.keys()])
+    const key = this.#chance.pick([...objects.keys()].slice(this.#chance.pick([0, -1])))
+    this.#count('objectsDamaged')
+    if (mayDelete && this.#chance.happens(0.5)) {
+      this.lost.add(key)
+      return void objects.delete(key)
+    }
     const content = Buffer.from(objects.get(key)!)
     content[this.#chance.between(0, content.length - 1)]! ^= 1
     objects.set(key, content)
-    this.#count('objectsDamaged')
   }
 
-  /** Ends all faults. Damaged objects are put back, as from a bucket with versions. */
-  mend(): void {
+  /** Ends all faults. Damaged objects are put back, as from a bucket with versions, but for those of which `staysLost` is true. */
+  mend(staysLost: (key: string) => boolean): void {
     const { memory } = this
     this.faultShare = 0
     memory.isDown = false
-    for (const key of memory.objects.keys()) memory.objects.set(key, this.written.get(key)!)
+    for (const key of [...memory.objects.keys(), ...this.lost]) {
+      const sound = this.written.get(key)!
+      if (memory.objects.get(key)?.equals(sound)) continue
+      if (staysLost(key)) this.#count('objectsReplaced')
+      else {
+        memory.objects.set(key, sound)
+        this.lost.delete(key)
+      }
+    }
   }
 
   async #request<T>(clock: Clock, effect: () => Promise<T>, isUpload = false): Promise<T> {
