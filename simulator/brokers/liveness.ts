@@ -2,6 +2,7 @@ import { hostIdOf } from '../../src/shared/base/hosts.ts'
 import { RECORDS_ARE_HELD } from '../../src/shared/metadata/features.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import { countOf } from '../../src/shared/metadata/replication.ts'
+import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import type { PartitionLog } from '../../src/storage-node/records/partition-log.ts'
 import { keyOf, show } from '../invariants/brokers-names.ts'
 import { violated } from '../invariants/violation.ts'
@@ -45,7 +46,7 @@ export class BrokerLiveness {
     await this.disksHeal()
     await this.writesEverywhere()
     if (await this.silence()) await this.writesEverywhere()
-    await this.#nothingPilesUp()
+    await this.nothingPilesUp()
     this.#run.coverage.add('peaceReached')
   }
 
@@ -79,11 +80,14 @@ export class BrokerLiveness {
     return short === undefined ? null : `${show(image, short)}: the ISR is not full`
   }
 
-  /** Waits until every request has its answer, and the journals have let go of their old parts. */
-  async #nothingPilesUp(): Promise<void> {
+  /** Waits until every request that is open now has its answer, and the journals have let go of their old parts. */
+  async nothingPilesUp(): Promise<void> {
     for (const machine of this.#run.world.machines) {
       const { id, process } = machine
-      await this.#soon('P17', `broker ${id} has answered all requests`, () => process!.unanswered.size === 0)
+      const open = [...process!.unanswered]
+      await this.#soon('P17', `broker ${id} has answered all requests`, () =>
+        open.every(request => !process!.unanswered.has(request)),
+      )
       await this.#soon(
         'P18',
         `the journal of broker ${id} is short`,
@@ -185,7 +189,7 @@ export class BrokerLiveness {
     for (const name of image.topicNames)
       for (const partition of image.partitionsOf(image.topic(name)!)) {
         const { leader, isr, replicas, reassignment } = partition
-        if (leader === null) return this.#leaderMissing(`${show(image, partition)}: nobody leads`)
+        if (leader === null) return this.#leaderMissing(image, partition)
         if (reassignment !== null) return `${show(image, partition)}: it moves`
         if (countOf(isr) < replicas.length) return `${show(image, partition)}: the ISR is not full`
       }
@@ -206,16 +210,18 @@ export class BrokerLiveness {
     return 'moves are held up'
   }
 
-  /** Asks for unclean elections. If every replica that held the records was removed by force, or lost its disk, an operator has to give them up. */
-  #leaderMissing(what: string): string {
+  /** Asks for an unclean election, but only where it is needed. If every replica that held the records was removed by force, or lost its disk, an operator has to give them up. */
+  #leaderMissing(image: Image, partition: Partition): string {
     const { allowsLoss, careful } = this.#run.world.plan
-    if ((allowsLoss || !careful) && !this.#gaveUp) {
+    const isNeeded = this.#run.invariants.trust.mayNeedOperator(keyOf(partition))
+    if ((allowsLoss || !careful) && isNeeded && !this.#gaveUp) {
       this.#gaveUp = true
-      void this.#run.operator.ask('POST', '/elections', { type: 'UNCLEAN' }).then(() => {
+      const partitions = [{ topic: image.topicById(partition.topicId)!.name, partition: partition.id }]
+      void this.#run.operator.ask('POST', '/elections', { type: 'UNCLEAN', partitions }).then(() => {
         this.#gaveUp = false
       })
     }
-    return what
+    return `${show(image, partition)}: nobody leads`
   }
 
   /** A drained broker leads only what no other broker can lead. A decommissioned broker holds only replicas that no other broker can take. */

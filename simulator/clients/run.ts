@@ -114,5 +114,6 @@ export class ClientsRun extends BrokerRun {
     if (this.fallsSilent) await liveness.silence()
     await this.advance(this.timeline.now + REST_MS)
     this.#eachReplica((held, _, committed) => checkAtRest(held, committed))
+    await liveness.nothingPilesUp()
   }
 }

@@ -26,12 +26,15 @@ type Missing = { readonly brokerId: number; readonly volume: number }
  * - An ISR below its minimum commits nothing: the replicas that counted before still do, and so do its members.
  * - A broker that comes back without proof of a clean stop, or is removed, counts no more.
  * - It counts again if it returns with the disk that it had, and the partition has had no leader since.
+ * - Recovered metadata forgets who counts. While one of those is left, the election that follows must lose nothing all the same.
  *
  * As long as there are replicas that count, only they may become the leader, unless somebody allowed an unclean election.
  * After an unclean election records may be missing, so the epoch of the new leader is noted.
  */
 export class Trust {
   readonly #trusted = new Map<string, readonly number[]>()
+  /** Of each partition that has had no leader since a recovery: the replicas that counted before it, and still would. */
+  readonly #forgotten = new Map<string, readonly number[]>()
   /** The latest epoch of each partition whose leader was not among the trusted replicas. */
   readonly #lossyEpochs = new Map<string, number>()
   /** Partitions whose ISR has had its minimum size at some time. Before that nothing is committed, so nothing can be lost. */
@@ -49,6 +52,7 @@ export class Trust {
   readonly #registeredOnce = new Set<string>()
   readonly #registeredLate = new Set<number>()
   readonly #lossy: (what: string) => void
+  #hasLostDisk = false
 
   /** `lossy` is called when a leader is elected that is not known to hold all records, where there are any. */
   constructor(lossy: (what: string) => void) {
@@ -58,6 +62,13 @@ export class Trust {
   /** Returns the latest epoch at whose beginning records may have been lost; -1: none ever. */
   lossyEpoch(key: string): number {
     return this.#lossyEpochs.get(key) ?? -1
+  }
+
+  /** True if a partition without a leader may wait until an operator gives records up. After a recovery it waits for each lost disk. */
+  mayNeedOperator(key: string): boolean {
+    const forgotten = this.#forgotten.get(key)
+    if (forgotten !== undefined) return forgotten.length === 0 || this.#hasLostDisk
+    return (this.#trusted.get(key) ?? []).length === 0
   }
 
   /** Notes a process that begins. The next process may go on with the same incarnation. */
@@ -127,8 +138,12 @@ export class Trust {
   }
 
   #distrust(brokerId: number, keys = [...this.#trusted.keys()]): void {
-    for (const key of keys)
+    for (const key of keys) {
+      this.#hasLostDisk = true
       this.#trusted.set(key, this.#trusted.get(key)?.filter(id => id !== brokerId) ?? [])
+      const forgotten = this.#forgotten.get(key)?.filter(id => id !== brokerId)
+      if (forgotten !== undefined) this.#forgotten.set(key, forgotten)
+    }
   }
 
   /** Checks a partition as the command has left it. `before` is null for a new partition. */
@@ -144,6 +159,7 @@ export class Trust {
 
     // Recovered metadata trusts no replica.
     if (command.type === 'RaiseLeaderEpochsCommand' && (now.isr | now.elr) === 0) {
+      this.#forgotten.set(key, this.#forgotten.get(key) ?? this.#trusted.get(key) ?? [])
       this.#trusted.delete(key)
       this.#missing.delete(key)
     }
@@ -170,14 +186,19 @@ export class Trust {
           'B12',
           `${command.type} has ${leader} lead ${nameOf(image, now)}, whose last copy is missing`,
         )
-      if (this.#committing.has(key)) {
+      const holders = this.#forgotten.get(key) ?? []
+      const mustHaveAll = holders.includes(leader) || (holders.length > 0 && !forced)
+      if (this.#committing.has(key) && !mustHaveAll) {
         this.#lossyEpochs.set(key, leaderEpoch)
         this.#lossy(`${leader} comes to lead ${nameOf(image, now)} in epoch ${leaderEpoch}`)
       }
       trusted = [leader]
     }
 
-    if (leader !== null) this.#missing.delete(key)
+    if (leader !== null) {
+      this.#missing.delete(key)
+      this.#forgotten.delete(key)
+    }
     if (isr.length >= least) this.#committing.add(key)
     const known = isr.length >= least ? isr : [...new Set([...trusted, ...isr])]
     this.#trusted.set(key, known)
