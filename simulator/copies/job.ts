@@ -40,6 +40,8 @@ export class Job {
   readonly #plan: JobPlan
   readonly #machine: BrokerMachine
   readonly #user: KafkaClient
+  /** Topics whose deleted keys may live on in the copy, as a command has said. */
+  readonly #warnedOf = new Set<string>()
   #skipsLost = false
   #skipsDamaged = false
   /** True: a topic may be open, so nothing more can be copied. */
@@ -167,6 +169,7 @@ export class Job {
   #told(note: string): void {
     this.#note(note)
     checkMessage(note, [LEDGER, TABLE])
+    if (note.includes('may live on in the copy')) this.#warnedOf.add(note.slice(0, note.indexOf(':')))
     if (note.includes('are written again')) this.#run.coverage.add('backupsMended')
     if (note.includes('goes on without')) this.#run.coverage.add('copiesSkippedLost')
   }
@@ -200,6 +203,7 @@ export class Job {
         isCompacted: this.#copying.isCompacted(place.topic),
         sourceStart: truth.start(place),
         skipsLost: this.#skipsLost || this.#skipsDamaged,
+        mayLackTombstones: this.#warnedOf.has(place.topic),
       })
     for (const groupId of GROUPS)
       for (const place of this.#places.filter(({ topic }) => topic === LEDGER)) {

@@ -173,9 +173,7 @@ export class LogInvariants {
 
     const passed = records.slice(real!.start, found === null ? end : baseOffsetOf(found))
     const missed = passed.find(record => (record.time ?? -1) >= time)
-    const isCompacted = real!.compaction.end > 0 || this.#compacted.has(log.key)
-    if (missed !== undefined && !isCompacted)
-      wrong('P19', log, `misses ${show(missed)} in a search for time ${time}`)
+    if (missed !== undefined) wrong('P19', log, `misses ${show(missed)} in a search for time ${time}`)
   }
 
   /** A follower that is far behind may begin anew, or go back to where a compacted batch of its leader begins. So may one that has lost records. */

@@ -14,6 +14,8 @@ export type CopiedPartition = {
   readonly sourceStart: number
   /** True: the user has allowed the copy to go on without deleted records. */
   readonly skipsLost: boolean
+  /** True: a command has warned that deleted keys of this topic may live on in the copy. */
+  readonly mayLackTombstones: boolean
 }
 
 /** Checks what `dmq copy` promises of a partition when it exits with 0. */
@@ -25,6 +27,7 @@ export function checkCopy({
   isCompacted,
   sourceStart,
   skipsLost,
+  mayLackTombstones,
 }: CopiedPartition): void {
   if (copy.length < goal) violated('C1', `${name} ends at ${copy.length}, and its source had ${goal} offsets`)
   const first = copy.findIndex(record => record !== DELETED)
@@ -44,7 +47,8 @@ export function checkCopy({
     } else if (counts && offset < goal) {
       const isTrimmed = offset < sourceStart && (skipsLost || first < 0 || offset < first)
       // A tombstone may be removed before it is read. The copy can only warn of that.
-      const isSuperseded = isCompacted && (newerKeys.has(original.key) || original.value === '')
+      const isWarnedOf = original.value === '' && mayLackTombstones
+      const isSuperseded = isCompacted && (newerKeys.has(original.key) || isWarnedOf)
       if (!isTrimmed && !isSuperseded)
         violated('C1', `${name} lacks ${show(original)} at ${offset}, and has no newer record of its key`)
     }
