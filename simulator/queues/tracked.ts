@@ -14,12 +14,12 @@ import { TRACKED, TRACKED_LETTERS } from './plan.ts'
 import type { QueuesRun } from './run.ts'
 import { REPEAT, TrackedOperator } from './tracked-operator.ts'
 
-const WORKERS = 5
+const WORKERS = 3
 const LOCK_MS = 2_000
 /** The first is shorter than a node's own patience, so that repeats meet requests that are still under way. */
 const TIMEOUTS_MS = [1_500, 8_000]
 /** Faults leave few moments in which a job gets anywhere. So after them all go on for this long, and much faster. */
-const BUSY_MS = 6_000
+const BUSY_MS = 4_000
 const DRAIN_MS = 240_000
 /** Longer than the moment in which the window of priorities counts begins. */
 const QUIET_MS = 400
@@ -74,7 +74,7 @@ export class Tracked {
         !this.#isEnding;
         await run.sleep(this.#chance.exponential(this.#phase === 'busy' ? 250 : 700))
       )
-        await step.call(this, client)
+        if (!run.isAtPeace || this.#phase === 'busy') await step.call(this, client)
     })
     const loops = [...Array(WORKERS).fill(this.#runJobs), this.#follow].map(
       async (step: (name: string) => Promise<unknown>) => {
