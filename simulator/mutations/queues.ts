@@ -135,7 +135,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a new leader of a schedule forgets the batches that were on their way',
     'storage-node/delivery/schedule/schedule-leader.ts',
-    'this.pending.load(offset, record)',
+    'loadBatch(this.pending, offset, record)',
     'void offset',
   ),
   mutation(

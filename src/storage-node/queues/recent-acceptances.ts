@@ -1,4 +1,5 @@
 import { assert } from '../../shared/base/assert.ts'
+import { lowerBound } from '../../shared/base/lower-bound.ts'
 
 export const ACCEPTED_RANGES_MAX = 10_000
 /** The memory of one. */
@@ -56,12 +57,6 @@ export class RecentAcceptances {
 
   /** Returns the index of the first range whose end is not before `end`. */
   #firstReaching(end: number): number {
-    let [low, high] = [0, this.#ranges.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#ranges[middle]!.end < end) low = middle + 1
-      else high = middle
-    }
-    return low
+    return lowerBound(this.#ranges.length, i => this.#ranges[i]!.end < end)
   }
 }

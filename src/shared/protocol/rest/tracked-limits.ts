@@ -1,5 +1,7 @@
 // It stands apart from the schemas, so that a worker loads no schema library.
 
+import { FAILURE_LIMITS } from '../../base/failure-limits.ts'
+
 export const TRACKED_STATES = ['delayed', 'prioritized', 'waiting', 'active', 'completed', 'failed'] as const
 export type TrackedState = (typeof TRACKED_STATES)[number]
 
@@ -14,9 +16,7 @@ export const TRACKED_LIMITS = {
   progressLength: 16 * 1024,
   fieldsLength: 64 * 1024,
   noteLength: 128 * 1024,
-  /** Of the last failures, and of the reason of each. */
-  failures: 10,
-  reasonLength: 4_096,
+  ...FAILURE_LIMITS,
   logLines: 1_000,
   logLength: 256 * 1024,
 } as const

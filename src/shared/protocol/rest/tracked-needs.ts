@@ -15,7 +15,8 @@ export function needsOfChanges(access: Access, queue: string, body: Unchecked['b
   const kinds = new Set<Kind>(
     all.length === 0 ? ['manage'] : all.map(([name, given]) => kindOfChange(name, fieldsOf(given))),
   )
-  const [read, write] = [onTopic('READ', scheduleNameOf(queue)), onTopic('WRITE', scheduleNameOf(queue))]
+  const read = onTopic('READ', scheduleNameOf(queue))
+  const write = onTopic('WRITE', scheduleNameOf(queue))
   const needs: Record<Kind, () => Need[]> = {
     send: () => [write],
     work: () => [onGroup('READ', queue), onTopic('READ', queue)],

@@ -2,9 +2,10 @@ import { after, type Soon } from '../../../shared/base/soon.ts'
 import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { type JobList, type Keep, type Status, sortKeyOf } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
-import type { Moment, NewEvent } from '../../queues/tracked/step.ts'
+import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
 import { type Counters, runOf } from './counters.ts'
 import { keyOf, type Placing, rowRecord, tombstone } from './keys.ts'
@@ -18,6 +19,7 @@ const BYTES_USUAL = 900_000
 const RESERVED_BYTES = 2_048
 const ROW_OVERHEAD = RECORD_OVERHEAD + 96
 
+export type NewEvent = Omit<JobEvent, 'cursor' | 'at'>
 export type StoredEvents = { readonly at: number; readonly events: readonly NewEvent[] }
 export type StoredNote = {
   readonly name: string

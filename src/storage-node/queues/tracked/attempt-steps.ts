@@ -1,13 +1,12 @@
 // The steps with which an attempt at a tracked job begins and ends.
 
 import { assert } from '../../../shared/base/assert.ts'
-import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
-import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { backoffMs } from '../backoff.ts'
 import { REASON_LENGTH_MAX } from '../share-partition.ts'
 import { type Claim, isAt, isAttempt, tokenOf, type Verdict } from './attempt.ts'
-import { type Active, isInQueue, type Queued, type Status, stateOf } from './status.ts'
+import { type Active, isInQueue, type Keep, type Queued, type Status, stateOf } from './status.ts'
 import {
+  type FollowUp,
   finished,
   inQueue,
   type Moment,
@@ -20,8 +19,18 @@ import {
 
 export type Begin = { readonly type: 'begin'; readonly claim: Claim; readonly worker: string }
 
-export type End = Omit<ChangeOf<'end'>, 'id' | 'lock' | 'fields'> & {
+export type End = {
   readonly type: 'end'
+  /** `released`: it has failed, and is retried if it has attempts left. `retried`: in any case. `postponed`: that uses no attempt. */
+  readonly outcome: 'completed' | 'failed' | 'released' | 'retried' | 'postponed'
+  readonly result?: string
+  readonly reason?: string
+  readonly delayMs?: number
+  readonly deliverAt?: number
+  readonly keep?: Keep
+  readonly hasNoLetter?: boolean
+  /** True if no handler has seen the job. */
+  readonly wasUnseen?: boolean
   /** True if a job with a more urgent priority waits. */
   readonly isOvertaken: boolean
 }

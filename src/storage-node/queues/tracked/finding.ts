@@ -1,5 +1,7 @@
-import type { RunFate } from '../../../shared/protocol/peers/job-codes.ts'
 import type { Active, Queued } from './status.ts'
+
+/** What the queue says of a record. */
+type RunFate = 'unknown' | 'waiting' | 'running' | 'finished' | 'dead' | 'lost' | 'accepted'
 
 /**
  * How the queue differs from the status of a job. `accepted`: by a share consumer. `waiting`: no worker holds it.

@@ -1,11 +1,9 @@
 // One step in the life of a tracked job, and the parts of which `life.ts` builds them.
 
 import { assert } from '../../../shared/base/assert.ts'
+import { FAILURE_LIMITS } from '../../../shared/base/failure-limits.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
-import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import { type Position, tokenOf } from './attempt.ts'
+import { type Position, tokenOf, type Verdict } from './attempt.ts'
 import {
   type Delayed,
   type Finished,
@@ -14,12 +12,27 @@ import {
   isUnsent,
   type Keep,
   type Queued,
+  type State,
   type Status,
   stateOf,
   type Unsent,
 } from './status.ts'
 
-export type NewEvent = Omit<JobEvent, 'cursor' | 'at'>
+export type LifeEvent = {
+  readonly event: string
+  readonly id: string
+  readonly from?: State
+  readonly dueAt?: number
+  readonly result?: string
+  readonly reason?: string
+  readonly attempts?: number
+  readonly attemptsMax?: number
+}
+
+/** What becomes of a record: it is removed, or the attempt that holds it ends. */
+export type FollowUp =
+  | (Position & { readonly type: 'remove' })
+  | (Position & Verdict & { readonly stateEpoch: number; readonly lock: number; readonly reason?: string })
 
 /** All that a step may know beside its job. `sequence` and `run` are unused so far. */
 export type Moment = {
@@ -33,7 +46,7 @@ export type Step = {
   readonly status: Status
   /** False: the job is deleted with all its records. */
   readonly isKept: boolean
-  readonly events: readonly NewEvent[]
+  readonly events: readonly LifeEvent[]
   /** What the queue has to hear once the step is committed. */
   readonly followUps: readonly FollowUp[]
   /** A run that counts no more, and may be on its way to the queue. */
@@ -89,9 +102,9 @@ export function withFailure<Job extends Status>(status: Job, reason: string, now
   const failure = {
     at: now,
     worker: status.worker ?? null,
-    reason: reason.slice(0, TRACKED_LIMITS.reasonLength).toWellFormed(),
+    reason: reason.slice(0, FAILURE_LIMITS.reasonLength).toWellFormed(),
   }
-  return { ...status, failures: [...(status.failures ?? []).slice(1 - TRACKED_LIMITS.failures), failure] }
+  return { ...status, failures: [...(status.failures ?? []).slice(1 - FAILURE_LIMITS.failures), failure] }
 }
 
 /** `keep` left out: as the job was sent. */

@@ -132,7 +132,15 @@ test('the verdict counts the groups that lag', () => {
 })
 
 test('dead jobs are a finding, behind those of a queue that stands still', () => {
-  const calm = { isPaused: false, oldestAvailableMs: 0, letterFault: null, schedule: null, dead: 0 }
+  const calm = {
+    isPaused: false,
+    oldestAvailableMs: 0,
+    letterFault: null,
+    schedule: null,
+    dead: 0,
+    topics: [],
+    letterTopic: null,
+  }
   const withQueues = (...queues: object[]) =>
     explained(cluster(), { round: { ...NO_ROUND, queues: queues.map(queue => ({ ...calm, ...queue })) } })
   assert.equal(withQueues({ name: 'fine' }, { name: 'unknown', dead: null }).state, 'SERVED')
