@@ -325,6 +325,24 @@ describe("an operator's command changes queue, status and dead letter alike", ()
     assert.deepEqual(await deadOf(queue), [])
   })
 
+  test('a retry or removal of a failed job leaves the job that has its position in a new topic', async () => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    await rejectAll(queue, 'retried', 'removed')
+    await it.scene.untilDead('mails', 2)
+    await it.cluster.dmq('queue', 'delete', 'mails', '--keep-topics', '--yes')
+    await it.cluster.dmq('topic', 'delete', 'mails')
+    await it.cluster.dmq('queue', 'create', 'mails', '--partitions', '1')
+    await it.scene.send('mails', [{ value: '"first"' }, { value: '"second"' }])
+    await queue.retry('retried')
+    await queue.remove('removed')
+    await until('the retry is sent', async () => (await it.scene.describe('mails')).tracked?.unsent === 0)
+    assert.deepEqual(
+      (await it.scene.jobs('mails')).map(({ offset }) => offset),
+      [0, 1, 2],
+    )
+  })
+
   for (const [state, every] of [
     ['delayed', { pattern: '0 0 1 1 *' }],
     ['waiting', { every: HOUR_MS }],

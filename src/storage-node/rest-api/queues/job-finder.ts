@@ -7,6 +7,7 @@ import type { FindJobQuery, FoundJob, FoundJobs } from '../../../shared/protocol
 import type { JobView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { shownRecord } from '../../delivery/operators/shown-record.ts'
+import { idBeside } from '../../queues/tracked/status.ts'
 import { notServed } from '../endpoints/schedules.ts'
 import type { RecordAccess } from '../record-access.ts'
 import { type Range, rangesFrom } from '../records/records-from.ts'
@@ -86,16 +87,36 @@ export class JobFinder {
     return { ...found, letters: dead?.letters ?? [] }
   }
 
+  /**
+   * Resolves with whether the queue has yet to finish the record of a tracked job. A status outlives its record, so its position may be
+   * that of another job: the topic was created again, or an unclean election has cut it.
+   */
+  async isUnfinishedRecordOf(id: string, partition: number, offset: number): Promise<boolean> {
+    const { queue, topic } = this.#topics
+    const state = (await this.#records.jobs.queues.unfinished(queue, topic.name))[partition]
+    if (state === undefined || !isUnfinished(state, offset)) return false
+    // Its record may be in a bucket that does not answer, and that may be why its letter is late.
+    if ((await this.#unfinishedAt(partition, offset, undefined))?.job.state === 'dying') return true
+    const record = await this.#recordAt(partition, offset)
+    if (record === undefined) return false
+    const own = jobIdOf(record.headers, record)
+    return id === own || id === idBeside(own, record)
+  }
+
   /** Finds the dead letters of a job. Unlike {@link find} it does not read its record, which may be in a bucket that does not answer. */
   async lettersAt(partition: number, offset: number): Promise<Found | undefined> {
     const isMeant = (letter: Letter): boolean => letter.partition === partition && letter.offset === offset
     return (await this.#dead(isMeant, undefined, 1))[0]
   }
 
-  async #at(partition: number, offset: number, before: string | undefined): Promise<Found[]> {
+  async #recordAt(partition: number, offset: number): Promise<TopicRecord | undefined> {
     const [whole] = await this.#wholeRanges([partition])
     const range = { partition, start: Math.max(offset, whole!.start), end: Math.min(offset + 1, whole!.end) }
-    const [record] = await this.#search([range], () => true, 1)
+    return (await this.#search([range], () => true, 1))[0]
+  }
+
+  async #at(partition: number, offset: number, before: string | undefined): Promise<Found[]> {
+    const record = await this.#recordAt(partition, offset)
     const unfinished = await this.#unfinishedAt(partition, offset, record)
     if (unfinished !== null) return [unfinished]
     const isMeant = (letter: Letter): boolean => letter.partition === partition && letter.offset === offset

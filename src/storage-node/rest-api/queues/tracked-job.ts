@@ -91,13 +91,16 @@ export async function actOnTracked(
 async function lettersOf(
   context: StorageContext,
   topics: QueueTopics,
-  { partition, offset }: FoundJob,
+  { status, partition, offset }: FoundJob,
 ): Promise<Found | undefined> {
   if (partition === null || offset === null) return undefined
   const { topic, queue } = topics
-  const [result] = await context.jobs.leaders.change(queue, 'remove', [
-    { topicId: topic.id, partition, offset },
-  ])
-  if (result === UNKNOWN) throw statusesNotServed(topic, 'COMMIT_TIMEOUT')
-  return new JobFinder(context, topics).lettersAt(partition, offset)
+  const finder = new JobFinder(context, topics)
+  if (await finder.isUnfinishedRecordOf(status!.id, partition, offset)) {
+    const [result] = await context.jobs.leaders.change(queue, 'remove', [
+      { topicId: topic.id, partition, offset },
+    ])
+    if (result === UNKNOWN) throw statusesNotServed(topic, 'COMMIT_TIMEOUT')
+  }
+  return finder.lettersAt(partition, offset)
 }
