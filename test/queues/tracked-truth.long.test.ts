@@ -13,6 +13,7 @@ import { workShared } from '../../harness/kafka/share-worker.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { LetterStatuses } from '../../src/storage-node/rest-api/queues/letter-statuses.ts'
 import { Application } from '../bullmq/application.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
 import { DeliveryScene } from './delivery-scene.ts'
@@ -304,6 +305,25 @@ describe("an operator's command changes queue, status and dead letter alike", ()
       ],
       [0, 1, 'delayed', null, []],
     )
+  })
+
+  test('a job whose status expires during a redrive keeps its dead letter', async t => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { track: true })
+    await rejectAll(queue, 'expired', 'kept')
+    await it.scene.untilDead('mails', 2)
+    const { judge } = LetterStatuses.prototype
+    const judging = t.mock.method(LetterStatuses.prototype, 'judge', async function (this: any, all: any) {
+      const judged = await judge.call(this, all)
+      if ([...judged.failed.values()].includes('expired'))
+        await it.trackedOf('mails').change({ changes: [{ remove: { id: 'expired', isSilent: true } }] })
+      return judged
+    })
+    const { reopened } = await it.scene.write('POST', '/queues/mails/redrive', {})
+    assert.deepEqual([reopened, await deadOf(queue)], [1, ['expired']])
+    judging.mock.restore()
+    await it.cluster.dmq('queue', 'redrive', 'mails')
+    assert.deepEqual(await runAll(queue, ['expired', 'kept']), ['expired', 'kept'])
   })
 
   test('a retry before the queue has heard of the failure leaves no dead letter', async () => {

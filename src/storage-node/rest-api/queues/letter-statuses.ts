@@ -47,8 +47,9 @@ export class LetterStatuses {
     return judged
   }
 
-  /** A job that somebody else has retried or removed meanwhile counts as changed. */
-  async change(ids: readonly string[], action: 'retry' | 'remove'): Promise<void> {
+  /** Resolves with the ids that were refused, or have no status any more. A job that somebody else has retried counts as changed. */
+  async change(ids: readonly string[], action: 'retry' | 'remove'): Promise<Set<string>> {
+    const unchanged = new Set(ids)
     const schedule = statusesOf(this.#records.broker.clusterView.image, this.#queue)
     let changes = ids.map(
       (id): Change =>
@@ -57,8 +58,12 @@ export class LetterStatuses {
     while (schedule !== null && changes.length > 0) {
       const changed = await this.#records.jobs.tracked.change(schedule, this.#queue, { changes }, true)
       if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+      for (const [i, { error }] of changed.results.entries())
+        if (error === undefined || error.code === 'WRONG_JOB_STATE')
+          unchanged.delete(ids[ids.length - changes.length + i]!)
       changes = changes.slice(changed.results.length)
     }
+    return unchanged
   }
 }
 

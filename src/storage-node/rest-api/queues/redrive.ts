@@ -164,11 +164,13 @@ export class Redrive {
       this.#done.stalled = 'unique jobs cannot take their ids again: the schedule has no leader, or no room'
 
     const withIds = meant.filter((_, i) => results[i] === 'stored')
-    const tracked = withIds.filter(job => failed.has(job))
-    await this.#statuses.change(
-      tracked.map(job => failed.get(job)!),
+    const unchanged = await this.#statuses.change(
+      withIds.flatMap(job => failed.get(job) ?? []),
       'retry',
     )
+    // A status may have expired since it was read. Then the letter is all that is left of its job, and stays for the next redrive.
+    const stays = (job: Taken): boolean => failed.has(job) && unchanged.has(failed.get(job)!)
+    const tracked = withIds.filter(job => failed.has(job) && !stays(job))
     this.#done.reopened += tracked.length
     const { revived, undecided } = await this.#bringBack(withIds.filter(job => !failed.has(job)))
     const decided = withIds.filter(job => !undecided.has(job))
