@@ -433,3 +433,19 @@ test("another queue's backlog takes completed jobs, and no failed ones; the log 
   )
   assert.match(it.cluster.nodes.logs.all.join('\n'), /the queue payouts has dropped 1 completed job early/)
 })
+
+test('an eviction ends at a job whose removal does not fit into a write, and does not count it', async () => {
+  await using it = await start()
+  const queue = await it.connection.createQueue<string>('mails', { track: true })
+  const id = '€'.repeat(500)
+  await queue.sendMany(jobsOf(id))
+  await runAll(queue, [id])
+  const tracked = it.trackedOf('mails')
+  for (let i = 0; i < 10; i++)
+    await tracked.change({ changes: Array(80).fill({ log: { id, line: 'line' } }) })
+  await it.scene.advance(HOUR_MS / 30)
+  // Without a limit, a loop that makes no progress would never let this test fail.
+  let rounds = 0
+  const dropped = await tracked.evict('completed', 1, () => ++rounds < 100)
+  assert.equal(dropped, (await queue.status(id)) === null ? 1 : 0)
+})

@@ -27,11 +27,17 @@ export async function trim(
   const wanted = Math.max(table.count(list) - count, tooOld)
   const going = wanted <= 0 || keptMs === 0 ? wanted : Math.min(wanted, table.countUpTo(list, now - keptMs))
   if (going <= 0) return 0
-  await store.writeEach(table.slice(list, 0, Math.min(going, AT_ONCE)), async (transaction, row) => {
-    const status = isCurrent(store, row) ? await transaction.statusAt(row) : undefined
-    if (status !== undefined) await forget(transaction, status)
-  })
-  return Math.min(going, AT_ONCE)
+  // One whose removal fits into no write stays. If it counted, the callers would try it for ever.
+  let gone = 0
+  await store.writeEach(
+    table.slice(list, 0, Math.min(going, AT_ONCE)),
+    async (transaction, row) => {
+      const status = isCurrent(store, row) ? await transaction.statusAt(row) : undefined
+      if (status !== undefined) await forget(transaction, status)
+    },
+    () => (gone += 1),
+  )
+  return gone
 }
 
 function isCurrent({ table }: Store, { id, offset }: Row): boolean {
