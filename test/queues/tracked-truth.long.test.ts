@@ -47,6 +47,8 @@ const inTopic = (queue: Queue<any>, count: number) =>
     `${count} jobs are in the topic`,
     async () => (await queue.jobs({ state: 'available' })).length === count,
   )
+const positionOf = async (it: Awaited<ReturnType<typeof start>>, id: string) =>
+  (await it.trackedOf('mails').read({ ids: [id] })).jobs[0]?.position
 const deadOf = async (queue: Queue<any>) =>
   (await Array.fromAsync(queue.deadJobs())).map(({ id }) => id).sort()
 
@@ -158,6 +160,28 @@ describe('a job whose record is gone runs again', () => {
     assert.match(metrics, /^dmq_schedule_repaired_jobs_total\{.*\} 2$/m)
   })
 
+  test('but not if it is removed while its record is looked for', async t => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    await queue.sendMany(jobsOf('removed', 'kept'))
+    await inTopic(queue, 2)
+    const tracked = it.trackedOf('mails')
+    const writeEach = tracked.store.writeEach.bind(tracked.store)
+    t.mock.method(tracked.store, 'writeEach', async (items: any[], work: any, done: any) => {
+      if (items.some(item => item?.finding === 'gone'))
+        await tracked.change({ changes: [{ remove: { id: 'removed' } }] })
+      return writeEach(items, work, done)
+    })
+    const { jobs, broker } = it.cluster.nodes.running[0]!
+    const topicId = broker.clusterView.image.topic('mails')!.id
+    await jobs.leaders.change(
+      'mails',
+      'remove',
+      [0, 1].map(offset => ({ topicId, partition: 0, offset })),
+    )
+    assert.deepEqual([await runAll(queue, ['kept']), await queue.status('removed')], [['kept'], null])
+  })
+
   test('after its queue was deleted, and created again at the end of its topic', async () => {
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', { track: true })
@@ -250,6 +274,45 @@ describe('share consumers', () => {
     assert.deepEqual(
       [await queue.result('accepted'), it.trackedOf('mails').reconciler.repairs],
       [undefined, 0],
+    )
+  })
+
+  test('the acceptance of another record at its position does not complete a job', async t => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    await queue.sendMany(jobsOf('a'))
+    await until('the run is sent', () => positionOf(it, 'a'))
+    const check = t.mock.method(it.trackedOf('mails').reconciler, 'check', async () => ({
+      ended: 0,
+      unknown: 0,
+    }))
+    await it.cluster.dmq('queue', 'delete', 'mails', '--keep-topics', '--yes')
+    await it.cluster.dmq('topic', 'delete', 'mails')
+    await it.cluster.dmq('queue', 'create', 'mails', '--partitions', '1')
+    await it.scene.send('mails', [{ value: '"other"' }])
+    const stop = new AbortController()
+    const working = consume(it.cluster, stop.signal, () => {})
+    await until('the queue is empty', async () => (await it.scene.describe('mails')).partitions[0]!.lag === 0)
+    stop.abort()
+    await working
+    check.mock.restore()
+    assert.deepEqual(await runAll(queue, ['a']), ['a'])
+  })
+
+  test('at level 19 no job is taken back once one has used the queue, since it could pass for accepted', async () => {
+    await using it = await start(19)
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    await queue.sendMany(jobsOf('accepted'))
+    const stop = new AbortController()
+    const working = consume(it.cluster, stop.signal, () => {})
+    await queue.result('accepted')
+    stop.abort()
+    await working
+    await queue.send('slow', { id: 'slow', priority: 9 })
+    const position = await until('the run is sent', () => positionOf(it, 'slow'))
+    assert.deepEqual(
+      [await it.trackedOf('mails').reconciler.recall(), await positionOf(it, 'slow')],
+      [false, position],
     )
   })
 
