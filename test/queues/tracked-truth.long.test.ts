@@ -182,6 +182,24 @@ describe('a job whose record is gone runs again', () => {
     assert.deepEqual([await runAll(queue, ['kept']), await queue.status('removed')], [['kept'], null])
   })
 
+  test('and its new record is looked at next, however many jobs are ahead of it', async t => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    await queue.sendMany(jobsOf('a'))
+    const { reconciler } = it.trackedOf('mails')
+    const check = reconciler.check.bind(reconciler)
+    t.mock.method(reconciler, 'check', async () => ({ ended: 0, unknown: 0 }))
+    await queue.sendMany(jobsOf(...Array.from({ length: 800 }, (_, i) => `other ${i}`)))
+    const { jobs, broker } = it.cluster.nodes.running[0]!
+    const topicId = broker.clusterView.image.topic('mails')!.id
+    for (const repairs of [1, 2]) {
+      await until('all are sent', async () => (await it.scene.describe('mails')).tracked?.unsent === 0)
+      await jobs.leaders.change('mails', 'remove', [{ topicId, ...(await positionOf(it, 'a'))! }])
+      await check()
+      assert.equal(reconciler.repairs, repairs)
+    }
+  })
+
   test('after its queue was deleted, and created again at the end of its topic', async () => {
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', { track: true })
