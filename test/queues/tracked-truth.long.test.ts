@@ -13,6 +13,7 @@ import { workShared } from '../../harness/kafka/share-worker.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { LeaderClient } from '../../src/storage-node/kafka-api/leader-client.ts'
 import { LetterStatuses } from '../../src/storage-node/rest-api/queues/letter-statuses.ts'
 import { Application } from '../bullmq/application.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
@@ -423,6 +424,34 @@ describe("an operator's command changes queue, status and dead letter alike", ()
     await it.cluster.nodes.running[0]!.jobs.tracked.followUp('mails', followUps)
     assert.deepEqual(await runAll(queue, ['a']), ['a'])
     await it.scene.drained('mails')
+    assert.deepEqual(await deadOf(queue), [])
+  })
+
+  test('a retry while the dead letter is being written takes that letter too', async t => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const { append } = LeaderClient.prototype
+    const [begun, goOn, written] = [0, 1, 2].map(() => Promise.withResolvers<void>())
+    t.mock.method(
+      LeaderClient.prototype,
+      'append',
+      async function (this: LeaderClient, ...given: Parameters<typeof append>) {
+        if (given[0] !== 'dlq.mails') return append.apply(this, given)
+        begun!.resolve()
+        await goOn!.promise
+        return append.apply(this, given).finally(written!.resolve)
+      },
+    )
+    await rejectAll(queue, 'a')
+    await begun!.promise
+    const retrying = queue.retry('a')
+    await until('its record is finished', async () =>
+      (await it.scene.jobs('mails')).every(({ offset }) => offset > 0),
+    )
+    // A retry that does not wait for the letter has ended before these.
+    await Promise.race([retrying, deadOf(queue).then(() => deadOf(queue))])
+    goOn!.resolve()
+    await Promise.all([retrying, written!.promise])
     assert.deepEqual(await deadOf(queue), [])
   })
 
