@@ -28,6 +28,7 @@ export class TrackedOperator {
   readonly #run: QueuesRun
   readonly #chance: Chance
   readonly #judge: TrackedInvariants
+  #tracksAll = false
   #repeats = false
 
   constructor(run: QueuesRun, chance: Chance, judge: TrackedInvariants) {
@@ -37,8 +38,12 @@ export class TrackedOperator {
   }
 
   async act(): Promise<void> {
+    // It is refused until an upgrade has raised the level.
+    const configs = { group: TRACKED, config: { 'dmq.share.tracked': 'true' } }
+    this.#tracksAll ||= (await this.#run.operator.ask('PATCH', '/configs', configs))?.status === 200
     const repeat = { name: REPEAT, overlap: 'skip', every: 1_000, value: REPEAT }
-    this.#repeats ||= (await this.#ask('PUT', `schedules/${SCHEDULE}/repeats`, repeat)) !== null
+    if (this.#tracksAll)
+      this.#repeats ||= (await this.#ask('PUT', `schedules/${SCHEDULE}/repeats`, repeat)) !== null
     const purges =
       this.#run.queuePlan.purgesTracked && this.#chance.happens(0.4) ? [this.#purge, this.#reset] : []
     await this.#chance.pick([this.#remove, this.#retry, this.#redrive, ...purges]).call(this)

@@ -30,7 +30,6 @@ export const TRACKED_CONFIG = {
   'share.record.lock.duration.ms': `${LOCK_MS}`,
   'share.release.backoff.mode': 'fixed',
   'share.release.backoff.ms': '300',
-  'dmq.share.tracked': 'true',
   'errors.deadletterqueue.topic.name': TRACKED_LETTERS,
   'errors.deadletterqueue.copy.record.enable': 'true',
 }
