@@ -14,6 +14,7 @@ import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
 import { LeaderClient } from '../../src/storage-node/kafka-api/leader-client.ts'
+import { DEATHS_MAX } from '../../src/storage-node/queues/recent-deaths.ts'
 import { LetterStatuses } from '../../src/storage-node/rest-api/queues/letter-statuses.ts'
 import { Application } from '../bullmq/application.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
@@ -183,24 +184,6 @@ describe('a job whose record is gone runs again', () => {
     assert.deepEqual([await runAll(queue, ['kept']), await queue.status('removed')], [['kept'], null])
   })
 
-  test('and its new record is looked at next, however many jobs are ahead of it', async t => {
-    await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
-    await queue.sendMany(jobsOf('a'))
-    const { reconciler } = it.trackedOf('mails')
-    const check = reconciler.check.bind(reconciler)
-    t.mock.method(reconciler, 'check', async () => ({ ended: 0, unknown: 0 }))
-    await queue.sendMany(jobsOf(...Array.from({ length: 800 }, (_, i) => `other ${i}`)))
-    const { jobs, broker } = it.cluster.nodes.running[0]!
-    const topicId = broker.clusterView.image.topic('mails')!.id
-    for (const repairs of [1, 2]) {
-      await until('all are sent', async () => (await it.scene.describe('mails')).tracked?.unsent === 0)
-      await jobs.leaders.change('mails', 'remove', [{ topicId, ...(await positionOf(it, 'a'))! }])
-      await check()
-      assert.equal(reconciler.repairs, repairs)
-    }
-  })
-
   test('after its queue was deleted, and created again at the end of its topic', async () => {
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', { track: true })
@@ -269,6 +252,31 @@ describe('share consumers', () => {
     await it.scene.bounce(1, ['mails', 'mails.scheduled'])
     assert.equal(await queue.result('accepted'), undefined)
     assert.deepEqual(await runAll(queue, ['dropped']), ['dropped'])
+  })
+
+  test('more rejections than a partition remembers deaths fail their jobs, and repeat none', async () => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const count = DEATHS_MAX + 200
+    await queue.sendMany(jobsOf(...Array.from({ length: count }, (_, i) => `${i}`)))
+    await until('all are sent', async () => (await it.scene.describe('mails')).tracked?.unsent === 0)
+    it.trackedOf('mails').stop()
+    const stop = new AbortController()
+    const working = workShared({
+      ports: it.cluster.kafkaPorts,
+      group: 'mails',
+      topic: 'mails',
+      maxRecords: 500,
+      signal: stop.signal,
+      judge: records => records.map(record => ({ ...record, type: 'reject' })),
+      confirmed() {},
+    })
+    await it.scene.untilDead('mails', count)
+    stop.abort()
+    await working
+    await it.scene.bounce(1, ['mails', 'mails.scheduled'])
+    assert.equal((await failureOf(queue.result('0'))).code, 'JOB_FAILED')
+    assert.equal(it.trackedOf('mails').reconciler.repairs, 0)
   })
 
   test('at level 19 a dropped record runs again until a share consumer has used the queue', async () => {

@@ -1,7 +1,7 @@
 import type { ClusterRow } from './cluster-row.ts'
 import { type ConfigRule, OTHER_TOPIC } from './config-rule.ts'
 import {
-  ACCEPTANCES_ARE_STORED,
+  CONSUMER_ENDS_ARE_STORED,
   FEATURES,
   JOBS_ARE_TRACKED,
   LATE_ACCEPTANCES_COUNT,
@@ -123,8 +123,8 @@ export type ShareRules = {
   readonly isolatesSuspects: boolean
   /** False below the level at which all nodes know accepted jobs that still run, and remember deaths. */
   readonly countsLateAcceptances: boolean
-  /** What becomes of the offsets that share consumers accept. Below the level that stores them, only their leader has them. */
-  readonly acceptances: 'ignored' | 'remembered' | 'stored'
+  /** What becomes of the offsets that share consumers finish. Below the level that stores them, only their leader has them. */
+  readonly consumerEnds: 'ignored' | 'remembered' | 'stored'
 }
 
 export function shareRulesFrom(
@@ -159,7 +159,7 @@ export function shareRulesFrom(
     copiesRecords: text('errors.deadletterqueue.copy.record.enable') === 'true',
     isolatesSuspects: true,
     countsLateAcceptances: level >= LATE_ACCEPTANCES_COUNT,
-    acceptances: level >= ACCEPTANCES_ARE_STORED ? 'stored' : 'remembered',
+    consumerEnds: level >= CONSUMER_ENDS_ARE_STORED ? 'stored' : 'remembered',
   }
 }
 

@@ -46,7 +46,8 @@ export function acknowledgeRanges(
     }
   for (const [offset, outcome] of held) {
     partition.acknowledge(offset, outcome, now)
-    if (outcome.type === 'accept') partition.noteAcceptance(offset)
+    if (outcome.type === 'accept') partition.noteEnd('accepted', offset)
+    else if (outcome.type !== 'gap' && partition.isFinished(offset)) partition.noteEnd('dead', offset)
   }
   return null
 }

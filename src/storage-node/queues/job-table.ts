@@ -1,10 +1,10 @@
 import { assert } from '../../shared/base/assert.ts'
 import { Heap } from '../../shared/base/heap.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
+import { type ConsumerEnd, ConsumerEnds, type EndsChange } from './consumer-ends.ts'
 import type { AcquiredJob, AvailableJob } from './job.ts'
 import { type Consumer, isHeldBy, type Job, type LockOwner } from './job.ts'
 import { KeyLines } from './key-lines.ts'
-import { type AcceptancesChange, RecentAcceptances } from './recent-acceptances.ts'
 import type { Death } from './recent-deaths.ts'
 import type { Progress, ShareChange, ShareState } from './share-state.ts'
 import type { HeldSuspects, SuspectLimit } from './suspects.ts'
@@ -35,8 +35,8 @@ export class JobTable {
   readonly requests = new Map<string, number>()
   readonly #changed: Set<number>
   readonly #newDeaths: Death[]
-  /** The acceptances that the next change has to store. `all`: also those that are stored already. */
-  #newAcceptances: RecentAcceptances | 'all' | null
+  /** The ends that the next change has to store. `all`: also those that are stored already. */
+  #newEnds: ConsumerEnds | 'all' | null
   readonly #ready = new Heap<number>([], ascending)
   /** By their limits, the highest first. */
   readonly #readySuspects = new Map(SUSPECT_LIMITS.map(limit => [limit, new Heap<number>([], ascending)]))
@@ -60,8 +60,8 @@ export class JobTable {
     this.#lines = new KeyLines(rules.runningPerKey)
     this.#changed = before === undefined ? new Set() : before.#changed
     this.#newDeaths = before === undefined ? [] : before.#newDeaths
-    this.#newAcceptances = before === undefined ? null : before.#newAcceptances
-    if (before?.rules.acceptances === 'remembered') this.#storeAllAcceptances()
+    this.#newEnds = before === undefined ? null : before.#newEnds
+    if (before?.rules.consumerEnds === 'remembered') this.#storeAllEnds()
     this.#stored = before === undefined ? state.progress : before.#stored
 
     // A running job heads the line of its key, even if an earlier one was redriven.
@@ -109,33 +109,28 @@ export class JobTable {
     this.#newDeaths.push(death)
   }
 
-  rememberAcceptance(offset: number): void {
-    if (this.rules.acceptances === 'ignored') return
-    const range = { first: offset, end: offset + 1 }
-    this.state.acceptances.add(range)
-    if (this.rules.acceptances !== 'stored') return
-    this.#newAcceptances ??= new RecentAcceptances()
-    if (this.#newAcceptances !== 'all') this.#newAcceptances.add(range)
+  rememberEnd(end: ConsumerEnd, offset: number): void {
+    if (this.rules.consumerEnds === 'ignored') return
+    this.state.ends.add(end, offset)
+    if (this.rules.consumerEnds !== 'stored') return
+    this.#newEnds ??= new ConsumerEnds()
+    if (this.#newEnds !== 'all') this.#newEnds.add(end, offset)
   }
 
-  /** Forgets the acceptances from an offset on, where the log has other records now. */
-  cutAcceptances(cutAt: number): void {
-    this.#storeAllAcceptances()
-    this.state.acceptances.cut(cutAt)
+  /** Forgets the ends from an offset on, where the log has other records now. */
+  cutEnds(offset: number): void {
+    this.#storeAllEnds()
+    this.state.ends.cut(offset)
   }
 
-  #storeAllAcceptances(): void {
-    if (this.rules.acceptances === 'stored' && this.state.acceptances.size > 0) this.#newAcceptances = 'all'
+  #storeAllEnds(): void {
+    if (this.rules.consumerEnds === 'stored' && this.state.ends.size > 0) this.#newEnds = 'all'
   }
 
-  #takeAcceptances(): AcceptancesChange | undefined {
-    const unstored = this.#newAcceptances
-    this.#newAcceptances = null
-    return unstored === 'all'
-      ? this.state.acceptances.whole()
-      : unstored
-        ? { ...unstored.whole(), isWhole: false }
-        : undefined
+  #takeEnds(): EndsChange | undefined {
+    const unstored = this.#newEnds
+    this.#newEnds = null
+    return unstored === 'all' ? this.state.ends.asChange(true) : unstored?.asChange(false)
   }
 
   /** The entry of a job that is finished during its backoff may come first only after a day. */
@@ -262,14 +257,14 @@ export class JobTable {
   }
 
   get hasChanged(): boolean {
-    return this.#changed.size > 0 || this.state.progress !== this.#stored || this.#newAcceptances !== null
+    return this.#changed.size > 0 || this.state.progress !== this.#stored || this.#newEnds !== null
   }
 
   /** Returns all that has changed since the last call. */
   takeChange(): ShareChange {
-    const acceptances = this.#takeAcceptances()
+    const ends = this.#takeEnds()
     const ofJobs = this.state.changeOf(this.#changed)
-    const change = acceptances === undefined ? ofJobs : { ...ofJobs, acceptances }
+    const change = ends === undefined ? ofJobs : { ...ofJobs, ends }
     this.#changed.clear()
     this.#stored = change.progress
     return this.#newDeaths.length === 0

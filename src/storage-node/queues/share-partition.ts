@@ -2,6 +2,7 @@ import { assert } from '../../shared/base/assert.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { Outcome } from './acknowledgements.ts'
 import { backoffMs } from './backoff.ts'
+import type { ConsumerEnd } from './consumer-ends.ts'
 import {
   type AcquiredJob,
   acquiredJob,
@@ -130,7 +131,7 @@ export class SharePartition {
     this.#committedEnd = Math.min(keptUpTo, next - uncommitted)
     if (keptUpTo < next) {
       for (const offset of this.#offsetsIn(keptUpTo, next)) this.#table.set(offset, null)
-      this.#table.cutAcceptances(keptUpTo)
+      this.#table.cutEnds(keptUpTo)
       // An early lock is cut by a clean election too. The other jobs keep their receipts then, and {@link hasHandedOut} refuses its own.
       const isClean = keptUpTo >= next - uncommitted
       this.#advance({ nextOffset: keptUpTo, stateEpoch: isClean ? stateEpoch : stateEpoch + 1 })
@@ -418,9 +419,9 @@ export class SharePartition {
     else this.#table.set(offset, null)
   }
 
-  /** Notes that a share consumer has accepted a record, for the status that its job may have. */
-  noteAcceptance(offset: number): void {
-    this.#table.rememberAcceptance(offset)
+  /** Notes that a share consumer has finished a record, for the status that its job may have. */
+  noteEnd(end: ConsumerEnd, offset: number): void {
+    this.#table.rememberEnd(end, offset)
   }
 
   #endWithAttempt(offset: number, job: AcquiredJob, cause: FinalCause): void {

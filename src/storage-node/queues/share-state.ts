@@ -1,5 +1,6 @@
+import { ConsumerEnds, type EndsChange } from './consumer-ends.ts'
 import type { Job } from './job.ts'
-import { ACCEPTED_RANGE_BYTES, type AcceptancesChange, RecentAcceptances } from './recent-acceptances.ts'
+import { RANGE_BYTES } from './offset-ranges.ts'
 import type { DeathsChange } from './recent-deaths.ts'
 import { DEATH_BYTES, RecentDeaths } from './recent-deaths.ts'
 
@@ -55,7 +56,7 @@ export type ShareChange = {
   readonly progress: Progress
   readonly ranges: readonly JobRange[]
   readonly deaths?: DeathsChange
-  readonly acceptances?: AcceptancesChange
+  readonly ends?: EndsChange
 }
 
 /** The memory of a job without its texts, and more than it takes in a log. */
@@ -68,7 +69,7 @@ export const JOB_BYTES = 120
 export class ShareState {
   progress: Progress
   readonly deaths = new RecentDeaths()
-  readonly acceptances = new RecentAcceptances()
+  readonly ends = new ConsumerEnds()
   readonly #jobs = new Map<number, Job>()
   readonly #keys = new Map<number, number>()
   #reasonLength = 0
@@ -96,7 +97,7 @@ export class ShareState {
   }
 
   get bytes(): number {
-    const ofEnds = DEATH_BYTES * this.deaths.size + ACCEPTED_RANGE_BYTES * this.acceptances.size
+    const ofEnds = DEATH_BYTES * this.deaths.size + RANGE_BYTES * this.ends.size
     return JOB_BYTES * this.#jobs.size + 2 * this.#reasonLength + ofEnds
   }
 
@@ -118,8 +119,8 @@ export class ShareState {
     else if (this.#keys.size > 0) this.#keys.delete(offset)
   }
 
-  apply({ progress, ranges, deaths, acceptances }: ShareChange): void {
-    if (acceptances !== undefined) this.acceptances.apply(acceptances)
+  apply({ progress, ranges, deaths, ends }: ShareChange): void {
+    if (ends !== undefined) this.ends.apply(ends)
     if (deaths !== undefined) this.deaths.apply(deaths)
     this.progress = progress
     for (const { first, count, job, key } of ranges)
@@ -131,7 +132,7 @@ export class ShareState {
     return {
       ...this.changeOf(this.#jobs.keys()),
       ...(this.deaths.size > 0 && { deaths: this.deaths.changeOf() }),
-      ...(this.acceptances.size > 0 && { acceptances: this.acceptances.whole() }),
+      ...(this.ends.size > 0 && { ends: this.ends.asChange(true) }),
     }
   }
 

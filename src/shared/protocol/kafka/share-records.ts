@@ -22,6 +22,8 @@ const job = {
   firstLock: i64.tagged(0, 0),
 }
 
+const offsetRanges = list(struct({ first: i64, end: i64 }))
+
 export const shareChange = {
   progress: struct({
     stateEpoch: i64,
@@ -43,7 +45,7 @@ export const shareChange = {
   deaths: optional(struct({ forgottenLock: i64, added: list(struct({ offset: i64, lock: i64 })) }))
     .tagged(0, 0)
     .omissible(),
-  acceptances: optional(struct({ isWhole: bool, added: list(struct({ first: i64, end: i64 })) }))
+  ends: optional(struct({ isWhole: bool, accepted: offsetRanges, dead: offsetRanges }))
     .tagged(1, 0)
     .omissible(),
 }

@@ -31,12 +31,13 @@ export function serveRunFates(delivery: Delivery): void {
 }
 
 function fateOf({ log, partition }: SharePartitionLeader, offset: number): RunFate {
-  const { jobs, deaths, acceptances } = partition.state
+  const { jobs, deaths, ends } = partition.state
   const job = jobs.get(offset)
   if (job?.state === 'acquired') return 'running'
   // A job that was redriven may be among the deaths too.
-  if (job === undefined && acceptances.has(offset)) return 'accepted'
-  if (job?.state === 'dead' || (job === undefined && deaths.has(offset))) return 'dead'
+  if (job === undefined && ends.accepted.has(offset)) return 'accepted'
+  if (job?.state === 'dead' || (job === undefined && (deaths.has(offset) || ends.dead.has(offset))))
+    return 'dead'
   if (offset >= log.end || offset < log.start) return 'lost'
   return partition.isFinished(offset) ? 'finished' : 'waiting'
 }

@@ -2,7 +2,6 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import type { RunFate } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { DEATHS_MAX } from '../../queues/recent-deaths.ts'
 import { findingOf } from '../../queues/tracked/finding.ts'
 import { type Active, isInQueue, type Queued } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
@@ -27,7 +26,6 @@ export class Reconciler {
   repairs = 0
   readonly #store: Store
   #next = FIRST
-  #hasJustRepaired = false
   /** The offsets of the statuses whose records a recall is taking out of the queue. */
   #recalled = new Set<number>()
 
@@ -38,17 +36,10 @@ export class Reconciler {
   async check(): Promise<Reconciled> {
     const { table } = this.#store
     if (this.#next >= Math.max(...LISTS.map(list => table.count(list)))) this.#next = FIRST
-    // A repaired job goes to the end of its list. If it dies there, its partition may forget that again before its turn has come.
-    const last = this.#hasJustRepaired ? DEATHS_MAX : 0
-    const rows = LISTS.flatMap(list => {
-      const count = table.count(list)
-      const lastFrom = Math.max(0, count - last)
-      return [
-        ...table.slice(list, 0, Math.min(FIRST, lastFrom)),
-        ...table.slice(list, Math.min(this.#next, lastFrom), Math.min(this.#next + FURTHER, lastFrom)),
-        ...table.slice(list, lastFrom, count),
-      ]
-    })
+    const rows = LISTS.flatMap(list => [
+      ...table.slice(list, 0, FIRST),
+      ...table.slice(list, this.#next, this.#next + FURTHER),
+    ])
     this.#next += FURTHER
     const all = await this.#inspect(rows, false)
     const hasSilentEnds = all.some(({ fate }) => fate === 'finished') && (await this.#hasSilentEnds())
@@ -57,7 +48,6 @@ export class Reconciler {
       return finding === null ? [] : [{ ...job, finding }]
     })
 
-    this.#hasJustRepaired = found.some(({ finding }) => finding === 'gone')
     let ended = 0
     await this.#store.writeEach(
       found,
@@ -130,7 +120,7 @@ export class Reconciler {
   /** Resolves with whether a share consumer can have accepted a record without a trace; null: that is not known now. */
   async #hasSilentEnds(): Promise<boolean | null> {
     const { rules, broker, queue: group } = this.#store
-    if (rules.acceptances === 'stored') return false
+    if (rules.consumerEnds === 'stored') return false
     const coordinator = broker.peerClient.coordinatorOf(group)
     if (typeof coordinator !== 'number') return coordinator === 'noPartition' ? false : null
     try {

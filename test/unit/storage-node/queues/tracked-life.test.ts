@@ -4,10 +4,8 @@ import { Chance } from '../../../../harness/chance.ts'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { RUN_FATES } from '../../../../src/shared/protocol/peers/job-codes.ts'
 import { evictionsOf } from '../../../../src/storage-node/delivery/schedule/history-rules.ts'
-import {
-  ACCEPTED_RANGES_MAX,
-  RecentAcceptances,
-} from '../../../../src/storage-node/queues/recent-acceptances.ts'
+import { ConsumerEnds } from '../../../../src/storage-node/queues/consumer-ends.ts'
+import { OffsetRanges, RANGES_MAX } from '../../../../src/storage-node/queues/offset-ranges.ts'
 import { tokenOf } from '../../../../src/storage-node/queues/tracked/attempt.ts'
 import { findingOf } from '../../../../src/storage-node/queues/tracked/finding.ts'
 import { advance, type Command } from '../../../../src/storage-node/queues/tracked/life.ts'
@@ -171,9 +169,9 @@ test('a command that the state does not allow is a fault of its caller', () => {
     assert.throws(() => step(status, command), `${command.type} of ${status.list}`)
 })
 
-test('acceptances have what a set has, through cuts and copies, and forget the lowest offsets past their limit', () => {
+test('ranges of offsets have what a set has, through cuts and copies, and forget the lowest offsets past their limit', () => {
   const chance = new Chance(1)
-  const [accepted, model] = [new RecentAcceptances(), new Set<number>()]
+  const [accepted, model] = [new OffsetRanges(), new Set<number>()]
   for (let i = 0; i < 2_000; i++) {
     const first = chance.between(0, 60)
     if (chance.happens(0.1)) {
@@ -184,15 +182,15 @@ test('acceptances have what a set has, through cuts and copies, and forget the l
       accepted.add({ first, end })
       for (let offset = first; offset < end; offset++) model.add(offset)
     }
-    const copy = new RecentAcceptances()
-    copy.add({ first: 0, end: 70 })
-    copy.apply(accepted.whole())
-    for (let offset = 0; offset < 70; offset++) assert.equal(copy.has(offset), model.has(offset))
+    const copy = new ConsumerEnds()
+    copy.accepted.add({ first: 0, end: 70 })
+    copy.apply({ isWhole: true, accepted: accepted.all, dead: [] })
+    for (let offset = 0; offset < 70; offset++) assert.equal(copy.accepted.has(offset), model.has(offset))
     assert.equal(accepted.size, [...model].filter(offset => !model.has(offset - 1)).length)
   }
-  const many = new RecentAcceptances()
-  for (let i = 0; i <= ACCEPTED_RANGES_MAX; i++) many.add({ first: 2 * i, end: 2 * i + 1 })
-  assert.deepEqual([many.size, many.has(0), many.has(2)], [ACCEPTED_RANGES_MAX, false, true])
+  const many = new OffsetRanges()
+  for (let i = 0; i <= RANGES_MAX; i++) many.add({ first: 2 * i, end: 2 * i + 1 })
+  assert.deepEqual([many.size, many.has(0), many.has(2)], [RANGES_MAX, false, true])
 })
 
 test('a full node drops history beyond a share first, and never the failed jobs within one', () => {

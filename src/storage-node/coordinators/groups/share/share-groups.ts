@@ -197,8 +197,7 @@ export class ShareGroups {
 
     const version = this.#fencing(known)
     const state = storedChange(known?.state.whole() ?? this.#fresh({ ...key, leaderEpoch, next: start! }))
-    const change =
-      known === undefined ? state : { ...state, jobs: [], ranges: [], deaths: null, acceptances: null }
+    const change = known === undefined ? state : { ...state, jobs: [], ranges: [], deaths: null, ends: null }
     const committing = this.#commit([shareRecord({ key, version, leaderEpoch }, known === undefined, change)])
     this.#parts.shareEvents.statesAppeared()
     return (await committing) ?? { version, state }

@@ -15,7 +15,7 @@ const CAUSES: readonly Cause[] = [
   'removed',
 ]
 
-export function storedChange({ progress, ranges, deaths, acceptances }: ShareChange): StoredChange {
+export function storedChange({ progress, ranges, deaths, ends }: ShareChange): StoredChange {
   const places = new Map<Job, number>()
   const jobs: StoredJob[] = []
   const placeOf = (job: Job): number => {
@@ -29,11 +29,11 @@ export function storedChange({ progress, ranges, deaths, acceptances }: ShareCha
     key,
     job: job ? placeOf(job) : -1,
   }))
-  return { progress, deaths, acceptances, jobs, ranges: stored }
+  return { progress, deaths, ends, jobs, ranges: stored }
 }
 
 export function changeIn(stored: StoredChange): ShareChange {
-  const { progress, deaths, acceptances } = stored
+  const { progress, deaths, ends } = stored
   const jobs = stored.jobs.map(jobIn)
   const ranges = stored.ranges.map(({ first, count, job, key }) => ({
     first,
@@ -41,7 +41,7 @@ export function changeIn(stored: StoredChange): ShareChange {
     key,
     job: job < 0 ? null : jobs[job]!,
   }))
-  return { progress, ranges, ...(deaths && { deaths }), ...(acceptances && { acceptances }) }
+  return { progress, ranges, ...(deaths && { deaths }), ...(ends && { ends }) }
 }
 
 type StoredJob = StoredChange['jobs'][number]

@@ -1,25 +1,24 @@
 import { assert } from '../../shared/base/assert.ts'
 import { lowerBound } from '../../shared/base/lower-bound.ts'
 
-export const ACCEPTED_RANGES_MAX = 10_000
+export const RANGES_MAX = 10_000
 /** The memory of one. */
-export const ACCEPTED_RANGE_BYTES = 48
+export const RANGE_BYTES = 48
 
 /** The offsets from `first` up to `end`. */
 export type OffsetRange = { readonly first: number; readonly end: number }
-/** `isWhole`: all others are forgotten. */
-export type AcceptancesChange = { readonly isWhole: boolean; readonly added: readonly OffsetRange[] }
 
-/**
- * The offsets of a partition that share consumers have accepted. A consumer tells the status of a tracked job nothing, and a job that
- * is done leaves no trace. Without this, its success would look like a purge. Past the limit the lowest offsets are forgotten.
- */
-export class RecentAcceptances {
+/** A set of offsets. Past its limit the lowest are forgotten. */
+export class OffsetRanges {
   /** Ascending, with a gap between any two. */
   readonly #ranges: OffsetRange[] = []
 
   get size(): number {
     return this.#ranges.length
+  }
+
+  get all(): OffsetRange[] {
+    return [...this.#ranges]
   }
 
   has(offset: number): boolean {
@@ -36,23 +35,13 @@ export class RecentAcceptances {
       end = Math.max(end, ranges[to]!.end)
     }
     ranges.splice(from, to - from, { first, end })
-    if (ranges.length > ACCEPTED_RANGES_MAX) ranges.shift()
+    if (ranges.length > RANGES_MAX) ranges.shift()
   }
 
   /** Forgets the offsets from this one on. */
   cut(offset: number): void {
     const [cut] = this.#ranges.splice(this.#firstReaching(offset + 1))
     if (cut !== undefined && cut.first < offset) this.#ranges.push({ first: cut.first, end: offset })
-  }
-
-  apply({ isWhole, added }: AcceptancesChange): void {
-    if (isWhole) this.#ranges.length = 0
-    for (const range of added) this.add(range)
-  }
-
-  /** Returns the change that makes this from any other. */
-  whole(): AcceptancesChange {
-    return { isWhole: true, added: [...this.#ranges] }
   }
 
   /** Returns the index of the first range whose end is not before `end`. */
