@@ -87,7 +87,9 @@ async function haveSavedMetadata({
   storage,
 }: Awaited<ReturnType<typeof startKafkaCluster>>): Promise<boolean> {
   const statuses = await Promise.all(
-    storage.map(async node => (await fetch(`${node.url}/api/v1/storage/status`)).json() as any),
+    storage
+      .filter(({ running }) => running)
+      .map(async node => (await fetch(`${node.url}/api/v1/storage/status`)).json() as any),
   )
   return statuses.every(
     ({ metadataVersion, savedMetadataVersion }) => savedMetadataVersion === metadataVersion,
