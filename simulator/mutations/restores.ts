@@ -37,4 +37,4 @@ export const RESTORE_BUGS: readonly Mutation[] = [
     'if (lacking !== null) {',
     'if (lacking === undefined) {',
   ),
-]
+].map(bug => ({ ...bug, brokers: 4, scenario: 'tiers' }))
