@@ -30,6 +30,7 @@ export class TrackedInvariants {
   #purges = 0
   /** True once the queue may have dropped records, and the schedule statuses, without an event. */
   #isDisturbed = false
+  readonly #mayGoOn = new Set<string>()
   /** The run id and the due time of each job's first attempt. */
   readonly #keys = new Map<string, string>()
   /** When a worker first had each run of the repeating job, by the time at which that was due. */
@@ -69,6 +70,12 @@ export class TrackedInvariants {
     return () => {
       this.#purges -= 1
     }
+  }
+
+  /** For a retry or redrive without a response, which may take effect after the workers have stopped. `id` left out: any job. */
+  retriedInDoubt(id?: string): void {
+    for (const [one, { events }] of this.jobs)
+      if (id === undefined ? events.some(({ event }) => event === 'failed') : one === id) this.#mayGoOn.add(one)
   }
 
   disturbing(): void {
@@ -154,6 +161,7 @@ export class TrackedInvariants {
 
   /** For a job that will change no more, when all events are read. */
   checkEnd(id: string, status: JobStatus | null): void {
+    if (status !== null && !ENDS.includes(status.state) && this.#mayGoOn.has(id)) return
     // A purge emits no events.
     if (status === null && this.#isDisturbed) return
     const last = this.jobs.get(id)!.events.at(-1)

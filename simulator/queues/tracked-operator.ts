@@ -83,6 +83,7 @@ export class TrackedOperator {
       id === undefined
         ? null
         : await this.#ask<{ isChanged: boolean }>('POST', `queues/${TRACKED}/retry`, { id })
+    if (answer === null && id !== undefined) this.#judge.retriedInDoubt(id)
     if (answer?.isChanged === true) this.#run.coverage.add('trackedJobsRetried')
   }
 
@@ -91,6 +92,7 @@ export class TrackedOperator {
     const answer = await this.#asController(({ context, jobs }) =>
       jobs.queues.redrives.run(() => new Redrive(context, TRACKED, body).step()),
     )
+    if (answer === null) this.#judge.retriedInDoubt()
     if ((answer?.reopened ?? 0) > 0) this.#run.coverage.add('trackedJobsRedriven')
   }
 
