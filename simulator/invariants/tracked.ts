@@ -75,7 +75,8 @@ export class TrackedInvariants {
   /** For a retry or redrive without a response, which may take effect after the workers have stopped. `id` left out: any job. */
   retriedInDoubt(id?: string): void {
     for (const [one, { events }] of this.jobs)
-      if (id === undefined ? events.some(({ event }) => event === 'failed') : one === id) this.#mayGoOn.add(one)
+      if (id === undefined ? events.some(({ event }) => event === 'failed') : one === id)
+        this.#mayGoOn.add(one)
   }
 
   disturbing(): void {

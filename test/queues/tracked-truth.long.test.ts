@@ -416,6 +416,21 @@ describe("an operator's command changes queue, status and dead letter alike", ()
     assert.deepEqual(await runAll(queue, ['expired', 'kept']), ['expired', 'kept'])
   })
 
+  test('a removal takes the status of a job that is added while it is searched for', async t => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const { tracked } = it.cluster.nodes.running[0]!.jobs
+    const read = tracked.read.bind(tracked)
+    t.mock.method(tracked, 'read').mock.mockImplementationOnce(async (...asked) => {
+      const answer = await read(...asked)
+      await queue.sendMany(jobsOf('a'))
+      await inTopic(queue, 1)
+      return answer
+    })
+    const { isChanged } = await it.scene.atStorage('POST', '/queues/mails/remove', { id: 'a' })
+    assert.deepEqual([isChanged, await queue.status('a')], [true, null])
+  })
+
   test('a retry before the queue has heard of the failure leaves no dead letter', async () => {
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', {

@@ -110,7 +110,7 @@ async function decide(context: StorageContext, taker: Taker, all: readonly Locke
  * For a queue that has runs of tracked jobs. Null: its schedule is gone. One that is still a copy is waited for. A node whose metadata lags may not know the schedule yet,
  * or the level that it needs, so it asks the controller before it says that.
  */
-async function statusesOfRuns(
+export async function statusesOfRuns(
   { node, broker, clock }: StorageContext,
   queue: string,
 ): Promise<Topic | null | typeof UNKNOWN> {

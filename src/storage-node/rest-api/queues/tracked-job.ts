@@ -1,16 +1,18 @@
 // A tracked job, for the routes that find, retry and remove any single job.
 
 import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { StorageContext } from '../context.ts'
 import { type Acted, JobActions } from './job-actions.ts'
 import { type Found, JobFinder, type QueueTopics } from './job-finder.ts'
+import { statusesOfRuns } from './tracked-attempts.ts'
 import { statusesNotServed } from './tracked-queue.ts'
 
 /** A status answers at once. Only a job without one is searched for. */
@@ -20,13 +22,25 @@ export async function findAny(
   finder: JobFinder,
   which: FindJobQuery,
 ): Promise<Found[]> {
-  const schedule = statusesOf(context.node.image, topics.queue)
-  if (schedule === null) return finder.find(which)
+  const known = statusesOf(context.node.image, topics.queue)
   const isById = (which.partition ?? which.offset) === undefined
-  const tracked = isById ? await findTracked(context, topics, schedule, which.id) : null
+  const tracked = known !== null && isById ? await findTracked(context, topics, known, which.id) : null
   if (tracked !== null) return [tracked]
   const all = await finder.find(which)
-  if (isById || all.length !== 1) return all
+  if (all.length === 0 || areStatusesCopied(context.node.image, topics.queue)) return all
+
+  // The job may have been added during the search, or this node may not have heard of its schedule. To act on its record alone
+  // would leave its status, which runs it again.
+  const hasRuns = all.some(({ job }) => job.record?.headers.some(({ name }) => name === RUN_HEADER))
+  const schedule = hasRuns ? await statusesOfRuns(context, topics.queue) : known
+  if (schedule === UNKNOWN)
+    throw statusesNotServed({ name: scheduleNameOf(topics.queue) }, 'COORDINATOR_NOT_AVAILABLE')
+  if (schedule === null) return all
+  if (isById) {
+    const late = hasRuns ? await findTracked(context, topics, schedule, which.id) : null
+    return late === null ? all : [late]
+  }
+  if (all.length !== 1) return all
   const { id, partition, offset } = all[0]!.job
   const atPosition = await findTracked(context, topics, schedule, id ?? undefined)
   return atPosition?.job.partition === partition && atPosition.job.offset === offset ? [atPosition] : all
