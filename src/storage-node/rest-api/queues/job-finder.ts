@@ -95,7 +95,7 @@ export class JobFinder {
     const { queue, topic } = this.#topics
     const state = (await this.#records.jobs.queues.unfinished(queue, topic.name))[partition]
     if (state === undefined || !isUnfinished(state, offset)) return false
-    // Its record may be in a bucket that does not answer, and that may be why its letter is late.
+    // Its record may be in a bucket that does not answer, and that may be why its dead letter is late.
     if ((await this.#unfinishedAt(partition, offset, undefined))?.job.state === 'dying') return true
     const record = await this.#recordAt(partition, offset)
     if (record === undefined) return false

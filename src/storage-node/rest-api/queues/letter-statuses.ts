@@ -1,4 +1,4 @@
-// The statuses of the jobs that dead letters name. A job that has one is retried or dropped there, and its letter only follows.
+// The statuses of the jobs that dead letters name. A job that has one is retried or dropped there, and its dead letter only follows.
 
 import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'

@@ -101,7 +101,7 @@ export async function actOnTracked(
   return 'changed'
 }
 
-/** A status is failed before the queue has heard of it. So the record is finished first, after which no letter can come. */
+/** A status is failed before the queue has heard of it. So the record is finished first, after which no dead letter can come. */
 async function lettersOf(
   context: StorageContext,
   topics: QueueTopics,
