@@ -1,6 +1,7 @@
 import { hostIdOf } from '../../src/shared/base/hosts.ts'
 import { RECORDS_ARE_HELD } from '../../src/shared/metadata/features.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
+import { awaitsReplicas } from '../../src/shared/metadata/recovery.ts'
 import { countOf } from '../../src/shared/metadata/replication.ts'
 import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import type { PartitionLog } from '../../src/storage-node/records/partition-log.ts'
@@ -212,7 +213,10 @@ export class BrokerLiveness {
 
   /** Asks for an unclean election, but only where it is needed. If every replica that held the records was removed by force, or lost its disk, an operator has to give them up. */
   #leaderMissing(image: Image, partition: Partition): string {
-    const { allowsLoss, careful } = this.#run.world.plan
+    const { plan, cluster } = this.#run.world
+    const { allowsLoss, careful } = plan
+    // Brokers do not tell of their logs to a controller whose clock is over five minutes off, and `dmq explain` says to set it.
+    if (awaitsReplicas(image, partition)) for (const { clock } of cluster.machines) clock.correct()
     const isNeeded = this.#run.invariants.trust.mayNeedOperator(keyOf(partition))
     if ((allowsLoss || !careful) && isNeeded && !this.#gaveUp) {
       this.#gaveUp = true

@@ -1,5 +1,7 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
+import { isTiered } from '../../src/shared/metadata/tier-config.ts'
+import { TIERED } from '../../src/shared/metadata/topic-config.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { KafkaClient } from '../clients/kafka-client.ts'
 import { RestoreInvariants } from '../invariants/restores.ts'
@@ -162,6 +164,9 @@ async function readPromised(cluster: RestoredCluster, invariants: RestoreInvaria
           ((await cluster.finish(invariants.read(held), `${name}-${id} is read`)) || held.isDamaged)
         )
           break
+        // The metadata is from before tiering was switched on. This is what `dmq explain` then says to do.
+        if (held?.tier?.remote.hasUnlisted && !isTiered(cluster.image!.topic(name)!.config))
+          await cluster.ask('PATCH', `/topics/${name}`, { config: { [TIERED]: 'true' } })
         if (attempt === READ_ATTEMPTS)
           violated('R6', `the restored ${name}-${id} cannot be read from its start`)
         await cluster.pass(500)
