@@ -13,7 +13,12 @@ import type { LogReport, RecoveryCase } from './recovery-verdict.ts'
 /** A storage node that hangs holds up no election for longer. */
 const TIMEOUT_MS = 2_000
 
-export type ReportedPartition = TopicPartition & RecoveryCase & { readonly isAwaited: boolean }
+export type ReportedPartition = TopicPartition &
+  RecoveryCase & {
+    readonly isAwaited: boolean
+    /** By broker: why the request to it has failed. */
+    readonly faults: ReadonlyMap<number, string>
+  }
 
 type BrokerAnswer = {
   readonly brokerId: number
@@ -40,6 +45,7 @@ export async function reportsOn(
 ): Promise<ReportedPartition[]> {
   const { image: before } = context.metadata
   const live = before.brokers().filter(({ brokerId }) => before.isActive(brokerId))
+  const faults = new Map<number, string>()
   const asked = live.map(({ brokerId, brokerEpoch }) => {
     const wanted = places.filter(place => {
       const partition = partitionAt(before, place)
@@ -47,7 +53,10 @@ export async function reportsOn(
         partition !== null && (partition.replicas.includes(brokerId) || awaitsReplicas(before, partition))
       )
     })
-    return askBroker(context, { brokerId, brokerEpoch }, wanted, timeoutMs)
+    return askBroker(context, { brokerId, brokerEpoch }, wanted, timeoutMs).catch((error: Error) => {
+      faults.set(brokerId, error.message)
+      return null
+    })
   })
   const all = await Promise.all(asked)
   const { image } = context.metadata
@@ -56,7 +65,7 @@ export async function reportsOn(
     one && image.broker(one.brokerId)?.brokerEpoch === one.brokerEpoch ? [one] : [],
   )
   const roll = rollCall(image, answers)
-  return places.flatMap(place => caseOf(image, place, answers, roll))
+  return places.flatMap(place => caseOf(image, place, answers, roll).map(one => ({ ...one, faults })))
 }
 
 /** Returns the silent brokers that may have a log of any partition, those that have started without their volume, and those that have answered. */
@@ -81,7 +90,7 @@ function caseOf(
   place: TopicPartition,
   answers: readonly BrokerAnswer[],
   roll: Pick<RecoveryCase, 'silent' | 'blank' | 'heard'>,
-): ReportedPartition[] {
+): Omit<ReportedPartition, 'faults'>[] {
   const partition = partitionAt(image, place)
   if (partition === null) return []
   const { replicas, topicId, id } = partition
@@ -109,7 +118,7 @@ export function partitionAt(image: Image, { topic, partition }: TopicPartition):
   return row === undefined ? null : image.partition(row)
 }
 
-/** Null: it has not answered for all of them. */
+/** Null: its response makes no sense. */
 async function askBroker(
   context: StorageAsker,
   broker: Pick<BrokerAnswer, 'brokerId' | 'brokerEpoch'>,
@@ -121,7 +130,7 @@ async function askBroker(
   for (let i = 0; i < places.length; i += LOGS_MAX) {
     const partitions = places.slice(i, i + LOGS_MAX).map(({ topic, partition }) => ({ topic, partition }))
     const request = requestOf(routes.logEnds, { body: { partitions } })
-    const answer = await askStorage(context, brokerId, request, timeoutMs).catch(() => null)
+    const answer = await askStorage(context, brokerId, request, timeoutMs)
     // A broker of another make may answer anything.
     if (!Array.isArray(answer?.logs)) return null
     const { logs, traces } = answer

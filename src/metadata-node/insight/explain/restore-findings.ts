@@ -9,7 +9,12 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { awaitsReplicas } from '../../../shared/metadata/recovery.ts'
 import { adoptionOf } from '../../../shared/metadata/tier.ts'
 import type { StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
-import { nameOf, partitionAt, reportsOn } from '../../controller/brokers/log-reports.ts'
+import {
+  nameOf,
+  partitionAt,
+  type ReportedPartition,
+  reportsOn,
+} from '../../controller/brokers/log-reports.ts'
 import { canTakeBack } from '../../controller/brokers/longest-logs.ts'
 import { judgeRecovery, type RecoveryVerdict } from '../../controller/brokers/recovery-verdict.ts'
 import type { History } from '../../history/history.ts'
@@ -17,8 +22,10 @@ import type { StorageAsker } from '../../node/storage-requests.ts'
 import { whyAway } from './away.ts'
 import { type Finding, finding } from './finding.ts'
 
+type ExplainedVerdict = RecoveryVerdict & Partial<Pick<ReportedPartition, 'faults'>>
+
 /** By `topic-partition`. */
-export type RecoveryVerdicts = ReadonlyMap<string, RecoveryVerdict>
+export type RecoveryVerdicts = ReadonlyMap<string, ExplainedVerdict>
 
 /** Asks the brokers why those of these partitions wait that have had no leader since a recovery or a restore. */
 export async function recoveryVerdicts(
@@ -32,13 +39,13 @@ export async function recoveryVerdicts(
     return partition !== null && awaitsReplicas(image, partition)
   })
   const reported = waiting.length === 0 ? [] : await reportsOn(context, waiting, timeoutMs)
-  return new Map(reported.map(one => [nameOf(one), judgeRecovery(one)]))
+  return new Map(reported.map(one => [nameOf(one), { ...judgeRecovery(one), faults: one.faults }]))
 }
 
 type Waiting = { readonly image: Image; readonly history: History; readonly name: string }
 
 /** Explains why a partition has had no leader since a recovery or a restore. */
-export function whyItWaits({ image, history, name }: Waiting, verdict: RecoveryVerdict): Finding {
+export function whyItWaits({ image, history, name }: Waiting, verdict: ExplainedVerdict): Finding {
   const since = image.cluster.recoveredAt!
   const waits = (cause: string, more: Partial<Finding> = {}): Finding =>
     finding('NO_LEADER', `${name} has no leader since the metadata was recovered: ${cause}`, {
@@ -64,7 +71,13 @@ export function whyItWaits({ image, history, name }: Waiting, verdict: RecoveryV
           ...blank.map(id =>
             finding('DISK_MISSING', `broker ${id} has started with an empty data directory`),
           ),
-          ...running.map(id => finding('BROKER_LATE', `broker ${id} has not told of its logs yet`)),
+          ...running.map(id => {
+            const fault = verdict.faults?.get(id)
+            return finding(
+              'BROKER_LATE',
+              `broker ${id} has not told of its logs yet${fault ? `: ${fault}` : ''}`,
+            )
+          }),
         ],
         ...(steps.length > 0 && {
           remedy: `${steps.join('; ')}; ${giveUp} gives up what only others hold${blank.length === 0 ? '' : ', and --all in place of the name does so for every partition'}`,

@@ -277,3 +277,10 @@ test('a running broker that holds up the partitions of a recovery is named', () 
   const { findings } = explained(recovered(cluster().withTopic('t', [[1]])), { recoveries })
   assert.match(JSON.stringify(findings), /broker 3 has not told of its logs yet/)
 })
+
+test('a broker that refuses to tell of its logs is named with its reason', () => {
+  const faults = new Map([[3, 'Set the clocks of both machines.']])
+  const recoveries = new Map([['t-0', { kind: 'waits', silent: [3], blank: [], faults }]])
+  const { findings } = explained(recovered(cluster().withTopic('t', [[1]])), { recoveries })
+  assert.match(JSON.stringify(findings), /broker 3 has not told of its logs yet: Set the clocks/)
+})

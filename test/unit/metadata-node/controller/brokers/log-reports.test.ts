@@ -98,3 +98,10 @@ test('log reports: without a recovery, an unclean election passes over kept logs
   const said = { 1: { end: 5 }, 2: { end: 0, trace: { kept: { end: 9, epoch: 1 } } } }
   assert.deepEqual(await longestLogs(asking(machine, said), [PLACE]), new Map([['t-0', 1]]))
 })
+
+test('log reports: a broker whose request fails is waited for, and the reason is kept', async () => {
+  const meanwhile = () => assert.fail('no route')
+  const [one] = await reportsOn(asking(recovered(), { 1: { meanwhile } }), [PLACE])
+  assert.deepEqual(judgeRecovery(one!), waitsFor(1))
+  assert.deepEqual([...one!.faults], [[1, 'broker 1 does not answer']])
+})
