@@ -95,8 +95,9 @@ describe('groups of three', () => {
     join()
     await readOn()
     await members.at(-1)!.end('SIGTERM')
-    const committed = members.flatMap(member => member.committed)
-    assert.equal(committed.length, new Set(committed).size, 'nothing is read again after it was committed')
+    const commits = members.flatMap(({ committed }, member) => committed.map(number => ({ number, member })))
+    const again = [...Map.groupBy(commits, ({ number }) => number).values()].filter(same => same.length > 1)
+    assert.deepEqual(again, [], 'nothing is read again after it was committed')
   }
 
   for (const spec of CLIENTS)
