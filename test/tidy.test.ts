@@ -13,7 +13,9 @@ const MAY_IMPORT = new Map<string, readonly string[]>()
 /** Rooms of pure values: no clock, no randomness, nothing asynchronous, no modules of Node. */
 const PURE: string[] = []
 const GROUPS = ['shared', 'metadata-node', 'storage-node', 'clients']
-for (const group of GROUPS) {
+/** A room that has rooms of its own. */
+const DELIVERY = 'storage-node/delivery'
+for (const group of [...GROUPS, DELIVERY]) {
   const table = architecture.split(`\n## ${group}\n`)[1]!.split('\n## ')[0]!
   for (const [, name, what, imports] of table.matchAll(/^\| `([\w-]+)\/` \| (.*) \| (.*) \|$/gm)) {
     const named = imports === 'nothing' ? [] : imports!.split(', ').map(one => `${group}/${one}`)
@@ -40,6 +42,11 @@ function roomOf(file: string): string {
   return GROUPS.includes(first!) ? `${first}/${second}` : first!
 }
 
+function innerRoomOf(file: string): string | null {
+  const folders = file.split('/').slice(1, -1)
+  return roomOf(file) === DELIVERY && folders.length > 2 ? folders.slice(0, 3).join('/') : null
+}
+
 /** Returns the imports of a file. `valuesOnly` leaves out types, which do not exist at run time. */
 function importsOf(file: string, valuesOnly = false): string[] {
   const source = readFileSync(join(root, file), 'utf8')
@@ -51,12 +58,16 @@ function importsOf(file: string, valuesOnly = false): string[] {
 
 test('every room imports only the rooms below it', () => {
   const rooms = new Set(files.map(roomOf).filter(room => room.includes('/')))
+  for (const file of files) if (innerRoomOf(file) !== null) rooms.add(innerRoomOf(file)!)
   assert.deepEqual([...rooms].sort(), [...MAY_IMPORT.keys()].sort())
   assert.equal(PURE.length, 6)
   for (const file of files) {
     for (const target of importsOf(file).filter(name => name.startsWith('.'))) {
       const imported = relative(root, join(root, dirname(file), target))
       assert.ok(mayImport(roomOf(file), roomOf(imported)), `${file} may not import ${imported}`)
+      const inner = innerRoomOf(file)
+      if (inner !== null && roomOf(imported) === DELIVERY)
+        assert.ok(mayImport(inner, innerRoomOf(imported) ?? DELIVERY), `${file} may not import ${imported}`)
     }
   }
 })

@@ -1,8 +1,8 @@
 import { fetch, plainFetch, READ_COMMITTED } from '../../src/shared/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../src/shared/protocol/kafka/fields.ts'
-import { PartitionCursor } from '../../src/storage-node/rest-api/records/partition-cursor.ts'
-import type { TopicRecord } from '../../src/storage-node/rest-api/records/topic-record.ts'
+import { PartitionCursor } from '../../src/storage-node/topics/partition-cursor.ts'
+import type { TopicRecord } from '../../src/storage-node/topics/topic-record.ts'
 import type { KafkaClient, Place } from './kafka-client.ts'
 
 const BYTES = 4_000

@@ -1,4 +1,4 @@
-import type { TopicRecord } from '../../src/storage-node/rest-api/records/topic-record.ts'
+import type { TopicRecord } from '../../src/storage-node/topics/topic-record.ts'
 import type { ClientCoverage } from '../clients/counters.ts'
 import { violated } from './violation.ts'
 

@@ -32,7 +32,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a retry gets another run id',
-    'storage-node/delivery/tracked/run-record.ts',
+    'storage-node/delivery/runs/run-record.ts',
     'SCHEDULE_HEADERS.runId, runId ?? ',
     'SCHEDULE_HEADERS.runId, ',
   ),
@@ -44,7 +44,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a job in the queue is not taken back for a more urgent one',
-    'storage-node/delivery/tracked/priority-window.ts',
+    'storage-node/delivery/runs/priority-window.ts',
     'if (offered === 0) return false',
     'if (offered >= 0) return false',
   ),
@@ -56,7 +56,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'an acknowledgement is answered before it is committed',
-    'storage-node/delivery/in-shares.ts',
+    'storage-node/delivery/shares/in-shares.ts',
     'if (await share.commit()) return',
     'if (share.commit()) return',
   ),
@@ -86,7 +86,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'aborted records are delivered',
-    'storage-node/delivery/job-source.ts',
+    'storage-node/delivery/shares/job-source.ts',
     'isVisible(batch, found.aborted)',
     'isVisible(batch, [])',
   ),
@@ -116,13 +116,13 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a dead job is done though its letter was refused',
-    'storage-node/delivery/dead-letters.ts',
+    'storage-node/delivery/shares/dead-letters.ts',
     'if (refusal !== null) return',
     'if (false) return',
   ),
   mutation(
     'retention waits only for jobs that nobody has fetched',
-    'storage-node/delivery/delivery.ts',
+    'storage-node/delivery/shares/delivery.ts',
     'Math.min(start, state.start)',
     'state.progress.nextOffset',
   ),
@@ -188,7 +188,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a job that is removed before it is met still runs',
-    'storage-node/delivery/acquisition.ts',
+    'storage-node/delivery/shares/acquisition.ts',
     'if (offset === share.partition.state.progress.removed[0])',
     'if (false)',
   ),

@@ -6,8 +6,8 @@ import { type KeyAndValue, type ReadRecord, recordsIn } from '../shared/protocol
 import type { LocalPartition } from '../storage-node/broker/local-partition.ts'
 import { isUnreadable, isVisible } from '../storage-node/broker/partition-reads.ts'
 import type { Registry } from '../storage-node/registry/registry.ts'
-import { decoderOf } from '../storage-node/rest-api/records/record-decoder.ts'
-import { jsonOf, type TopicRecord } from '../storage-node/rest-api/records/topic-record.ts'
+import { decoderOf } from '../storage-node/topics/record-decoder.ts'
+import { jsonOf, type TopicRecord } from '../storage-node/topics/topic-record.ts'
 import type { Content, NewRecord, StoredHeader, StoredRecord } from './types.ts'
 
 const READ_BYTES = 1024 * 1024

@@ -1,9 +1,9 @@
 import { isRedriveGroup } from '../../shared/metadata/share-config.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-schemas.ts'
 import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { Delivery } from '../../storage-node/delivery/delivery.ts'
-import type { Scheduler } from '../../storage-node/delivery/schedule/scheduler.ts'
-import type { Schedules } from '../../storage-node/delivery/schedule/schedules.ts'
+import type { Scheduler } from '../../storage-node/delivery/schedulers/scheduler.ts'
+import type { Schedules } from '../../storage-node/delivery/schedulers/schedules.ts'
+import type { Delivery } from '../../storage-node/delivery/shares/delivery.ts'
 import type { Exposition } from './exposition.ts'
 
 /** The state of all queues. It comes from the survey, since a queue without workers has no leader that has loaded it. */

@@ -4,7 +4,7 @@ import { counted } from '../../shared/base/counted.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { LostTransaction } from '../../storage-node/coordinators/transactions/lost-transactions.ts'
-import type { SharePartitionLeader } from '../../storage-node/delivery/share-partition-leader.ts'
+import type { SharePartitionLeader } from '../../storage-node/delivery/shares/share-partition-leader.ts'
 import type { BrokerEvents } from '../../storage-node/node/events.ts'
 import type { Log } from '../log/logger.ts'
 

@@ -7,10 +7,10 @@ import type { Security } from '../../shared/security/security.ts'
 import type { LedFigures } from '../broker/led-figures.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import type { Coordinators } from '../coordinators/coordinators.ts'
+import type { RecordAccess } from '../jobs/record-access.ts'
 import type { RecentVersions } from '../node/recent-versions.ts'
 import type { StorageNode } from '../node/storage-node.ts'
 import type { Registry } from '../registry/registry.ts'
-import type { RecordAccess } from './record-access.ts'
 
 /** Everything that the endpoints of a storage node work with. */
 export type StorageContext = Pick<Guard, 'checkSender'> &

@@ -25,7 +25,7 @@ import type { Job } from '../../queues/job.ts'
 import { failureText, NEW_JOB, timeOf } from '../../queues/job.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { JOB_BYTES, NO_PROGRESS, ShareState } from '../../queues/share-state.ts'
-import { WORKERS_MAX } from '../workers/idle-workers.ts'
+import { WORKERS_MAX } from '../shares/idle-workers.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 
 /** A leader that takes longer is left out. */

@@ -9,10 +9,10 @@ import type { ShownRecord } from '../../../shared/protocol/rest/queue-schemas.ts
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { lagFrom, nextRecord } from '../../broker/positions.ts'
 import { JOB_BYTES } from '../../queues/share-state.ts'
-import { BatchCache } from '../batch-cache.ts'
-import type { Delivery } from '../delivery.ts'
-import { JobSource } from '../job-source.ts'
-import { shownRecord } from './shown-record.ts'
+import { BatchCache } from '../shares/batch-cache.ts'
+import type { Delivery } from '../shares/delivery.ts'
+import { JobSource } from '../shares/job-source.ts'
+import { shownRecord } from '../shares/shown-record.ts'
 
 const READ_BYTES = 64 * 1024
 const READS_MAX = 1_000

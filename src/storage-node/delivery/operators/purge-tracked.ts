@@ -3,8 +3,8 @@ import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { TrackedClient } from '../schedulers/tracked-client.ts'
 import { statusesOf } from '../tracked/statuses-of.ts'
-import type { TrackedClient } from '../tracked/tracked-client.ts'
 
 /** In the order in which jobs move, so that none slips through. */
 const PURGED = {

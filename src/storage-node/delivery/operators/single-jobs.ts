@@ -3,17 +3,12 @@
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { keyHash, recordOf } from '../acquisition.ts'
-import type { Delivery } from '../delivery.ts'
-import { inShares } from '../in-shares.ts'
-import type { SharePartitionLeader } from '../share-partition-leader.ts'
-import type {
-  ChangeResult,
-  FinishedResult,
-  JobAction,
-  JobPosition,
-  ReopenResult,
-} from '../workers/leaders.ts'
+import { keyHash, recordOf } from '../shares/acquisition.ts'
+import type { Delivery } from '../shares/delivery.ts'
+import { inShares } from '../shares/in-shares.ts'
+import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
+import { changeJob } from '../workers/change-job.ts'
+import type { ChangeResult, FinishedResult, JobPosition, ReopenResult } from '../workers/leaders.ts'
 
 export function serveSingleJobs(delivery: Delivery): void {
   const { peers } = delivery.broker
@@ -36,7 +31,7 @@ export function serveSingleJobs(delivery: Delivery): void {
       { group, items, ifGone: 'changed', ifNotBegun: 'begins' },
       async (share, own) => {
         const isDying = own.some(({ offset }) => share.partition.dead.has(offset))
-        const each = own.map(({ offset }) => change(share, action, offset))
+        const each = own.map(({ offset }) => changeJob(share, action, offset))
         // So whoever has removed a job finds each letter that it will ever get.
         if (isDying) await share.letterWrite
         return each
@@ -81,22 +76,6 @@ async function reopen(
   const key = partition.rules.runningPerKey > 0 ? keyHash(record.key) : 0
   const isTracked = record.headers.some(({ name }) => name === RUN_HEADER) || partition.rules.tracksAll
   return partition.reopen(offset, key, isTracked) === 'reopened' ? 'reopened' : UNKNOWN
-}
-
-export function change(
-  { log, partition }: SharePartitionLeader,
-  action: JobAction,
-  offset: number,
-): ChangeResult {
-  if (action === 'retry') {
-    partition.retryNow(offset)
-    return 'changed'
-  }
-  // An offset that has no record yet would be that of another job.
-  if (offset >= log.end) return 'changed'
-  const { nextOffset } = partition.state.progress
-  if (nextOffset < log.start) partition.skip(nextOffset, log.start, true)
-  return partition.remove(offset) === 'removed' ? 'changed' : 'tooMany'
 }
 
 /** A job whose record is gone will never run: retention has deleted it, or its topic was created again. */

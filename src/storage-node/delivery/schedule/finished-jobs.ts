@@ -2,11 +2,11 @@ import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import type { StatusTable } from '../../queues/tracked/status-table.ts'
-import { keyOf } from '../tracked/keys.ts'
 import { askFinished, type FinishedResult } from '../workers/leaders.ts'
 import { idHash } from './id-hash.ts'
 import type { Delivered } from './own-records.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
+import { keyOf } from './tracked-keys.ts'
 
 /** `id`: that of its jobs. */
 type Holder = { readonly id: Buffer; readonly queue?: string | undefined }

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
-import { NotNow } from '../tracked/store.ts'
+import { NotNow } from './not-now.ts'
 
 const RETRY_MS = 200
 

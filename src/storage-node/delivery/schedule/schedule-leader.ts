@@ -17,11 +17,10 @@ import type { LocalPartition } from '../../broker/local-partition.ts'
 import { COMMIT_TIMEOUT_MS } from '../../broker/peer-client.ts'
 import type { DueJob } from '../../queues/due-table.ts'
 import { DueTable, type IdHash } from '../../queues/due-table.ts'
-import type { BatchCache } from '../batch-cache.ts'
-import type { Access, Piece } from '../job-source.ts'
-import { JobSource } from '../job-source.ts'
-import type { OpenedBatch } from '../opened-batch.ts'
-import { TrackedIndex } from '../tracked/tracked-index.ts'
+import type { BatchCache } from '../shares/batch-cache.ts'
+import type { Access, Piece } from '../shares/job-source.ts'
+import { JobSource } from '../shares/job-source.ts'
+import type { OpenedBatch } from '../shares/opened-batch.ts'
 import { batchesOf, RECORD_OVERHEAD } from './batch-rules.ts'
 import { idHash } from './id-hash.ts'
 import { meaningOf, type OwnState, type TableName, withState } from './own-records.ts'
@@ -35,6 +34,7 @@ import {
   PendingBatches,
 } from './pending-batches.ts'
 import { INDEXED_JOBS_MAX, indexIn, indexValue, offsetsIn, RECORDS_PER_INDEX } from './schedule-index.ts'
+import { TrackedIndex } from './tracked-index.ts'
 
 const RECORDS_PER_TURN = 2_000
 const REPAIR_MS = 1_000

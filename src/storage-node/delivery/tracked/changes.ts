@@ -14,10 +14,10 @@ import {
   type Status,
   stateOf,
 } from '../../queues/tracked/status.ts'
-import { end } from './attempts.ts'
+import { end } from './end-attempt.ts'
 import { note, publish, removeNotes } from './notes.ts'
+import { isOwnHeader, RUN_BYTES } from './own-headers.ts'
 import { freeId, freeIds, reservationOf } from './reservations.ts'
-import { isOwnHeader, RUN_BYTES } from './run-record.ts'
 import {
   carryOut,
   dataRecord,

@@ -2,7 +2,7 @@
 
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import { isOfKind, tombstone } from './keys.ts'
+import { isOfKind, tombstone } from '../schedule/tracked-keys.ts'
 import { fieldsFault, type RoomCheck } from './steps.ts'
 import type { Transaction } from './transaction.ts'
 import { pageOf } from './views.ts'

@@ -8,7 +8,7 @@ import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/track
 import { advance, type Command } from '../../queues/tracked/life.ts'
 import { isFinished, type Status, stateOf } from '../../queues/tracked/status.ts'
 import type { Step } from '../../queues/tracked/step.ts'
-import { keyOf, tombstone } from './keys.ts'
+import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
 import { reserve } from './reservations.ts'
 import type { Transaction } from './transaction.ts'
 

@@ -8,23 +8,14 @@ import type { Broker } from '../../broker/broker.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import type { Row, StatusTable } from '../../queues/tracked/status-table.ts'
 import { idHash } from '../schedule/id-hash.ts'
+import { NotNow } from '../schedule/not-now.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
+import { type Kind, keyOf } from '../schedule/tracked-keys.ts'
 import { type Counters, countersOfNewLeader } from './counters.ts'
-import { type Kind, keyOf } from './keys.ts'
 import { Transaction } from './transaction.ts'
 
 /** A job is changed several times within moments. Larger statuses are read again. */
 const CACHED = { statuses: 1_024, lengthMax: 2_048 }
-
-/** Thrown where a record is damaged, or this node leads no more. Its request is to be sent again. */
-export class NotNow extends Error {}
-
-export function unlessNotNow<T, const Otherwise>(
-  promise: Promise<T>,
-  otherwise: Otherwise,
-): Promise<T | Otherwise> {
-  return promise.catch(error => (error instanceof NotNow ? otherwise : Promise.reject(error)))
-}
 
 /** Reads and writes the records of a schedule's tracked jobs. One transaction runs at a time, and none waits for a commit. */
 export class Store {

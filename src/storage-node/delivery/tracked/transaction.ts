@@ -7,8 +7,8 @@ import { type JobList, type Keep, type Status, sortKeyOf } from '../../queues/tr
 import type { Row } from '../../queues/tracked/status-table.ts'
 import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
+import { keyOf, type Placing, rowRecord, tombstone } from '../schedule/tracked-keys.ts'
 import { type Counters, runOf } from './counters.ts'
-import { keyOf, type Placing, rowRecord, tombstone } from './keys.ts'
 import type { Store } from './store.ts'
 
 /** The events of so many transactions are kept. Each takes the key of the one that many before it. */

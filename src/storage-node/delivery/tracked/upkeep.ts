@@ -2,10 +2,11 @@
 
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
-import { keyOf, tombstone } from './keys.ts'
+import { NotNow } from '../schedule/not-now.ts'
+import type { Snapshot } from '../schedule/tracked-index.ts'
+import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
 import { forget } from './steps.ts'
-import { NotNow, type Store } from './store.ts'
-import type { Snapshot } from './tracked-index.ts'
+import type { Store } from './store.ts'
 import type { Trim } from './transaction.ts'
 
 /** A finished job is kept this long at least, so that its sender can read its result. Only a job itself can ask for less. */

@@ -22,12 +22,12 @@ import {
   SCHEDULE_HEADERS,
 } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
-import { HEADERS_MAX } from '../../delivery/opened-batch.ts'
 import { RECORD_OVERHEAD } from '../../delivery/schedule/batch-rules.ts'
 import { idHash } from '../../delivery/schedule/id-hash.ts'
 import { isRepeatKey } from '../../delivery/schedule/own-records.ts'
 import { isBatchKey } from '../../delivery/schedule/pending-batches.ts'
 import type { Entry } from '../../delivery/schedule/schedule-leader.ts'
+import { HEADERS_MAX } from '../../delivery/shares/opened-batch.ts'
 import type { KafkaContext } from '../handler.ts'
 import type { Admitted } from './admit-batch.ts'
 import type { BatchFault } from './batch-faults.ts'

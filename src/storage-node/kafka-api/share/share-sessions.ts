@@ -5,7 +5,7 @@ import { INT32_MAX } from '../../../shared/metadata/config-rule.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import { CLOSES_SESSION } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
-import type { Delivery } from '../../delivery/delivery.ts'
+import type { Delivery } from '../../delivery/shares/delivery.ts'
 import type { Consumer } from '../../queues/job.ts'
 import { refusal } from '../admin/controller-change.ts'
 

@@ -10,12 +10,12 @@ import { visibleQueue } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { countDead, listDead } from '../../jobs/dead/dead-jobs.ts'
+import { letterTestOf, letterView } from '../../jobs/dead/letter.ts'
+import { Redrive } from '../../jobs/dead/redrive.ts'
+import { jobIdOf } from '../../jobs/job-id.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
-import { countDead, listDead } from '../queues/dead-jobs.ts'
-import { jobIdOf } from '../queues/job-id.ts'
-import { letterTestOf, letterView } from '../queues/letter.ts'
-import { Redrive } from '../queues/redrive.ts'
 
 const LIMIT = 100
 const QUEUES_AT_ONCE = 4

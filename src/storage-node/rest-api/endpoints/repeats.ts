@@ -19,10 +19,11 @@ import { detailOf, resourceOf } from '../../../shared/security/audit-event.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { longStepIn } from '../../delivery/schedule/times/cron.ts'
 import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../delivery/schedule/times/run-times.ts'
+import { noRoom, scheduleNotServed } from '../../jobs/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireLevel } from '../queues/level.ts'
-import { noRoom, otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
-import { notServed, scheduleOf } from './schedules.ts'
+import { otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
+import { scheduleOf } from './schedules.ts'
 
 const LIMIT = 1_000
 /** Stands in for the time of a run while its record is checked. */
@@ -125,7 +126,7 @@ async function change(
         ...(result === UNKNOWN && { error: 'COMMIT_TIMEOUT' }),
       })
   }
-  if (response === UNKNOWN || result === UNKNOWN) throw notServed(schedule, 'COMMIT_TIMEOUT')
+  if (response === UNKNOWN || result === UNKNOWN) throw scheduleNotServed(schedule, 'COMMIT_TIMEOUT')
   if (result === 'noRoom') throw noRoom(schedule)
   if (result !== 'stale') return result
   throw new DmqError(
@@ -162,7 +163,7 @@ async function listOf(
     { topicId: schedule.id, ...page },
     found => found ?? UNKNOWN,
   )
-  if (list === UNKNOWN) throw notServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+  if (list === UNKNOWN) throw scheduleNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
   return list
 }
 

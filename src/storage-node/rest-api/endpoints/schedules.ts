@@ -10,6 +10,7 @@ import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { scheduleNotServed } from '../../jobs/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireServing } from './serving.ts'
 
@@ -28,7 +29,7 @@ export const handleShowSchedule = storageEndpoint(
       request,
       ({ schedule }) => schedule ?? UNKNOWN,
     )
-    if (shown === UNKNOWN) throw notServed(topic, 'COORDINATOR_NOT_AVAILABLE')
+    if (shown === UNKNOWN) throw scheduleNotServed(topic, 'COORDINATOR_NOT_AVAILABLE')
 
     const seesIds = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
     const { count, lateMs, fault, repeating, takenIds } = shown
@@ -69,7 +70,7 @@ export const handleMoveScheduledJob = storageEndpoint(
       request,
       found => (found.result === UNKNOWN ? UNKNOWN : found),
     )
-    if (response === UNKNOWN) throw notServed(topic, 'COMMIT_TIMEOUT')
+    if (response === UNKNOWN) throw scheduleNotServed(topic, 'COMMIT_TIMEOUT')
     const { version, result } = response
     if (result === 'changed')
       throw new DmqError(
@@ -122,11 +123,4 @@ export function scheduleOf(context: StorageContext, name: string): Topic {
       `${name} is being copied, and is not a schedule until dmq topic promote ${name}`,
     )
   return topic
-}
-
-export function notServed({ name }: Topic, code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT'): DmqError {
-  return new DmqError(
-    code,
-    `${name} has no leader that is ready, or it cannot commit, as with a full disk. Try again; dmq explain says more`,
-  )
 }

@@ -5,8 +5,9 @@ import type { Change, ReadAnswer } from '../../../shared/protocol/rest/tracked-s
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { statusesNotServed } from '../../jobs/faults.ts'
 import { storageEndpoint } from '../context.ts'
-import { bareStatus, requireStatuses, statusesNotServed } from '../queues/tracked-queue.ts'
+import { bareStatus, requireStatuses } from '../queues/tracked-queue.ts'
 import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
 

@@ -11,10 +11,10 @@ import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Acknowledgement, AcknowledgeResult } from '../../delivery/workers/leaders.ts'
 import { receiptIn, splitTracked } from '../../delivery/workers/receipt.ts'
+import { acknowledgeTracked, type Outcome } from '../../jobs/tracked-attempts.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
 import type { StorageContext } from '../context.ts'
 import { requireLevel } from './level.ts'
-import { acknowledgeTracked, type Outcome } from './tracked-attempts.ts'
 
 export function requireRights({ security }: StorageContext, caller: Caller, needs: readonly Need[]): void {
   const access = security.accessOf(caller)

@@ -1,4 +1,3 @@
-import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
@@ -53,13 +52,6 @@ export function ownJobsOf(
       message: `the job would have ${bytes} bytes with its state, and max.message.bytes of its queue is ${bytesMax}`,
     }
   }
-}
-
-export function noRoom({ name }: Topic): DmqError {
-  return new DmqError(
-    'SCHEDULE_FULL',
-    `the leader of ${name} has no room for another id, and forgets none early. Give unique jobs a shorter time, stop repeating jobs, or raise its --memory`,
-  )
 }
 
 /** A schedule stores no name for the queue that has the name of its target. */

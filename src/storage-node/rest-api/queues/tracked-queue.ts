@@ -30,16 +30,6 @@ export function requireStatuses(context: StorageContext, queue: string): Topic {
   )
 }
 
-export function statusesNotServed(
-  { name }: Pick<Topic, 'name'>,
-  code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT',
-): DmqError {
-  return new DmqError(
-    code,
-    `${name}, which has the statuses of the jobs, or its queue has no leader that is ready. Try again; dmq explain says more`,
-  )
-}
-
 /** As an operator sees it, who may not read the schedule. */
 export function bareStatus({ data: _, ...job }: JobStatus): JobStatus {
   const failures = job.failures.map(failure => ({ ...failure, reason: '' }))

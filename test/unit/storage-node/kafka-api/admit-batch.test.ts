@@ -8,7 +8,7 @@ import { isSound } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { recordBytes, recordsIn, sealedBatch } from '../../../../src/shared/protocol/kafka/records.ts'
 import { admitBatch } from '../../../../src/storage-node/kafka-api/records/admit-batch.ts'
 import { limitsOf } from '../../../../src/storage-node/kafka-api/records/batch-faults.ts'
-import { recordsToShow } from '../../../../src/storage-node/rest-api/records/topic-record.ts'
+import { recordsToShow } from '../../../../src/storage-node/topics/topic-record.ts'
 
 const NOW = 1_700_000_000_000
 const ZSTD = 4

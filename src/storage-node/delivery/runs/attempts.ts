@@ -1,0 +1,125 @@
+// The beginning of an attempt at a tracked job whose record a worker has locked.
+
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { tokenOf } from '../../queues/tracked/attempt.ts'
+import { beginRule, idBeside, isFinished, type Status, type Unsent } from '../../queues/tracked/status.ts'
+import { inQueue, stepTo, withdrawing, withNewRun } from '../../queues/tracked/step.ts'
+import { isKnownRun } from '../tracked/counters.ts'
+import { isOwnHeader } from '../tracked/own-headers.ts'
+import { enterWindow } from '../tracked/rate-window.ts'
+import { carryOut, dataRecord, forget, tellQueue } from '../tracked/steps.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+import { viewOf } from '../tracked/views.ts'
+import { RUN_ID_LENGTH_MAX, type RunHeader, runAt, runHeaderIn } from './run-record.ts'
+
+export type Beginner = {
+  readonly worker: string
+  readonly window: RateWindow | undefined
+  readonly hasRoom: () => boolean
+}
+
+/** Decides whether the worker that has locked a record gets it. */
+export async function begin(transaction: Transaction, job: Beginning, beginner: Beginner): Promise<Begun> {
+  const header = job.run === null ? null : runHeaderIn(job.run)
+  const run = runAt(job.run, job)
+  const known = await transaction.status(job.id)
+  if (known?.run === run) return beginRun(transaction, known, job, beginner, header?.revision ?? 0)
+
+  const isSameJob = known !== undefined && known.addedAt === (header?.addedAt ?? job.record?.timestamp)
+  if (header === null ? isSameJob && known.origin === run : isKnownRun(transaction.counters, run))
+    if (!job.isRedriven || isSameJob)
+      // A redrive brings back a job that is no longer kept, but none that has been retried since.
+      return 'accept'
+  if (isSameJob && header !== null) {
+    // This schedule is older than its queue, as after the failover to a copy.
+    tellQueue(transaction, withdrawing(known, stepTo(known)))
+    const status = withNewRun(known, undefined, { run, sequence: known.turn })
+    return beginRun(transaction, status, job, beginner, known.revision)
+  }
+  return adopt(transaction, job, beginner, { run, header, known })
+}
+
+async function beginRun(
+  transaction: Transaction,
+  status: Status,
+  job: Beginning,
+  { worker, window }: Beginner,
+  revision: number,
+): Promise<Begun> {
+  const { partition, offset, stateEpoch, lock, deliveryCount } = job
+  const claim = { partition, offset, stateEpoch, lock, deliveryCount }
+  const rule = beginRule(status, claim, job.isRedriven)
+  if (rule === 'accept' || rule === 'reject') return rule
+  if (rule === 'outdated') return 'unknown'
+
+  const heldMs = rule === 'begin' && window !== undefined ? await enterWindow(transaction, window) : 0
+  if (heldMs > 0) return { heldMs }
+
+  const data = status.revision === revision ? null : await transaction.record(status.dataAt)
+  const active =
+    rule === 'repeat' ? status : await carryOut(transaction, status, { type: 'begin', claim, worker })
+  if (rule === 'begin') transaction.begins += 1
+  const view = viewOf(active, tokenOf(active.claim))
+  return data === null ? { status: view } : { status: view, value: contentOf(data.value) }
+}
+
+type Stranger = {
+  readonly run: string
+  readonly header: RunHeader | null
+  readonly known: Status | undefined
+}
+
+/** Gives a status to a record that has none. */
+async function adopt(
+  transaction: Transaction,
+  job: Beginning,
+  beginner: Beginner,
+  { run, header, known }: Stranger,
+): Promise<Begun> {
+  const { record } = job
+  if (record === undefined) return 'needsRecord'
+  // Another job has its id, and keeps it.
+  if (known !== undefined && !isFinished(known))
+    return begin(transaction, { ...job, id: idBeside(job.id, job) }, beginner)
+  if (job.id.length > TRACKED_LIMITS.idLength || job.id === '' || !beginner.hasRoom()) return 'untracked'
+  if (known !== undefined) await forget(transaction, known)
+
+  const text = (name: string): string | undefined => {
+    const value = record.headers.findLast(one => one.name === name)?.value
+    return typeof value === 'string' ? value : undefined
+  }
+  const dueAt = Number(text(SCHEDULE_HEADERS.dueAt))
+  const status: Unsent = {
+    id: job.id,
+    name: text(NAME_HEADER)?.slice(0, 1_000),
+    // Later attempts get what the library makes of this record.
+    runId: (text(SCHEDULE_HEADERS.runId) ?? text(SCHEDULE_HEADERS.id) ?? job.id).slice(0, RUN_ID_LENGTH_MAX),
+    firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,
+    list: 'ready',
+    turn: 0,
+    priority: 0,
+    addedAt: header?.addedAt ?? record.timestamp,
+    dataAt: transaction.add(
+      dataRecord(job.id, { ...record, headers: record.headers.filter(one => !isOwnHeader(one.name)) }),
+    ),
+    revision: header?.revision ?? 0,
+    run,
+    origin: run,
+    attempts: 0,
+    starts: 0,
+    stalls: 0,
+  }
+  const begun = await beginRun(transaction, status, { ...job, isRedriven: false }, beginner, status.revision)
+  if (typeof begun === 'object' && 'heldMs' in begun)
+    transaction.put(
+      inQueue(
+        { ...status, turn: transaction.nextMoment().sequence },
+        { partition: job.partition, offset: job.offset },
+      ),
+    )
+  return begun
+}

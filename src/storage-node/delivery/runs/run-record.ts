@@ -1,0 +1,59 @@
+// The record that a run of a tracked job is in its queue.
+
+import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
+import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { NAME_HEADER, RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Position } from '../../queues/tracked/attempt.ts'
+import type { Status } from '../../queues/tracked/status.ts'
+
+/** The run id that a record brings may be its job's id. */
+export const RUN_ID_LENGTH_MAX = TRACKED_LIMITS.idLength
+
+/** `isFirst`: other queues on the topic take only this run. `isRedriven`: it is a dead letter that was sent as a new record. */
+export type RunHeader = {
+  readonly run: string
+  readonly addedAt: number
+  readonly revision: number
+  readonly isFirst: boolean
+  readonly isRedriven: boolean
+}
+
+export function runHeaderIn(text: string): RunHeader {
+  const [run = '', addedAt, revision, ...marks] = text.split(' ')
+  return {
+    run,
+    addedAt: Number(addedAt) || 0,
+    revision: Number(revision) || 0,
+    isFirst: marks.includes('first'),
+    isRedriven: marks.includes('redriven'),
+  }
+}
+
+/** Returns the run that a record is. One that was not sent as a tracked job is named by its position. */
+export function runAt(header: string | null, { partition, offset }: Position): string {
+  return header === null ? `@${partition}-${offset}` : runHeaderIn(header).run
+}
+
+export function asRedriven(header: Buffer): Buffer {
+  return Buffer.from(`${header} redriven`)
+}
+
+/** The record has all of the job, for consumer groups and for its dead letter. */
+export function runRecord(
+  { id, name, run, addedAt, revision, isNew, runId, firstDueAt = addedAt }: Status,
+  data: ReadRecord,
+): KeyAndValue {
+  const own = (header: string, value: string) => ({ name: header, value: Buffer.from(value) })
+  return {
+    key: headerIn(data, SCHEDULE_HEADERS.key),
+    value: data.value,
+    headers: [
+      ...data.headers.filter(header => header.name !== SCHEDULE_HEADERS.key),
+      ...(name === undefined ? [] : [own(NAME_HEADER, name)]),
+      own(RUN_HEADER, `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}`),
+      own(SCHEDULE_HEADERS.runId, runId ?? `${id}@${addedAt.toString(36)}`),
+      own(SCHEDULE_HEADERS.dueAt, `${firstDueAt}`),
+      own(SCHEDULE_HEADERS.id, id),
+    ],
+  }
+}

@@ -1,0 +1,72 @@
+import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
+import { SNAPSHOT_WIDTH, StatusTable } from '../../queues/tracked/status-table.ts'
+import { idHash } from './id-hash.ts'
+import { isOfKind, isRowKey, keyOf, placingIn } from './tracked-keys.ts'
+
+const ROW_BYTES = 8 * SNAPSHOT_WIDTH
+const PART_BYTES = 512 * 1024
+
+/** `parts`: the offsets of its records. They have the table as it was when the log ended at `from`. */
+export type Snapshot = { readonly from: number; readonly parts: readonly number[] }
+
+/**
+ * The table of a schedule's tracked jobs, which follows its log. A job writes several records, and its data lies between them. So
+ * a new leader does not read those, but a snapshot of the table, and what was written since.
+ */
+export class TrackedIndex {
+  table = new StatusTable()
+  /** The last one, with the offset of the record that names its parts. */
+  snapshot: (Snapshot & { readonly offset: number }) | null = null
+
+  note(offset: number, record: KeyAndValue): void {
+    const key = record.key!
+    if (isRowKey(key)) {
+      const placing = placingIn(record)
+      if (placing === null) this.table.delete(idHash(key))
+      else
+        this.table.set({
+          id: idHash(key),
+          offset,
+          list: placing.list,
+          sortKey: placing.sortKey,
+          turn: placing.turn,
+        })
+    } else this.noteSnapshot(offset, record)
+  }
+
+  noteSnapshot(offset: number, { key, value }: KeyAndValue): void {
+    if (isOfKind(key!, 'snapshot') && value !== null)
+      this.snapshot = { ...JSON.parse(value.toString()), offset }
+  }
+
+  /** Takes the rows of the last snapshot. Resolves with false, and an empty table, if a part of it is gone. */
+  async restore(read: (offset: number) => Promise<ReadRecord | null>): Promise<boolean> {
+    for (const offset of this.snapshot!.parts) {
+      const value = (await read(offset))?.value
+      if (value == null) {
+        this.table = new StatusTable()
+        return false
+      }
+      const rows = new Float64Array(value.length / 8)
+      for (let i = 0; i < rows.length; i++) rows[i] = value.readDoubleLE(8 * i)
+      this.table.load(rows)
+    }
+    return true
+  }
+
+  /** Yields the records of a snapshot of the table as it is now. `bytesMax`: of each value. */
+  snapshotParts(bytesMax: number): Generator<KeyAndValue> {
+    return partsOf(
+      this.table.snapshot(),
+      SNAPSHOT_WIDTH * Math.max(1, Math.floor(Math.min(PART_BYTES, bytesMax) / ROW_BYTES)),
+    )
+  }
+}
+
+function* partsOf(rows: Float64Array, numbersPerPart: number): Generator<KeyAndValue> {
+  for (let from = 0; from < rows.length; from += numbersPerPart) {
+    const value = Buffer.allocUnsafe(8 * Math.min(numbersPerPart, rows.length - from))
+    for (let i = 0; 8 * i < value.length; i++) value.writeDoubleLE(rows[from + i]!, 8 * i)
+    yield { key: keyOf('snapshotPart', from / numbersPerPart), value }
+  }
+}

@@ -1,0 +1,164 @@
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { LocalPartition } from '../../broker/local-partition.ts'
+import { evictionsOf, type History } from '../schedule/history-rules.ts'
+import { ScheduleLeader } from '../schedule/schedule-leader.ts'
+import type { TargetParts } from '../schedule/target-writer.ts'
+import { roomLeft } from '../schedule/unique-rules.ts'
+import { BatchCache } from '../shares/batch-cache.ts'
+import { Scheduler } from './scheduler.ts'
+import type { TrackedParts } from './tracked-jobs.ts'
+
+/** A caller does not wait longer for a schedule that is being loaded. It is told so, and asks again. */
+const LOAD_MS_MAX = 1_000
+/** Nor longer than this for room. Then it is refused. */
+const MAKE_ROOM_MS = 2_000
+const QUICK_SEARCH_IDS = 1_000
+
+export type SchedulesParts = TargetParts &
+  Pick<TrackedParts, 'followUp'> & {
+    readonly broker: Broker
+    /** Called when finished jobs of a queue were dropped to make room. */
+    readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
+    readonly budgets: {
+      readonly scheduledMax: number
+      readonly jobBatchBytes: number
+      readonly recordsPerIndex?: number
+    }
+  }
+
+/** The schedules that this node leads. Each is loaded when the node begins to lead it. */
+export class Schedules {
+  /** The most ids of a schedule that is alone here. Markers and repeating jobs count too. */
+  readonly jobsMax: number
+  readonly #broker: Broker
+  readonly #cache: BatchCache
+  readonly #recordsPerIndex: number | undefined
+  readonly #target: TargetParts
+  readonly #followUp: TrackedParts['followUp']
+  readonly #onEviction: SchedulesParts['onEviction']
+  /** By the id of the topic. */
+  readonly #schedulers = new Map<string, Scheduler>()
+  #stopWatching: (() => void) | null = null
+  #isStopped = false
+  #freeing: Promise<boolean> | null = null
+  #searchesAgainAt = Number.NEGATIVE_INFINITY
+
+  constructor({ broker, budgets, followUp, onEviction, ...target }: SchedulesParts) {
+    this.#onEviction = onEviction
+    this.#followUp = followUp
+    this.jobsMax = budgets.scheduledMax
+    this.#broker = broker
+    this.#recordsPerIndex = budgets.recordsPerIndex
+    this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes)
+    this.#target = target
+  }
+
+  get all(): Iterable<Scheduler> {
+    return this.#schedulers.values()
+  }
+
+  /** For how many more ids the node has room, beside its reserve. It may be negative. */
+  get room(): number {
+    return this.#schedulers.values().reduce((rest, { schedule }) => rest - schedule.size, this.jobsMax)
+  }
+
+  roomOf({ size }: ScheduleLeader): number {
+    return roomLeft(this.jobsMax, size, Math.max(0, this.jobsMax - this.room - size))
+  }
+
+  /** If a schedule lacks room for so many ids, the schedules here first drop finished jobs. */
+  async makeRoom(schedule: ScheduleLeader, ids: number): Promise<void> {
+    const { clock } = this.#broker
+    const isNeeded = (): boolean => this.roomOf(schedule) < ids
+    const end = clock.monotonic() + timeoutOf(clock, MAKE_ROOM_MS)
+    while (isNeeded() && clock.monotonic() >= this.#searchesAgainAt && clock.monotonic() < end) {
+      this.#freeing ??= this.#free(isNeeded).finally(() => {
+        this.#freeing = null
+      })
+      if (!(await within(this.#freeing, end - clock.monotonic(), clock, false))) return
+    }
+  }
+
+  /** Resolves with whether that was enough. */
+  async #free(isNeeded: () => boolean): Promise<boolean> {
+    const { clock } = this.#broker
+    const began = clock.monotonic()
+    const ids = this.#schedulers.values().reduce((sum, { schedule }) => sum + schedule.idsUntilDone.size, 0)
+    for (const { markers } of [...this.#schedulers.values()]) await markers.free(isNeeded)
+    const histories = [...this.#schedulers.values()].map(historyOf)
+    for (const { owner, list, count } of evictionsOf(histories, this.jobsMax)) {
+      const dropped = (await owner.scheduler.trackedIfAny?.evict(list, count, isNeeded)) ?? 0
+      if (dropped > 0) this.#onEviction?.(owner.scheduler.schedule.targetName, list, dropped)
+    }
+    if (!isNeeded()) return true
+    // Senders that are refused must not keep the node searching.
+    if (ids > QUICK_SEARCH_IDS) this.#searchesAgainAt = clock.monotonic() + 4 * (clock.monotonic() - began)
+    return false
+  }
+
+  /** Returns the scheduler of a partition, which may still be loading. Null: it is no schedule that this node runs. */
+  of(held: LocalPartition): Scheduler | null {
+    const known = this.#schedulers.get(held.topicId)
+    const isWanted = this.#isWanted(held)
+    if (isWanted && known?.schedule.held === held && known.schedule.isOurs) return known
+    known?.stop()
+    this.#schedulers.delete(held.topicId)
+    if (!isWanted) return null
+
+    const schedule = new ScheduleLeader(this.#broker, held, this.#cache, this.#recordsPerIndex)
+    const scheduler: Scheduler = new Scheduler(schedule, {
+      broker: this.#broker,
+      target: this.#target,
+      renew: () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
+      room: () => this.roomOf(schedule),
+      followUp: this.#followUp,
+      isRoomShort: () => this.room < this.jobsMax / 2,
+    })
+    this.#schedulers.set(held.topicId, scheduler)
+    this.#watchMetadata()
+    return scheduler
+  }
+
+  /** A schedule that is being copied delivers nothing: its source still does. */
+  #isWanted({ topicId, isLeader }: LocalPartition): boolean {
+    const topic = isLeader && !this.#isStopped ? this.#broker.clusterView.image.topicById(topicId) : undefined
+    return topic !== undefined && scheduleTargetOf(topic) !== null && !topic.config[COPY_OF]
+  }
+
+  /** The same, when it is loaded. Null too if that takes long. */
+  async loaded(held: LocalPartition): Promise<Scheduler | null> {
+    const scheduler = this.of(held)
+    if (scheduler === null) return null
+    const { schedule } = scheduler
+    if (!schedule.isLoaded) await within(schedule.loading, LOAD_MS_MAX, this.#broker.clock, undefined)
+    return schedule.isLoaded && schedule.isOurs ? scheduler : null
+  }
+
+  #watchMetadata(): void {
+    this.#stopWatching ??= this.#broker.whenMetadata(() => {
+      this.#stopWatching = null
+      for (const { schedule } of [...this.#schedulers.values()])
+        this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)
+      if (this.#schedulers.size > 0) this.#watchMetadata()
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#stopWatching?.()
+    for (const scheduler of this.#schedulers.values()) scheduler.stop()
+  }
+}
+
+function historyOf(scheduler: Scheduler): History & { readonly scheduler: Scheduler } {
+  const { size, tracked } = scheduler.schedule
+  return {
+    scheduler,
+    size,
+    completed: tracked.table.count('completed'),
+    failed: tracked.table.count('failed'),
+  }
+}

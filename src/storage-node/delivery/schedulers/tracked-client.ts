@@ -1,0 +1,194 @@
+import type { EndSignal } from '../../../shared/base/end-signal.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { PeerMessage, RequestIn } from '../../../shared/protocol/peers/message.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type {
+  ChangesBody,
+  EventsAnswer,
+  ReadAnswer,
+  ReadBody,
+} from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import { NotNow } from '../schedule/not-now.ts'
+import type { Acknowledgement, Leaders } from '../workers/leaders.ts'
+import { WaitingLine } from '../workers/waiting-line.ts'
+import type { Schedules } from './schedules.ts'
+import type { TrackedJobs } from './tracked-jobs.ts'
+
+/** A wake may be lost, and a leader that is missing sends none. */
+const POLL_MS = 1_000
+
+type Asked = { readonly topicId: string }
+type Serve<Request, Response> = (tracked: TrackedJobs, request: Request) => Promise<Response>
+
+/** Brings requests about tracked jobs to the leader of their schedule, and answers those for the schedules that this node leads. */
+export class TrackedClient {
+  readonly #broker: Broker
+  readonly #schedules: Schedules
+  readonly #leaders: Leaders
+  /** Those who wait here for events, by the id of the schedule. */
+  readonly #readers = new Map<string, WaitingLine>()
+  #isStopped = false
+
+  readonly #change
+  readonly #begin
+  readonly #flush
+  readonly #end
+  readonly #read
+  readonly #events
+
+  constructor(broker: Broker, schedules: Schedules, leaders: Leaders) {
+    this.#broker = broker
+    this.#schedules = schedules
+    this.#leaders = leaders
+    this.#change = this.#call(messages.changeTracked, async (tracked, { body }) => {
+      await schedules.makeRoom(tracked.store.schedule, body.changes.filter(({ add }) => add).length)
+      return tracked.change(body)
+    })
+    this.#begin = this.#call(messages.beginRuns, (tracked, request) => tracked.begin(request))
+    this.#flush = this.#call(messages.flushRuns, tracked => tracked.flush())
+    this.#end = this.#call(messages.endRuns, (tracked, { endings }) => tracked.end(endings))
+    this.#read = this.#call(messages.readTracked, (tracked, { body }) => tracked.read(body))
+    this.#events = this.#call(messages.readEvents, (tracked, { after, wakes }) =>
+      tracked.events(after, wakes),
+    )
+    broker.peers.serve(messages.wakeEventReaders, async ({ topicId }) => {
+      this.#readers.get(topicId)?.wakeAll()
+      return {}
+    })
+  }
+
+  /** Serves a message, and returns a function that asks the leader of a schedule for it. `timeoutMs` 0: it asks once. */
+  #call<Request extends Asked, Response>(
+    message: PeerMessage<Request, Response | null>,
+    serve: NoInfer<Serve<Request, Response>>,
+  ) {
+    const broker = this.#broker
+    const here = async (request: Request): Promise<Response | null> => {
+      const led = broker.led(broker.clusterView.image.topicById(request.topicId), 0)
+      const scheduler = 'refused' in led ? null : await this.#schedules.loaded(led.held)
+      try {
+        return scheduler && (await serve(scheduler.tracked, request))
+      } catch (error) {
+        if (error instanceof NotNow) return null
+        throw error
+      }
+    }
+    broker.peers.serve(message, here)
+    return async (request: Request, timeoutMs?: number): Promise<Response | Unknown> => {
+      const [response] = await broker.peerClient.askLeaders([{ topicId: request.topicId, partition: 0 }], {
+        message,
+        requestOf: () => request,
+        resultsOf: one => [one ?? UNKNOWN],
+        here: async () => [(await here(request)) ?? UNKNOWN],
+        ifDeleted: UNKNOWN,
+        ...(timeoutMs !== undefined && { timeoutMs }),
+      })
+      return response as Response | Unknown
+    }
+  }
+
+  /** A request without a client is sent once, unless its caller knows better: its repeat could add its jobs again. */
+  async change(
+    { id: topicId }: Topic,
+    queue: string,
+    body: ChangesBody,
+    mayRepeat = body.client !== undefined,
+  ): Promise<Changed | Unknown> {
+    const changed = await this.#change({ topicId, body }, mayRepeat ? undefined : 0)
+    if (changed === UNKNOWN) return changed
+    const following = this.followUp(queue, changed.followUps)
+    // The record of an attempt that has ended is passed over if it comes again, so nobody need wait until the queue has heard of it.
+    return changed.followUps.every(({ type }) => type === 'accept') || (await following) ? changed : UNKNOWN
+  }
+
+  begin(
+    { id: topicId }: Topic,
+    request: Omit<RequestIn<typeof messages.beginRuns>, 'topicId'>,
+    timeoutMs: number,
+  ): Promise<Begun[] | Unknown> {
+    return this.#begin({ topicId, ...request }, timeoutMs)
+  }
+
+  /** Resolves with whether a job is known to wait in the queue. */
+  async flush({ id: topicId }: Topic): Promise<boolean> {
+    return (await this.#flush({ topicId }, 0)) === true
+  }
+
+  /** The caller sees to the follow-ups. */
+  end({ id: topicId }: Topic, endings: Ending[]): Promise<Changed | Unknown> {
+    return this.#end({ topicId, endings })
+  }
+
+  read({ id: topicId }: Topic, body: ReadBody): Promise<ReadAnswer | Unknown> {
+    return this.#read({ topicId, body })
+  }
+
+  /** Tells a queue what has become of its records. Resolves with whether that is committed. */
+  async followUp(queue: string, all: readonly FollowUp[]): Promise<boolean> {
+    const topic = this.#broker.clusterView.image.topic(queue)
+    if (topic === undefined || all.length === 0) return true
+    const own = all
+      .filter(({ partition }) => partition < topic.rows.length)
+      .map(one => ({ ...one, topicId: topic.id }))
+    const removals = own.filter(({ type }) => type === 'remove')
+    const outcomes = own.filter(({ type }) => type !== 'remove') as Acknowledgement[]
+    // Where too many are removed, workers over HTTP still pass over the records.
+    const results = await Promise.all([
+      removals.length > 0 ? this.#leaders.change(queue, 'remove', removals) : [],
+      outcomes.length > 0 ? this.#leaders.acknowledge(queue, outcomes) : [],
+    ])
+    return !results.flat().includes(UNKNOWN)
+  }
+
+  /** Resolves as soon as there are events, or a gap. `check` throws if the caller may not have them any more. */
+  async events(
+    { id: topicId }: Topic,
+    asked: {
+      readonly after: string | null
+      readonly waitMs: number
+      readonly left: EndSignal
+      readonly check: () => void
+    },
+  ): Promise<EventsAnswer | Unknown> {
+    const { clock, clusterView } = this.#broker
+    const line = this.#readers.get(topicId) ?? new WaitingLine(clock)
+    const end = clock.monotonic() + asked.waitMs
+    this.#readers.set(topicId, line)
+    line.users += 1
+    try {
+      for (let { after } = asked; ; ) {
+        const { wakes } = line
+        const answer = await this.#events({
+          topicId,
+          after,
+          wakes: asked.waitMs > 0 ? clusterView.brokerId : -1,
+        })
+        asked.check()
+        const leftMs = end - clock.monotonic()
+        if (
+          answer === UNKNOWN ||
+          answer.events.length > 0 ||
+          answer.hasGap ||
+          leftMs <= 0 ||
+          asked.left.aborted ||
+          this.#isStopped
+        )
+          return answer
+        after = answer.next
+        if (line.wakes === wakes)
+          await WaitingLine.wait([line], Math.min(POLL_MS, leftMs), POLL_MS, asked.left)
+      }
+    } finally {
+      line.users -= 1
+      if (line.users === 0) this.#readers.delete(topicId)
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const line of this.#readers.values()) line.wakeAll()
+  }
+}

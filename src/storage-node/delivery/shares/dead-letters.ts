@@ -1,0 +1,160 @@
+import { assert } from '../../../shared/base/assert.ts'
+import { sleep } from '../../../shared/io/clock.ts'
+import { isLetterTopicDue, letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
+import { configNumber } from '../../../shared/metadata/topic-config.ts'
+import { isLetterHeader, LETTER_HEADERS } from '../../../shared/protocol/kafka/dead-letter.ts'
+import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
+import {
+  batchWith,
+  contentBytes,
+  type Header,
+  type KeyAndValue,
+} from '../../../shared/protocol/kafka/records.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { failureText } from '../../queues/job.ts'
+import { recordOf } from './acquisition.ts'
+import type { SharePartitionLeader } from './share-partition-leader.ts'
+
+const LETTERS_AT_ONCE = 500
+const BATCH_BYTES = 900_000
+/** The lengths, the time and the offset of a record take at most this. */
+const RECORD_OVERHEAD = 32
+const RETRY_MS = 250
+
+/** Appends a batch with `acks=all`. Resolves with why that is not known to be done; null: it is. */
+export type Produce = (topic: string, partition: number, batch: Buffer) => Promise<string | null>
+
+export type DeadLettersParts = {
+  readonly broker: Broker
+  readonly produce: Produce
+  /** Creates a topic that takes dead letters. Resolves when that was tried. */
+  readonly createLetterTopic: (name: string) => Promise<unknown>
+  /** Called each time that dead letters cannot be written, which is several times a second. */
+  readonly onLetterFault?: ((share: SharePartitionLeader) => void) | undefined
+}
+
+/**
+ * Writes the letters of dead jobs. A death is committed first, then its letter, and then that the job is done. So a crash
+ * gives two letters, and never none.
+ */
+export class DeadLetters {
+  readonly #broker: Broker
+  readonly #produce: Produce
+  readonly #onFault: ((share: SharePartitionLeader) => void) | undefined
+  readonly #createTopic: DeadLettersParts['createLetterTopic']
+  readonly #busy = new WeakSet<SharePartitionLeader>()
+  /** Each batch goes to the next partition, so one without a leader holds nothing up. */
+  #turn = 0
+
+  constructor({ broker, produce, createLetterTopic, onLetterFault }: DeadLettersParts) {
+    this.#onFault = onLetterFault
+    this.#createTopic = createLetterTopic
+    this.#broker = broker
+    this.#produce = produce
+  }
+
+  /** Goes on until the share has no dead job, or has ended. */
+  async write(share: SharePartitionLeader): Promise<void> {
+    if (this.#busy.has(share)) return
+    this.#busy.add(share)
+    try {
+      while (share.isOurs && share.partition.dead.size > 0) {
+        const writing = this.#writeSome(share, share.partition.rules.letterTopic!)
+        share.letterWrite = writing
+        share.letterFault = await writing
+        if (share.letterFault === null) continue
+        if (share.isOurs) this.#onFault?.(share)
+        await sleep(this.#broker.clock, RETRY_MS)
+      }
+    } finally {
+      this.#busy.delete(share)
+    }
+  }
+
+  async #writeSome(share: SharePartitionLeader, name: string): Promise<string | null> {
+    const { clusterView, expiryClock } = this.#broker
+    if (isLetterTopicDue(clusterView.image, name)) await this.#createTopic(name)
+    const fault = letterTopicFault(clusterView.image, name)
+    if (fault !== null) return fault
+    const topic = clusterView.image.topic(name)!
+    const bytesMax = configNumber(
+      clusterView.image.configOf(topic, clusterView.brokerId),
+      'max.message.bytes',
+    )
+
+    const dead = [...share.partition.dead.values().take(LETTERS_AT_ONCE)].sort((a, b) => a - b)
+    if (!(await share.commit())) return 'the coordinator of the group does not answer'
+    const letters = await lettersOf(share, dead, bytesMax - BATCH_HEADER_BYTES)
+    if (letters.size === 0) return 'the records cannot be read now'
+
+    const batch = batchWith([...letters.values()], { timestamp: Math.floor(expiryClock.epoch()) })
+    const refusal = await this.#produce(name, this.#turn++ % topic.rows.length, batch)
+    if (refusal !== null) return `${name} does not take them: ${refusal}`
+    for (const offset of letters.keys()) share.partition.archive(offset)
+    share.changed()
+    return null
+  }
+}
+
+/** Returns the letters of as many of these jobs as fit into a batch, by their offsets. */
+async function lettersOf(
+  share: SharePartitionLeader,
+  offsets: readonly number[],
+  bytesMax: number,
+): Promise<Map<number, KeyAndValue>> {
+  const letters = new Map<number, KeyAndValue>()
+  let bytes = 0
+  for (const offset of offsets) {
+    const record = share.partition.rules.copiesRecords ? await recordOf(share, offset) : undefined
+    if (record === null || !share.partition.dead.has(offset)) continue
+    const letter = letterOf(headersOf(share, offset), record, bytesMax - RECORD_OVERHEAD)
+    bytes += contentBytes(letter) + RECORD_OVERHEAD
+    if (letters.size > 0 && bytes > Math.min(bytesMax, BATCH_BYTES)) break
+    letters.set(offset, letter)
+  }
+  return letters
+}
+
+function header(name: keyof typeof LETTER_HEADERS, value: string | number): Header {
+  return { name: LETTER_HEADERS[name], value: Buffer.from(`${value}`) }
+}
+
+function headersOf(
+  { key, log, partition: { state }, topicName }: SharePartitionLeader,
+  offset: number,
+): Header[] {
+  const job = state.jobs.get(offset)
+  assert(job?.state === 'dead', 'only a dead job gets a dead letter')
+  return [
+    header('topic', topicName),
+    header('partition', key.partition),
+    header('offset', offset),
+    header('group', key.group),
+    header('deliveryCount', job.deliveryCount),
+    header('message', failureText(job)),
+    header('topicId', key.topicId),
+    header('leaderEpoch', log.epochAt(offset) ?? -1),
+    header('death', `${key.partition}-${offset}-${job.lock}-${job.diedAt}`),
+  ]
+}
+
+/** `record`: a text says why there is none; undefined: the group copies none. */
+function letterOf(own: Header[], record: KeyAndValue | string | undefined, bytesMax: number): KeyAndValue {
+  const bare = (why: string): KeyAndValue => ({
+    key: null,
+    value: null,
+    headers: [...own, header('omitted', why)],
+  })
+  if (record === undefined) return bare('errors.deadletterqueue.copy.record.enable is false')
+  if (typeof record === 'string') return bare(record)
+
+  const { key, value, headers: original = [] } = record
+  const headers = [...original.filter(one => !isLetterHeader(one)), ...own]
+  const whole = { key, value, headers }
+  if (contentBytes(whole) <= bytesMax) return whole
+  const why = `with its value of ${value?.length ?? 0} bytes the dead letter would exceed max.message.bytes`
+  const withoutValue = { key, value: null, headers: [...headers, header('omitted', why)] }
+  return contentBytes(withoutValue) <= bytesMax
+    ? withoutValue
+    : bare('with its key and headers the dead letter would exceed max.message.bytes')
+}

@@ -1,0 +1,37 @@
+import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { AttemptName } from '../../queues/tracked/attempt.ts'
+import { followUpOf } from '../../queues/tracked/attempt-steps.ts'
+import type { Status } from '../../queues/tracked/status.ts'
+import { endRule, listsOf, stateOf } from '../../queues/tracked/status.ts'
+import type { StatusTable } from '../../queues/tracked/status-table.ts'
+import { carryOut, isRefusal, withFields, wrongState } from './steps.ts'
+import type { Transaction } from './transaction.ts'
+
+export type End = Omit<ChangeOf<'end'>, 'id' | 'lock'>
+
+/** Ends an attempt, and notes what the queue has to hear. `name` left out: whichever attempt runs. */
+export async function end(
+  transaction: Transaction,
+  before: Status,
+  name: AttemptName | undefined,
+  given: End,
+): Promise<ChangeResult> {
+  const { id } = before
+  const rule = endRule(before, name)
+  if (rule === 'lockLost') return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
+  if (rule === 'repeat') {
+    transaction.followUps.push(followUpOf(before))
+    return { id, state: stateOf(before), at: before.ended!.at }
+  }
+  const fielded = withFields(before, given.fields)
+  if (isRefusal(fielded)) return fielded
+  const isOvertaken = isMoreUrgentWaiting(transaction.store.table, before)
+  const status = await carryOut(transaction, fielded, { ...given, type: 'end', isOvertaken })
+  return { id, state: stateOf(status), at: transaction.now }
+}
+
+function isMoreUrgentWaiting(table: StatusTable, { priority }: Status): boolean {
+  return (
+    priority > 0 && listsOf('prioritized').some(list => (table.first(list)?.sortKey ?? priority) < priority)
+  )
+}

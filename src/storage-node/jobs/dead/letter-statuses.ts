@@ -1,0 +1,91 @@
+// The statuses of the jobs that dead letters name. A job that has one is retried or dropped there, and its dead letter only follows.
+
+import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { runHeaderIn } from '../../delivery/runs/run-record.ts'
+import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { isAt } from '../../queues/tracked/attempt.ts'
+import { idBeside } from '../../queues/tracked/status.ts'
+import { statusesNotServed } from '../faults.ts'
+import { jobIdOf } from '../job-id.ts'
+import type { RecordAccess } from '../record-access.ts'
+import type { DeadJob } from './dead-ids.ts'
+
+/** `failed`: with the ids of their statuses. `outdated`: their jobs have been retried since. The others have no status. */
+export type JudgedLetters<Job> = { readonly failed: Map<Job, string>; readonly outdated: Set<Job> }
+
+export class LetterStatuses {
+  readonly #records: RecordAccess
+  readonly #queue: string
+
+  constructor(records: RecordAccess, queue: string) {
+    this.#records = records
+    this.#queue = queue
+  }
+
+  async judge<Job extends DeadJob>(all: readonly Job[]): Promise<JudgedLetters<Job>> {
+    const judged: JudgedLetters<Job> = { failed: new Map(), outdated: new Set() }
+    const { image } = this.#records.broker.clusterView
+    const schedule = statusesOf(image, this.#queue)
+    let open = all
+      .filter(({ letter }) => letter.topic === this.#queue)
+      .flatMap(job => idsOf(job).map(id => ({ job, id })))
+    // A response ends early when its statuses are large.
+    while (schedule !== null && open.length > 0) {
+      const ids = open.slice(0, TRACKED_LIMITS.page).map(({ id }) => id)
+      const answer = await this.#records.jobs.tracked.read(schedule, { ids })
+      if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+      for (const [i, status] of answer.jobs.entries()) {
+        const { job, id } = open[i]!
+        if (status?.state === 'failed' && isAt(job.letter, status.position ?? undefined))
+          judged.failed.set(job, id)
+        else if (status != null && hasGoneOn(job, status)) judged.outdated.add(job)
+      }
+      open = open.slice(answer.jobs.length)
+    }
+    return judged
+  }
+
+  /** Resolves with the ids that were refused, or have no status any more. A job that somebody else has retried counts as changed. */
+  async change(ids: readonly string[], action: 'retry' | 'remove'): Promise<Set<string>> {
+    const unchanged = new Set(ids)
+    const schedule = statusesOf(this.#records.broker.clusterView.image, this.#queue)
+    let changes = ids.map(
+      (id): Change =>
+        action === 'retry' ? { move: { id, from: ['failed'], resets: ['attempts'] } } : { remove: { id } },
+    )
+    while (schedule !== null && changes.length > 0) {
+      const changed = await this.#records.jobs.tracked.change(schedule, this.#queue, { changes }, true)
+      if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+      for (const [i, { error }] of changed.results.entries())
+        if (error === undefined || error.code === 'WRONG_JOB_STATE')
+          unchanged.delete(ids[ids.length - changes.length + i]!)
+      changes = changes.slice(changed.results.length)
+    }
+    return unchanged
+  }
+}
+
+function headersOf({ headers }: DeadJob): { readonly name: string; readonly value: Buffer | null }[] {
+  return headers.map(({ name, value }) => ({ name: name.toString(), value }))
+}
+
+function runHeaderOf(job: DeadJob): string | undefined {
+  return headersOf(job)
+    .findLast(({ name }) => name === RUN_HEADER)
+    ?.value?.toString()
+}
+
+function idsOf(job: DeadJob): string[] {
+  const id = jobIdOf(headersOf(job), job.letter)
+  const ids = runHeaderOf(job) === undefined ? [id, idBeside(id, job.letter)] : [id]
+  return ids.filter(one => one !== '' && one.length <= TRACKED_LIMITS.idLength)
+}
+
+/** A status at the position of the letter may not have heard of the death yet. */
+function hasGoneOn(job: DeadJob, status: JobStatus): boolean {
+  const header = runHeaderOf(job)
+  const isSameJob = header !== undefined && runHeaderIn(header).addedAt === status.addedAt
+  return isSameJob && (status.state === 'completed' || !isAt(job.letter, status.position ?? undefined))
+}

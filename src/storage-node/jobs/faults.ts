@@ -1,0 +1,31 @@
+// Errors of a schedule that cannot serve a request.
+
+import { DmqError } from '../../shared/base/errors.ts'
+import type { Topic } from '../../shared/metadata/topic.ts'
+
+export function scheduleNotServed(
+  { name }: Topic,
+  code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT',
+): DmqError {
+  return new DmqError(
+    code,
+    `${name} has no leader that is ready, or it cannot commit, as with a full disk. Try again; dmq explain says more`,
+  )
+}
+
+export function statusesNotServed(
+  { name }: Pick<Topic, 'name'>,
+  code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT',
+): DmqError {
+  return new DmqError(
+    code,
+    `${name}, which has the statuses of the jobs, or its queue has no leader that is ready. Try again; dmq explain says more`,
+  )
+}
+
+export function noRoom({ name }: Topic): DmqError {
+  return new DmqError(
+    'SCHEDULE_FULL',
+    `the leader of ${name} has no room for another id, and forgets none early. Give unique jobs a shorter time, stop repeating jobs, or raise its --memory`,
+  )
+}

@@ -1,0 +1,10 @@
+import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
+
+type Position = { readonly partition: number; readonly offset: number }
+type Headers = readonly { readonly name: string; readonly value: unknown }[]
+
+/** Returns the id of a job as its handler sees it. A record that another producer has written is named by its position. */
+export function jobIdOf(headers: Headers, { partition, offset }: Position): string {
+  const value = headers.findLast(({ name }) => name === SCHEDULE_HEADERS.id)?.value
+  return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : `${partition}-${offset}`
+}

@@ -1,0 +1,67 @@
+import { DmqError } from '../../shared/base/errors.ts'
+import { nextTurn } from '../../shared/io/in-steps.ts'
+import type { ReadingLine, ReadLine } from '../../shared/protocol/rest/record-schemas.ts'
+import { NewestFirst } from './newest-first.ts'
+import { sizeOf } from './partition-cursor.ts'
+import { recordLine } from './record-lines.ts'
+import type { Budget, Search } from './record-search.ts'
+import type { Range } from './records-from.ts'
+import { rangesFrom } from './records-from.ts'
+import { TopicReader } from './topic-reader.ts'
+
+const SIGN_MS = 500
+const BYTES_AT_ONCE = 64 * 1024
+
+/** Finds the records before a place, the newest first, within a budget. The lines are those of a search that goes forward. */
+export async function* backwardLines(search: Search, budget: Budget): AsyncGenerator<readonly ReadLine[]> {
+  const { client, topic, isWanted, contentMax } = search
+  const { clock } = client.broker
+  const began = clock.monotonic()
+  try {
+    const readerOf = (ranges: readonly Range[]) => new TopicReader(client, topic, ranges, search.decode)
+    const reader = new NewestFirst(await rangesBefore(search), budget.records, { readerOf, isWanted })
+    let found = 0
+    let saidAt = began
+    for (;;) {
+      const lines: ReadLine[] = []
+      let bytes = 0
+      while (found < budget.records && bytes < BYTES_AT_ONCE) {
+        const record = reader.take()
+        if (record === null) break
+        lines.push(recordLine(record, contentMax))
+        found += 1
+        bytes += sizeOf(record)
+      }
+      if (lines.length > 0) yield lines
+      if (reader.isOver) return yield [stateOf('end', reader)]
+      if (found >= budget.records) return yield [stateOf('limit', reader)]
+      await nextTurn(clock)
+      if (bytes >= BYTES_AT_ONCE) continue
+      // However little there is to spend, a search that goes on gets further.
+      if (reader.read > 0 && reader.bytes >= budget.bytes) return yield [stateOf('bytes', reader)]
+      if (reader.read > 0 && clock.monotonic() - began >= budget.ms) return yield [stateOf('time', reader)]
+      for await (const _ of reader.stepBack()) {
+        await nextTurn(clock)
+        if (clock.monotonic() - saidAt < SIGN_MS) continue
+        saidAt = clock.monotonic()
+        yield [stateOf('reading', reader)]
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof DmqError)) throw error
+    yield [{ error: { code: error.code, message: error.message } }]
+  }
+}
+
+async function rangesBefore({ client, topic, partitions, from }: Search): Promise<Range[]> {
+  const [whole, places] = await Promise.all([
+    rangesFrom(client, topic, partitions, { kind: 'earliest' }),
+    from.kind === 'latest' ? null : rangesFrom(client, topic, partitions, from),
+  ])
+  return whole.map((range, i) => ({ ...range, end: places?.[i]?.start ?? range.end }))
+}
+
+function stateOf(state: ReadingLine['state'], { read, next, backTo }: NewestFirst): ReadingLine {
+  const places = Array.from(next, ([partition, offset]) => `${partition}:${offset}`).join(',')
+  return { state, read, next: places, ...(backTo === null ? {} : { backTo }) }
+}

@@ -1,0 +1,58 @@
+import { DmqError } from '../../shared/base/errors.ts'
+import { after } from '../../shared/base/soon.ts'
+import type { WrittenLine } from '../../shared/protocol/rest/record-schemas.ts'
+import type { Caller } from '../../shared/security/caller.ts'
+import type { TopicWriter } from './topic-writer.ts'
+import { isOfOtherTopic, type Ticket, type TicketOwner, ticketOf, useOf } from './write-ticket.ts'
+
+export type TicketWrite = {
+  readonly topic: string
+  readonly body: Buffer
+  readonly caller: Caller
+  readonly owner: TicketOwner | null
+  /** A ticket as the client has sent it, or `new`. */
+  readonly ticket: string
+  readonly isFirstAttempt: boolean
+}
+
+export type TicketOutcome = {
+  readonly written: readonly WrittenLine[]
+  /** Null: the client has to ask for a new one. */
+  readonly next: Ticket | null
+  /** True if no attempt with this ticket has stored anything in this topic. */
+  readonly isVoid: boolean
+}
+
+/** Carries out a write that has a ticket, or asks for the first one. */
+export async function writeWithTicket(writer: TopicWriter, write: TicketWrite): Promise<TicketOutcome> {
+  const { topic, body, caller, owner, isFirstAttempt } = write
+  if (write.ticket === 'new') return { written: [], next: await firstTicket(writer, write), isVoid: false }
+
+  const facts = writer.factsOf(topic)
+  const ticket = ticketOf(write.ticket, owner)
+  // A client whose login or cluster has changed goes on with a ticket of its own.
+  if (!ticket.isOwn && !isFirstAttempt && !isOfOtherTopic(ticket, facts))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `this ticket was not given to ${owner!.principal}; ask for one with ticket=new`,
+    )
+
+  const use = ticket.isOwn ? useOf(ticket, facts, isFirstAttempt) : 'void'
+  if (use === 'void') return { written: [], next: await writer.firstTicket(facts), isVoid: true }
+  const written = use === 'write' ? await writer.writeOnce(topic, body, ticket, caller) : []
+  return after(writer.ticketAfter(ticket, facts), next => ({ written, next, isVoid: false }))
+}
+
+async function firstTicket(writer: TopicWriter, { topic, body }: TicketWrite): Promise<Ticket> {
+  if (body.length > 0)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      'ticket=new asks for a ticket, and takes no lines: send them with the ticket of its response',
+    )
+  const ticket = await writer.firstTicket(writer.factsOf(topic))
+  if (ticket !== null) return ticket
+  throw new DmqError(
+    'COORDINATOR_NOT_AVAILABLE',
+    'this node has no producer id left, and no controller gives it more now',
+  )
+}

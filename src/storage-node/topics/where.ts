@@ -1,0 +1,97 @@
+import { DmqError } from '../../shared/base/errors.ts'
+import type { Path, Quantity } from '../../shared/schemas/quantities.ts'
+import { type Constant, constantOf, orderOfJson, orderOfQuantity, parsedJson } from './comparison.ts'
+
+/**
+ * Comparisons on the value of a record, which must be JSON:
+ *
+ * ```
+ * where       comparison, or comparison "and" where
+ * comparison  path operator constant, or path "exists"
+ * path        names of fields, or positions in a list, with dots: items.0.price; names may be quoted: "unit price".net
+ * operator    = != < <= > >=
+ * constant    a number, "text", true, false or null
+ * ```
+ */
+const QUOTED = String.raw`"(?:[^"\\]|\\.)*"`
+const NAME = String.raw`(?:${QUOTED}|[^\s."=!<>]+)`
+const COMPARISON = new RegExp(
+  String.raw`^\s*(${NAME}(?:\.${NAME})*)(?:\s+exists|\s*([!<>]?=|[<>])\s*(${QUOTED}|[^\s"=]+))\s*(?:$|\s(and)\s)`,
+)
+
+type Comparison = {
+  readonly path: Path
+  /** Null: the path must only exist. */
+  readonly condition: { readonly operator: string; readonly constant: Constant } | null
+}
+
+const OPERATORS: Readonly<Record<string, (order: number) => boolean>> = {
+  '=': order => order === 0,
+  '!=': order => order !== 0,
+  '<': order => order < 0,
+  '<=': order => order <= 0,
+  '>': order => order > 0,
+  '>=': order => order >= 0,
+}
+
+/** A value that is given as text was decoded with its schema. `quantities`: what it has at the paths of {@link pathsIn}. */
+export type Matches = (
+  value: Buffer | string | null,
+  quantities?: readonly (Quantity | undefined)[],
+) => boolean
+
+/**
+ * Returns a function that tells whether a value matches. A value without the path, or that is not JSON, matches nothing. With
+ * quantities, the function throws INVALID_REQUEST for a constant that the field's type cannot be compared with.
+ */
+export function matcherOf(where: string): Matches {
+  const comparisons = comparisonsIn(where)
+  return (value, quantities = []) => {
+    const json = value === null ? undefined : parsedJson(value.toString())
+    return comparisons.every(({ path, condition }, i) => {
+      const found = path.reduce(fieldOf, json)
+      if (found === undefined || condition === null) return found !== undefined
+      const { operator, constant } = condition
+      const quantity = quantities[i]
+      return OPERATORS[operator]!(
+        quantity === undefined
+          ? orderOfJson(found, constant, typeof value === 'string')
+          : orderOfQuantity(quantity, constant, path.join('.')),
+      )
+    })
+  }
+}
+
+/** Returns the path of each comparison. */
+export function pathsIn(where: string): Path[] {
+  return comparisonsIn(where).map(({ path }) => path)
+}
+
+function comparisonsIn(where: string): Comparison[] {
+  const match = COMPARISON.exec(where)
+  if (match === null) throw refusal(`cannot be read from ${JSON.stringify(where.trim())} on`)
+  const [all, names, operator, source, and] = match as unknown as [string, string, ...(string | undefined)[]]
+  const path = names
+    .match(new RegExp(NAME, 'g'))!
+    .map(name => (name[0] === '"' ? (constantIn(name).value as string) : name))
+  const condition = operator === undefined ? null : { operator, constant: constantIn(source!) }
+  return [{ path, condition }, ...(and === undefined ? [] : comparisonsIn(where.slice(all.length)))]
+}
+
+function constantIn(text: string): Constant {
+  const constant = constantOf(text)
+  if (constant !== null) return constant
+  throw refusal(`has ${text}, which is not a number, "text" in double quotes, true, false or null`)
+}
+
+function refusal(fault: string): DmqError {
+  return new DmqError(
+    'INVALID_REQUEST',
+    `where ${fault}; expected is something as total > 100 and customer.id = "c-7", with =, !=, <, <=, >, >= or exists`,
+  )
+}
+
+function fieldOf(value: unknown, name: string): unknown {
+  const isObject = typeof value === 'object' && value !== null
+  return isObject && Object.hasOwn(value, name) ? (value as Record<string, unknown>)[name] : undefined
+}
