@@ -2,7 +2,7 @@ import type { Chance } from '../../harness/chance.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
 import { scheduleNameOf } from '../../src/shared/metadata/schedule-topic.ts'
 import type { CoordinatedPurgeBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
-import { Redrive } from '../../src/storage-node/jobs/dead/redrive.ts'
+import { QueueJobs } from '../../src/storage-node/jobs/queue-jobs.ts'
 import type { BrokerProcess } from '../brokers/broker-process.ts'
 import type { TrackedInvariants } from '../invariants/tracked.ts'
 import { violated } from '../invariants/violation.ts'
@@ -89,8 +89,8 @@ export class TrackedOperator {
 
   async #redrive(): Promise<void> {
     const body = { topics: [TRACKED], letterTopic: TRACKED_LETTERS }
-    const answer = await this.#asController(({ context, jobs }) =>
-      jobs.queues.redrives.run(() => new Redrive(context, TRACKED, body).step()),
+    const answer = await this.#asController(async ({ context }) =>
+      (await QueueJobs.open(context, TRACKED)).redrive(body),
     )
     if (answer === null) this.#judge.retriedInDoubt()
     if ((answer?.reopened ?? 0) > 0) this.#run.coverage.add('trackedJobsRedriven')
@@ -100,7 +100,12 @@ export class TrackedOperator {
   async #purge(): Promise<void> {
     const ended = this.#judge.purging()
     const body = this.#chance.pick(PURGES)
-    if ((await this.#asController(({ jobs }) => jobs.queues.purge(TRACKED, body))) === null) return
+    if (
+      (await this.#asController(async ({ context }) =>
+        (await QueueJobs.open(context, TRACKED)).purge(body),
+      )) === null
+    )
+      return
     ended()
     this.#run.coverage.add('trackedQueuesPurged')
   }

@@ -5,7 +5,7 @@ import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { JobFinder } from '../../src/storage-node/jobs/job-finder.ts'
+import { QueueJobs } from '../../src/storage-node/jobs/queue-jobs.ts'
 import { LeaderClient } from '../../src/storage-node/kafka-api/leader-client.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -139,7 +139,7 @@ describe('a schedule delivers each job once', () => {
     const doubt = keepInDoubt(t)
     await makeDue()
     await sent
-    const searches = t.mock.method(JobFinder.prototype, 'find').mock
+    const searches = t.mock.method(QueueJobs.prototype, 'find').mock
     const removing = shared.scene.atStorage('POST', '/queues/removed/remove', { id: 'd' })
     await until('it has searched again', async () => searches.callCount() > 1)
     doubt.restore()

@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { BULLMQ_DELIVERIES } from '../../shared/base/bullmq-names.ts'
 import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
@@ -20,8 +21,6 @@ import type { NewQueueSettings } from './types.ts'
 
 /** The controller makes a queue and its changes, and waits for the storage nodes. */
 export const CHANGE_MS = 35_000
-/** BullMQ counts attempts and stalls itself. This only ends a job that kills each worker before that can fail it. */
-const DELIVERIES = 100
 const MISSING = /reads a topic of another name|has no schedule/
 const FLAGS = { send: '--send', work: '--work', manage: '--manage' }
 
@@ -71,7 +70,7 @@ export class Link {
   }
 
   #create(): Promise<void> {
-    const body = { name: this.queue, attempts: DELIVERIES, track: true, ...this.#settings }
+    const body = { name: this.queue, attempts: BULLMQ_DELIVERIES, track: true, ...this.#settings }
     const create = async (partitions?: number): Promise<void> =>
       void (await this.nodes.retry(
         ask => ask(requestOf(routes.createQueueAtStorage, { body: { ...body, partitions } })),
@@ -82,7 +81,7 @@ export class Link {
       .catch(error => (error.code === 'TOPIC_ALREADY_EXISTS' ? create() : Promise.reject(error)))
       .catch(error => {
         if (!isRefusal(error)) throw error
-        const command = `dmq queue create ${this.queue} --track --attempts ${DELIVERIES}`
+        const command = `dmq queue create ${this.queue} --track --attempts ${BULLMQ_DELIVERIES}`
         throw new QueueError(
           error.code,
           `the queue ${this.queue} does not exist, and cannot be created: ${error.message}. An administrator creates it with: ${command}`,

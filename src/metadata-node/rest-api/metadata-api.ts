@@ -73,6 +73,7 @@ import { handleCreateQueue } from './queues/create-queue.ts'
 import { handleDeleteQueue } from './queues/delete-queue.ts'
 import { handleLimitQueue } from './queues/limits.ts'
 import {
+  handleChangeJobs,
   handlePauseQueue,
   handlePurgeQueue,
   handleRedriveQueue,
@@ -96,6 +97,7 @@ import {
   handleListLetters,
   handleListQueues,
   handleReadTrackedJobs,
+  handleSearchJobs,
   handleShowOutcomes,
 } from './queues/views.ts'
 import { handleAppend } from './raft/append.ts'
@@ -181,6 +183,8 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleReadTrackedJobs,
   handleRetryJob,
   handleRemoveJob,
+  handleSearchJobs,
+  handleChangeJobs,
   handleLimitQueue,
   handlePauseQueue,
   handleResumeQueue,

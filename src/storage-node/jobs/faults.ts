@@ -1,4 +1,4 @@
-// Errors of a schedule that cannot serve a request.
+// Errors of a queue that cannot serve a request now.
 
 import { DmqError } from '../../shared/base/errors.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
@@ -27,5 +27,12 @@ export function noRoom({ name }: Topic): DmqError {
   return new DmqError(
     'SCHEDULE_FULL',
     `the leader of ${name} has no room for another id, and forgets none early. Give unique jobs a shorter time, stop repeating jobs, or raise its --memory`,
+  )
+}
+
+export function unknownOutcome(queue: string): DmqError {
+  return new DmqError(
+    'COMMIT_TIMEOUT',
+    `it is not known whether that is done: a leader or the coordinator of ${queue} is missing, a disk is full, or the partition has as many unfinished jobs as it may. Try again`,
   )
 }

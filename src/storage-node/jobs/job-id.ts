@@ -1,4 +1,5 @@
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
+import { NAME_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
 
 type Position = { readonly partition: number; readonly offset: number }
 type Headers = readonly { readonly name: string; readonly value: unknown }[]
@@ -7,4 +8,9 @@ type Headers = readonly { readonly name: string; readonly value: unknown }[]
 export function jobIdOf(headers: Headers, { partition, offset }: Position): string {
   const value = headers.findLast(({ name }) => name === SCHEDULE_HEADERS.id)?.value
   return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : `${partition}-${offset}`
+}
+
+export function jobNameOf(headers: Headers): string | null {
+  const value = headers.findLast(({ name }) => name === NAME_HEADER)?.value
+  return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : null
 }

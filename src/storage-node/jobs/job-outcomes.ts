@@ -4,8 +4,9 @@ import type { Outcomes } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { rangesFrom } from '../topics/records-from.ts'
 import { isUnfinished, searchDead } from './dead/dead-jobs.ts'
 import { type Letter, letterIn } from './dead/letter.ts'
-import type { QueueTopics } from './job-finder.ts'
 import type { RecordAccess } from './record-access.ts'
+import type { QueueTopics } from './source.ts'
+import { onlyTopicOf } from './source.ts'
 
 /** The clocks of the nodes that wrote a job and its dead letter may differ. */
 const SKEW_MS = 600_000
@@ -13,10 +14,12 @@ const SKEW_MS = 600_000
 /** `positions`: each as `partition:offset`. It looks in the order in which jobs move, with one search of the dead-letter queue for all. */
 export async function outcomesOf(
   records: RecordAccess,
-  { queue, topic, letters }: QueueTopics,
+  topics: QueueTopics,
   positions: readonly string[],
   since = 0,
 ): Promise<Outcomes['jobs']> {
+  const { queue, letters } = topics
+  const topic = onlyTopicOf(topics)
   const states = await records.jobs.queues.unfinished(queue, topic.name)
   const jobs = positions.map(text => {
     const [partition, offset] = text.split(':').map(Number) as [number, number]

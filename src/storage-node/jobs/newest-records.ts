@@ -45,8 +45,12 @@ export class NewestRecords {
 
   /** Where another search goes on. Null: all is read. */
   get next(): string | null {
-    const { isOver, next } = this.#reader
-    return isOver ? null : Array.from(next, ([partition, offset]) => `${partition}:${offset}`).join(',')
+    return this.#reader.isOver ? null : this.place
+  }
+
+  /** By partition, the offset before which nothing was yielded yet. */
+  get place(): string {
+    return Array.from(this.#reader.next, ([partition, offset]) => `${partition}:${offset}`).join(',')
   }
 
   /** Older records were not looked at. Null: all were. */

@@ -50,15 +50,30 @@ export class DueTable {
     for (let index = 0; index < this.#size; index++) yield this.#jobAt(index)
   }
 
-  /** Yields the jobs in the order in which they are due. The table must not change meanwhile. */
-  *inOrder(): Generator<DueJob> {
-    const next = new Heap(this.#size === 0 ? [] : [0], (a, b) => this.#isBefore(a, b))
+  /** Yields the jobs in the order in which they are due, from behind `after` on. The table must not change meanwhile. */
+  *inOrder(after?: Pick<DueJob, 'due' | 'offset'>): Generator<DueJob> {
+    const next = new Heap(this.#rootsBehind(after), (a, b) => this.#isBefore(a, b))
     while (next.size > 0) {
       const index = next.first
       next.removeFirst()
       yield this.#jobAt(index)
       for (const child of [2 * index + 1, 2 * index + 2]) if (child < this.#size) next.add(child)
     }
+  }
+
+  /** Returns the tops of the heaps that are left without the jobs up to this one. */
+  #rootsBehind(after: Pick<DueJob, 'due' | 'offset'> | undefined): number[] {
+    const roots: number[] = []
+    for (const open = [0]; open.length > 0; ) {
+      const index = open.pop()!
+      if (index >= this.#size) continue
+      const due = this.#entries[WIDTH * index + DUE]!
+      const offset = this.#entries[WIDTH * index + OFFSET]!
+      if (after === undefined || (due === after.due ? offset > after.offset : due > after.due))
+        roots.push(index)
+      else open.push(2 * index + 1, 2 * index + 2)
+    }
+    return roots
   }
 
   set({ id, offset, due }: DueJob): void {

@@ -30,6 +30,7 @@ import { handleGiveUpDamage, handleShowDamage } from './endpoints/damage.ts'
 import { handleStorageFeatures } from './endpoints/features.ts'
 import { handleCoordinatedGroups, handleLedTopics, handleVersionTimes } from './endpoints/figures.ts'
 import { handleInSync } from './endpoints/in-sync.ts'
+import { handleChangeJobs, handleSearchJobs } from './endpoints/job-lists.ts'
 import { handleAcknowledgeJobs, handleReceiveInOrder, handleReceiveJobs } from './endpoints/jobs.ts'
 import { handleDeleteKeptLogs, handleListKeptLogs } from './endpoints/kept-logs.ts'
 import { handleLogEnds, handleSearchBucket } from './endpoints/log-ends.ts'
@@ -128,6 +129,8 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleListJobs,
   handleListLetters,
   handleCountReasons,
+  handleSearchJobs,
+  handleChangeJobs,
   handleFindJob,
   handleShowOutcomes,
   handleRetryJob,

@@ -1,8 +1,14 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { JOBS_CAN_BE_REMOVED, PURGES_TAKE_A_STATE, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
-import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
+import {
+  NOTHING_REDRIVEN,
+  purgedPhasesOf,
+  purgePreviewOf,
+} from '../../../shared/protocol/rest/queue-counts.ts'
 import type { CoordinatedPurgeBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -34,8 +40,9 @@ export const handleResumeQueue = pausing(routes.resumeQueue, false)
 
 export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (context, call) => {
   const groupId = nameIn(call.params.groupId, call.query)
-  const { topics, letterTopic } = await queueOf(context, groupId)
-  if (letterTopic === null) return NOTHING_REDRIVEN
+  const { topics, letterTopic, dead } = await queueOf(context, groupId)
+  if (letterTopic === null && dead === 0) return NOTHING_REDRIVEN
+  const deadTopics = letterTopic === null ? topics : [letterTopic]
   const access = context.security.accessOf(call.caller)
   const { filter, drop = false } = call.body
   // A coordinator of an earlier release would redrive all dead jobs.
@@ -45,13 +52,13 @@ export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (c
       `a filter for dead jobs needs metadata.version ${JOBS_CAN_BE_REMOVED}. Run: dmq features upgrade`,
     )
   requireAll(access, [
-    ...[...topics, letterTopic].map(topic => onJobs(access, 'READ', topic)),
-    // What a filter finds tells what the dead letters have.
-    ...(filter === undefined ? [] : [onTopic('READ', letterTopic)]),
+    ...[...topics, ...deadTopics].map(topic => onJobs(access, 'READ', topic)),
+    // What a filter finds tells what the dead jobs have.
+    ...(filter === undefined ? [] : deadTopics.map(topic => onTopic('READ', topic))),
     // Every reader of the topic sees these records, so here an operator needs the right too.
     ...(call.body.append === true ? topics.map(topic => onTopic('WRITE', topic)) : []),
   ])
-  const body = { ...call.body, topics, letterTopic }
+  const body = { ...call.body, topics, letterTopic: letterTopic ?? '' }
   return askAbout(context, groupId, requestOf(routes.redriveCoordinatedQueue, { params: { groupId }, body }))
 })
 
@@ -65,6 +72,19 @@ function changingJob(route: typeof routes.retryJob, atStorage: typeof routes.ret
 export const handleRetryJob = changingJob(routes.retryJob, routes.retryJobAtStorage)
 export const handleRemoveJob = changingJob(routes.removeJob, routes.removeJobAtStorage)
 
+export const handleChangeJobs = metadataEndpoint(
+  routes.changeJobs,
+  (context, { params, query, body, caller }) => {
+    const groupId = nameIn(params.groupId, query)
+    return askAbout(
+      context,
+      groupId,
+      requestOf(routes.changeJobsAtStorage, { params: { groupId }, body }),
+      caller,
+    )
+  },
+)
+
 export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (context, call) => {
   const groupId = nameIn(call.params.groupId, call.query)
   const { state } = call.body
@@ -76,35 +96,38 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
       'INVALID_REQUEST',
       `to purge one state needs metadata.version ${PURGES_TAKE_A_STATE}. Run: dmq features upgrade`,
     )
-  const { topics, lag, available, blocked, waiting, letterTopic, dead, schedule } = await queueOf(
-    context,
-    groupId,
-  )
+  const queue = await queueOf(context, groupId)
+  const { topics, letterTopic, schedule } = queue
   const access = context.security.accessOf(call.caller)
-  async function purge(body: CoordinatedPurgeBody): Promise<void> {
-    if (call.body.dryRun === true) return
-    await askAbout(context, groupId, requestOf(routes.purgeCoordinatedQueue, { params: { groupId }, body }))
-  }
-
-  if (call.body.dead === true) {
-    if (letterTopic !== null) {
-      requireAll(access, [onJobs(access, 'READ', letterTopic)])
-      await purge({ letterTopic })
-    }
-    return { jobs: 0, scheduled: 0, dead: dead ?? 0 }
-  }
+  const phases = purgedPhasesOf(call.body.dead === true ? 'dead' : state)
   // The schedule of a topic with another name is for all who read that topic.
-  const own = schedule?.topic === scheduleNameOf(groupId) ? schedule : null
-  // The purge of any state removes tracked jobs from the schedule, also one that leaves the scheduled jobs.
-  requireAll(access, [
-    ...topics.map(topic => onJobs(access, 'READ', topic)),
-    ...(own === null ? [] : [onJobs(access, 'WRITE', own.topic)]),
-  ])
-  const cleared = (state ?? 'scheduled') === 'scheduled' ? own : null
-  await purge({
-    ...(cleared !== null && { scheduleTopic: cleared.topic }),
-    ...(state !== undefined && { state }),
-  })
-  const jobs = state === undefined ? lag : { available: available + blocked, waiting, scheduled: 0 }[state]
-  return { jobs, scheduled: cleared?.count ?? 0, dead: 0 }
+  const own = schedule?.topic === scheduleNameOf(groupId) ? schedule.topic : null
+  // The purge of any other state removes tracked jobs from the schedule, also one that leaves the scheduled jobs.
+  requireAll(
+    access,
+    phases.includes('dead') && letterTopic !== null
+      ? [onJobs(access, 'READ', letterTopic)]
+      : [
+          ...topics.map(topic => onJobs(access, 'READ', topic)),
+          ...(own === null ? [] : [onJobs(access, 'WRITE', own)]),
+        ],
+  )
+  for (const body of call.body.dryRun === true ? [] : purgesOf(phases, letterTopic, own))
+    await askAbout(context, groupId, requestOf(routes.purgeCoordinatedQueue, { params: { groupId }, body }))
+  return purgePreviewOf(queue, phases)
 })
+
+/** Returns what the coordinator is asked. Where it can, it uses the words that one of release 0.6 knows. */
+function purgesOf(
+  phases: readonly Phase[],
+  letterTopic: string | null,
+  scheduleTopic: string | null,
+): CoordinatedPurgeBody[] {
+  const schedule = scheduleTopic === null ? {} : { scheduleTopic }
+  if (phases === PHASES_OF.unfinished) return [schedule]
+  return phases.flatMap((phase): CoordinatedPurgeBody[] => {
+    if (phase === 'dead' && letterTopic !== null) return [{ letterTopic }]
+    if (phase === 'blocked' && phases.includes('available')) return []
+    return [{ state: phase === 'retrying' ? 'waiting' : phase, ...(phase === 'scheduled' && schedule) }]
+  })
+}

@@ -40,6 +40,13 @@ export const handleListJobs = metadataEndpoint(routes.listJobs, (context, { para
   )
 })
 
+export const handleSearchJobs = metadataEndpoint(routes.searchJobs, (context, { params, query, caller }) => {
+  const groupId = nameIn(params.groupId, query)
+  const { name: _, ...filter } = query
+  const request = requestOf(routes.searchJobsAtStorage, { params: { groupId }, query: filter })
+  return askAbout(context, groupId, request, caller)
+})
+
 export const handleListLetters = metadataEndpoint(
   routes.listLetters,
   (context, { params, query, caller }) => {

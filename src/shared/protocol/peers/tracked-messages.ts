@@ -4,6 +4,7 @@ import Type, { type Static, type TProperties, type TSchema } from 'typebox'
 import { JOBS_ARE_TRACKED as since } from '../../metadata/features.ts'
 import { bool, i32, i64, list, oneOf, struct, text, uuid } from '../kafka/fields.ts'
 import { Nullable } from '../rest/fields.ts'
+import { ShownRecord } from '../rest/queue-schemas.ts'
 import { Content } from '../rest/record-schemas.ts'
 import {
   Change,
@@ -96,6 +97,47 @@ export const beginRuns = toSchedule(
 export const flushRuns = toSchedule('tracked-flush', {}, Type.Boolean())
 
 export const readTracked = toSchedule('tracked-read', { body: ReadBody }, ReadAnswer)
+
+/** `cursor` and `next`: to be given as `after`. `next` null: there are no more. */
+export const listStatuses = toSchedule(
+  'tracked-list',
+  {
+    which: Type.Union([
+      Type.Object({ ids: Type.Array(Type.String()) }),
+      Type.Object({
+        phase: Type.Enum(['scheduled', 'retrying', 'available', 'completed', 'dead']),
+        after: Nullable(Type.String()),
+        limit: number,
+      }),
+    ]),
+    valueBytes: number,
+  },
+  Type.Object({
+    jobs: Type.Array(Type.Object({ status: JobStatus, record: ShownRecord, cursor: Type.String() })),
+    next: Nullable(Type.String()),
+  }),
+)
+
+/** The same for the delayed jobs that are not tracked. */
+export const listScheduled = jsonMessage({
+  name: 'schedule-list',
+  version: 0,
+  isIdempotent: true,
+  request: Type.Object({
+    topicId: Type.String(),
+    after: Nullable(Type.String()),
+    limit: number,
+    valueBytes: number,
+  }),
+  response: Nullable(
+    Type.Object({
+      jobs: Type.Array(
+        Type.Object({ id: Type.String(), dueAt: number, record: ShownRecord, cursor: Type.String() }),
+      ),
+      next: Nullable(Type.String()),
+    }),
+  ),
+})
 
 /** `wakes`: the node that is to get {@link wakeEventReaders} at the next event; -1: none. */
 export const readEvents = toSchedule(

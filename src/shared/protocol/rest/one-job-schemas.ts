@@ -1,8 +1,10 @@
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
 import { OUTCOMES_MAX } from './job-limits.ts'
+import type { StateFilter } from './job-phases.ts'
+import { PHASES, STATE_FILTERS } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
-import { Before, JOB_STATES, ShownRecord } from './queue-schemas.ts'
+import { Before, DeadFilter, JOB_STATES, LISTED_MAX, ShownRecord } from './queue-schemas.ts'
 import { JobStatus } from './tracked-schemas.ts'
 
 /** Finding, retrying and removing a single job. */
@@ -43,9 +45,19 @@ export type FindJobQuery = Static<typeof FindJobQuery>
 
 export const FoundJob = Type.Object({
   id: Nullable(Type.String({ description: 'null: its record is not shown' })),
+  name: Type.Optional(
+    Nullable(Type.String({ description: 'as it was sent; null: it has none, or is not shown' })),
+  ),
+  phase: Type.Optional(
+    Type.Enum([...PHASES, 'done'], {
+      description: 'its state. done: it is not tracked, and was accepted, removed or purged',
+    }),
+  ),
   state: Type.Enum(['scheduled', ...JOB_STATES, 'dead', 'done'], {
-    description: 'done: it was accepted, removed or purged',
+    description: 'the same in older words: waiting is retrying, dying is dead, and done may be completed',
   }),
+  sentAt: Type.Optional(Time('when it was sent; for a dead job without a status, null')),
+  topic: Type.Optional(Type.String({ description: 'of its record, if the queue reads several' })),
   partition: Nullable(Type.Integer({ description: 'null: it is scheduled' })),
   offset: Nullable(Type.Integer({ description: 'the offset of its record; null: it is scheduled' })),
   attempts: Nullable(Type.Integer({ description: 'null: it is done, and they are forgotten' })),
@@ -85,6 +97,72 @@ export const ChangedJob = Type.Object({
   isChanged: Type.Boolean({ description: 'false: there was nothing to do in that state' }),
 })
 export type ChangedJob = Static<typeof ChangedJob>
+
+const Cursor = Type.String({
+  minLength: 1,
+  maxLength: 300_000,
+  description: 'the `next` of the last response',
+})
+const state = Type.Unsafe<StateFilter>({
+  type: 'string',
+  enum: STATE_FILTERS,
+  description: 'delayed: scheduled and retrying. active: running. failed: dead',
+})
+
+export const SearchJobsQuery = Type.Object(
+  {
+    ...NameQuery.properties,
+    state: Type.Optional(state),
+    ...DeadFilter.properties,
+    after: Type.Optional(Cursor),
+    limit: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: LISTED_MAX,
+        description: 'the maximum number of jobs. Left out: 100',
+      }),
+    ),
+  },
+  closed,
+)
+export type SearchJobsQuery = Static<typeof SearchJobsQuery>
+
+const next = Nullable(
+  Type.String({
+    description:
+      'pass it as `after`; null: there are no more. A search ends after 5 s, so a page may be short or empty',
+  }),
+)
+
+export const JobPage = Type.Object({
+  jobs: Type.Array(FoundJob, {
+    description:
+      'in the order in which they run; completed and dead ones newest first. Each has up to 1 KiB of its value',
+  }),
+  next,
+  isComplete: Type.Boolean({
+    description: 'false: a partition has no leader, and some of its jobs are missing',
+  }),
+})
+export type JobPage = Static<typeof JobPage>
+
+export const ChangeJobsBody = Type.Object(
+  {
+    action: Type.Enum(['retry', 'remove'], { description: 'retry: a scheduled or retrying job runs now' }),
+    state,
+    filter: Type.Optional(DeadFilter),
+    after: Type.Optional(Cursor),
+  },
+  closed,
+)
+export type ChangeJobsBody = Static<typeof ChangeJobsBody>
+
+export const ChangedJobs = Type.Object({
+  changed: Type.Integer({ description: 'the number of jobs that were retried or removed' }),
+  spared: Type.Integer({ description: 'the next jobs of job schedulers of BullMQ, which are not removed' }),
+  next,
+})
+export type ChangedJobs = Static<typeof ChangedJobs>
 
 export const OutcomesQuery = Type.Object(
   {

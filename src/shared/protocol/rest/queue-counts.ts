@@ -1,17 +1,31 @@
-import type { JobCounts, QueuePartition, QueueRow, ReasonCounts, Redriven } from './queue-schemas.ts'
+import { scheduleNameOf } from '../../base/schedule-name.ts'
+import type { Phase } from './job-phases.ts'
+import { PHASES_OF } from './job-phases.ts'
+import type {
+  JobCounts,
+  PhaseCounts,
+  Purged,
+  PurgedState,
+  QueuePartition,
+  QueueRow,
+  ReasonCounts,
+  Redriven,
+} from './queue-schemas.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
 type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
 
-/** Returns the figures of a queue that has these partitions. `unsent`: tracked jobs that are due, and not in its topic yet. */
+/** Returns the figures of a queue that has these partitions. They include the tracked jobs that are not in its topic. */
 export function totalsOf(
   partitions: readonly QueuePartition[],
-  { unsent = 0, limitedUntil = null }: Partial<QueueRow['tracked']> = {},
+  { tracked, ofStatuses }: Pick<QueueRow, 'tracked' | 'ofStatuses'> = {},
 ): JobCounts &
   Pick<
     QueueRow,
     'topics' | 'isComplete' | 'letterFault' | 'limitedBy' | 'heldUntil' | 'finished' | 'failed' | Age
   > {
+  const { unsent = 0, limitedUntil = null } = tracked ?? {}
+  const { retrying = 0, oldestAvailableMs = 0 } = ofStatuses ?? {}
   const sum = (name: keyof JobCounts | 'finished' | 'failed'): number =>
     partitions.reduce((all, one) => all + (one[name] ?? 0), 0)
   const oldest = (name: Age): number => partitions.reduce((most, one) => Math.max(most, one[name] ?? 0), 0)
@@ -21,10 +35,10 @@ export function totalsOf(
     letterFault: partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? null,
     available: sum('available') + unsent,
     running: sum('running'),
-    waiting: sum('waiting'),
+    waiting: sum('waiting') + retrying,
     blocked: sum('blocked'),
     dying: sum('dying'),
-    lag: sum('lag') + unsent,
+    lag: sum('lag') + unsent + retrying,
     deleted: sum('deleted'),
     finished: sum('finished'),
     failed: sum('failed'),
@@ -32,9 +46,48 @@ export function totalsOf(
       partitions.find(one => one.limitedBy === 'hold' || (one.limitedBy && one.available > 0))?.limitedBy ??
       (limitedUntil !== null && sum('available') + unsent > 0 ? 'rate' : null),
     heldUntil: partitions.reduce((last, one) => Math.max(last, one.heldUntil ?? 0), 0) || null,
-    oldestAvailableMs: oldest('oldestAvailableMs'),
+    oldestAvailableMs: Math.max(oldest('oldestAvailableMs'), oldestAvailableMs),
     oldestRunningMs: oldest('oldestRunningMs'),
     oldestBlockedMs: oldest('oldestBlockedMs'),
+  }
+}
+
+export function phaseCountsOf(queue: Omit<QueueRow, 'name'>): PhaseCounts {
+  const { available, running, waiting: retrying, blocked, dying, dead, schedule, tracked } = queue
+  const scheduled = schedule === null ? 0 : schedule.count
+  const completed = scheduled === null ? null : (tracked?.completed ?? 0)
+  return {
+    scheduled,
+    available,
+    running,
+    retrying,
+    blocked,
+    completed,
+    dead: dead === null ? null : dead + dying,
+  }
+}
+
+/** Returns the phases that a purge empties. `state` left out: the unfinished ones. */
+export function purgedPhasesOf(state: PurgedState | undefined): readonly Phase[] {
+  if (state === 'available') return ['available', 'blocked']
+  return PHASES_OF[state === 'waiting' ? 'retrying' : (state ?? 'unfinished')]
+}
+
+/** Counts what a purge of these phases drops. The schedule of a topic with another name is for all who read that topic, and stays. */
+export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[]): Purged {
+  const counts = phaseCountsOf(queue)
+  const spared: Partial<Record<Phase, number>> = queue.ofStatuses?.nextRuns ?? {}
+  const dropped = (phase: Phase): number =>
+    phases.includes(phase) ? Math.max(0, (counts[phase] ?? 0) - (spared[phase] ?? 0)) : 0
+  // A dead job whose dead letter is not written yet lies in the topic.
+  const dying = phases === PHASES_OF.unfinished ? queue.dying : 0
+  // A status may outlive its dead letter.
+  const dead = Math.max(queue.dead ?? 0, (queue.tracked?.failed ?? 0) - queue.dying)
+  return {
+    jobs: dropped('available') + dropped('blocked') + dropped('retrying') + dropped('running') + dying,
+    scheduled: queue.schedule?.topic === scheduleNameOf(queue.name) ? dropped('scheduled') : 0,
+    dead: phases.includes('dead') ? dead : 0,
+    ...(phases.includes('completed') && { completed: dropped('completed') }),
   }
 }
 

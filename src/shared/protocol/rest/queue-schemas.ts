@@ -1,6 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
+import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
 import { recordContent } from './record-schemas.ts'
 import { TrackedSummary } from './tracked-schemas.ts'
@@ -226,8 +227,53 @@ export const QueuePartition = Type.Object({
 })
 export type QueuePartition = Static<typeof QueuePartition>
 
+export const PhaseCounts = Type.Object(
+  {
+    scheduled: Nullable(count('jobs that wait for the time with which they were sent; null: not known now')),
+    available: count('jobs that wait only for a worker'),
+    running: count('jobs that a worker holds'),
+    retrying: count('jobs in a backoff'),
+    blocked: count('jobs that wait for an earlier one with their key'),
+    completed: Nullable(count('tracked jobs that have succeeded, and are still kept; null: not known now')),
+    dead: Nullable(count('jobs whose last attempt has failed; null: not known now')),
+  },
+  { description: 'all jobs of the queue by their states, whether they are tracked or not' },
+)
+export type PhaseCounts = Static<typeof PhaseCounts>
+
+export const StatusCounts = Type.Object(
+  {
+    retrying: count('in a backoff'),
+    dead: count('that have failed, and have no dead letter'),
+    oldestAvailableMs: count('how long the oldest has been available; 0: there is none'),
+    nextRuns: Type.Object(
+      {
+        scheduled: count('of the scheduled jobs'),
+        retrying: count('of those in a backoff'),
+        available: count('of the available jobs'),
+        running: count('of the running jobs'),
+      },
+      { description: 'the next jobs of job schedulers of BullMQ, which a purge leaves' },
+    ),
+  },
+  { description: 'tracked jobs that only their statuses know of. The other counts include them' },
+)
+export type StatusCounts = Static<typeof StatusCounts>
+
 export const QueueRow = Type.Object({
   name: Type.String({ description: 'the name of the queue' }),
+  displayName: Type.Optional(
+    Type.String({
+      description: 'the name that its application gave it. For a queue of BullMQ it may differ',
+    }),
+  ),
+  isBullmq: Type.Optional(
+    Type.Boolean({
+      description: "true: BullMQ decides on attempts and backoffs, and the queue's own do not apply",
+    }),
+  ),
+  phases: Type.Optional(PhaseCounts),
+  ofStatuses: Type.Optional(StatusCounts),
   coordinator: Type.Integer({ description: 'the id of the broker that coordinates its share group' }),
   topics: Type.Array(Type.String(), { description: 'the topics that hold its jobs' }),
   isPaused: Type.Boolean({ description: 'true: workers get no jobs until the queue is resumed' }),
@@ -239,7 +285,7 @@ export const QueueRow = Type.Object({
   ),
   letterFault: QueuePartition.properties.letterFault,
   tracked: Type.Optional(described(TrackedSummary, 'its tracked jobs; left out if it never had one')),
-  dead: Nullable(count('letters that were not redriven yet; null: not known')),
+  dead: Nullable(count('dead jobs that were not redriven yet, but for those in `dying`; null: not known')),
   schedule: Nullable(
     Type.Object(
       {
@@ -351,11 +397,12 @@ const filterText = (description: string) =>
 
 export const DeadFilter = Type.Object(
   {
+    jobName: filterText('the whole name of the job'),
     reason: filterText('a part of the reason, or its whole group in the counts by reason'),
-    search: filterText('a part of the id, key, value, a header or the reason'),
+    search: filterText('a part of the id, name, key, value, a header or the reason'),
     where: filterText('comparisons on the value, such as customer = "c-7"'),
   },
-  { ...closed, description: 'the dead jobs that match all of it' },
+  { ...closed, description: 'the jobs that match all of it' },
 )
 export type DeadFilter = Static<typeof DeadFilter>
 
@@ -378,7 +425,17 @@ export const LettersQuery = Type.Object(
 )
 
 export const ReasonsQuery = Type.Object(
-  { ...NameQuery.properties, ...DeadFilter.properties, before: Before },
+  {
+    ...NameQuery.properties,
+    ...DeadFilter.properties,
+    before: Type.Optional(
+      Type.String({
+        pattern: '^(\\d{1,7}:\\d{1,15}(,\\d{1,7}:\\d{1,15})*|s[\\d .-]{0,80})$',
+        maxLength: 200_000,
+        description: 'the `next` of the last response',
+      }),
+    ),
+  },
   closed,
 )
 
@@ -425,6 +482,8 @@ const jobId = Type.Optional(
 
 export const JobView = Type.Object({
   id: jobId,
+  name: Type.Optional(Nullable(Type.String({ description: 'as it was sent; null: it has none' }))),
+  phase: Type.Optional(oneOf(PHASES, 'its state, in the words that fit every job')),
   topic: Type.String({ description: 'the topic of its record' }),
   partition: Type.Integer({ description: 'the partition of its record' }),
   offset: Type.Integer({ description: 'the offset of its record' }),
@@ -488,6 +547,12 @@ const RedrivePlace = Type.Object(
       description:
         'by partition, the offset in the dead-letter queue at which the redrive ends; pass it back unchanged',
     }),
+    statuses: Type.Optional(
+      Type.String({
+        maxLength: 100,
+        description: 'how far it has come with the jobs that have no dead letter; pass it back unchanged',
+      }),
+    ),
   },
   { ...closed, description: 'how far a redrive has come' },
 )
@@ -509,7 +574,7 @@ export const RedriveBody = Type.Object(
 
 export const CoordinatedRedriveBody = Type.Object({
   ...RedriveBody.properties,
-  letterTopic: Type.String(),
+  letterTopic: Type.String({ description: 'empty: the queue has none' }),
   topics: Type.Array(Type.String(), { description: 'those for which the caller has the permissions' }),
 })
 export type CoordinatedRedriveBody = Static<typeof CoordinatedRedriveBody>
@@ -527,11 +592,12 @@ export const Redriven = Type.Object({
 })
 export type Redriven = Static<typeof Redriven>
 
-export const PURGED_STATES = ['available', 'waiting', 'scheduled'] as const
+export const PURGED_STATES = [...PHASES, 'delayed', 'active', 'failed', 'waiting'] as const
+export type PurgedState = (typeof PURGED_STATES)[number]
 const PurgedState = Type.Optional(
   oneOf(
     PURGED_STATES,
-    'only the jobs in this state. available has the blocked ones too, and waiting are those in a backoff',
+    'only the jobs in this state. available has the blocked ones too. waiting is an older word for retrying',
   ),
 )
 
@@ -548,6 +614,7 @@ export const Purged = Type.Object(
     jobs: Type.Integer({ description: 'the number of unfinished jobs that are dropped' }),
     scheduled: Type.Integer({ description: 'the number of scheduled jobs that are dropped' }),
     dead: Type.Integer({ description: 'the number of dead jobs that are dropped' }),
+    completed: Type.Optional(Type.Integer({ description: 'the number of completed jobs that are dropped' })),
   },
   { description: 'counted just before the purge' },
 )
@@ -560,7 +627,9 @@ export const CoordinatedPurgeBody = Type.Object({
     Type.String({ description: 'purges the dead-letter queue, and no unfinished jobs' }),
   ),
   scheduleTopic: Type.Optional(Type.String()),
-  state: PurgedState,
+  state: Type.Optional(
+    Type.Enum(['available', 'waiting', 'scheduled', 'running', 'blocked', 'completed', 'dead']),
+  ),
 })
 export type CoordinatedPurgeBody = Static<typeof CoordinatedPurgeBody>
 

@@ -4,7 +4,7 @@
 // do. It tells no configs, quotas, members, offsets or transactions.
 
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
-import { totalsOf } from '../../protocol/rest/queue-counts.ts'
+import { phaseCountsOf, totalsOf } from '../../protocol/rest/queue-counts.ts'
 import type { QueueRow, QueueView } from '../../protocol/rest/queue-schemas.ts'
 import type { TransactionView } from '../../protocol/rest/transaction-schemas.ts'
 import type { Access } from '../../security/access.ts'
@@ -32,17 +32,19 @@ export function visibleGroup(access: Access, group: GroupAnswer): GroupAnswer {
 /** The figures of a row cannot be taken apart, so it has them only for those who may know of all its topics. */
 export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row): Row {
   const sees = (topic: string): boolean => access.sees(onTopic('DESCRIBE', topic))
-  return {
+  const visible = {
     ...row,
     ...(!row.topics.every(sees) && {
       ...totalsOf([]),
       topics: row.topics.filter(sees),
       isComplete: false,
       tracked: undefined,
+      ofStatuses: undefined,
     }),
     ...(row.letterTopic !== null && !sees(row.letterTopic) && { letterTopic: null, dead: null }),
     ...(row.schedule !== null && !sees(row.schedule.topic) && { schedule: null }),
   }
+  return { ...visible, phases: phaseCountsOf(visible) }
 }
 
 export function visibleQueue(access: Access, queue: QueueView): QueueView {
@@ -50,7 +52,7 @@ export function visibleQueue(access: Access, queue: QueueView): QueueView {
   const settings = access.sees(onGroup('DESCRIBE_CONFIGS', queue.name)) ? queue.settings : null
   return visibleQueueRow(access, {
     ...queue,
-    ...totalsOf(partitions, queue.tracked),
+    ...totalsOf(partitions, queue),
     partitions,
     settings,
   })

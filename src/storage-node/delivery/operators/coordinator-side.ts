@@ -286,7 +286,7 @@ export class CoordinatorSide {
   }
 }
 
-function rangesIn(offsets: Iterable<number>): [first: number, end: number][] {
+export function rangesIn(offsets: Iterable<number>): [first: number, end: number][] {
   const ranges: [number, number][] = []
   for (const offset of Float64Array.from(offsets).sort()) {
     const last = ranges.at(-1)

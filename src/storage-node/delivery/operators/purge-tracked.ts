@@ -16,9 +16,10 @@ const PURGED = {
   ],
   available: [{ state: 'prioritized' }, { state: 'waiting', isInBackoff: false }],
   dead: [{ state: 'failed' }],
+  completed: [{ state: 'completed' }],
 } as const satisfies Record<string, readonly ChangeOf<'removeAll'>[]>
 
-/** Removes the tracked jobs that a purge means. Completed ones stay, and so do the next jobs of job schedulers. A purge of all frees the ids too. */
+/** Removes the tracked jobs that a purge means. The next jobs of job schedulers stay. A purge of all frees the ids too. */
 export async function purgeTracked(
   broker: Broker,
   tracked: TrackedClient,
@@ -29,7 +30,7 @@ export async function purgeTracked(
   const schedule = statusesOf(clusterView.image, queue)
   if (schedule === null) return
   const before = Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
-  const spared = which === 'dead' ? {} : { unlessField: NEXT_RUN }
+  const spared = which === 'dead' || which === 'completed' ? {} : { unlessField: NEXT_RUN }
   const steps = PURGED[which].map(
     filter =>
       (from: number): Change => ({ removeAll: { ...filter, ...spared, before, from } }),

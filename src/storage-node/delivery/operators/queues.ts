@@ -1,7 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { timeoutOf } from '../../../shared/io/clock.ts'
-import { isRedriveGroup, redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { isRedriveGroup, redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -10,7 +10,6 @@ import type {
   CoordinatedPurgeBody,
   JobList,
   OpenQueueBody,
-  QueueView,
 } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
@@ -23,7 +22,7 @@ import { CoordinatorSide, noCoordinator } from './coordinator-side.ts'
 import { serveLogSide } from './log-side.ts'
 import { LongPurges } from './long-purges.ts'
 import { purgeTracked } from './purge-tracked.ts'
-import { clearSchedule, scheduleOf } from './schedule-side.ts'
+import { clearSchedule } from './schedule-side.ts'
 import { serveSingleJobs } from './single-jobs.ts'
 
 /** The queues of the cluster, for operators. Any storage node has them: it asks the coordinator, which asks the leaders. */
@@ -77,40 +76,12 @@ export class Queues {
       .filter(id => !isRedriveGroup(id))
   }
 
-  async describe(group: string): Promise<QueueView> {
-    // Schedule, queue, letters: in the order in which jobs move, so one that moves meanwhile is counted twice, and not never.
-    const scheduled = await scheduleOf(this.#broker, group, await this.topicsOf(group))
-    const facts = await this.#ask(messages.describeQueue, { group })
-    const rules = shareRulesOf(this.#broker.clusterView.image.cluster, group)
-    return {
-      name: group,
-      ...facts,
-      ...totalsOf(facts.partitions, scheduled.tracked),
-      isPaused: rules.isPaused,
-      letterTopic: rules.letterTopic,
-      ...scheduled,
-      dead: rules.letterTopic === null ? 0 : await this.#countLetters(group, rules.letterTopic),
-      settings: {
-        attempts: rules.deliveriesMax,
-        lockMs: rules.lockMs,
-        locksMax: rules.locksMax,
-        backoff: rules.backoff.mode,
-        backoffMs: rules.backoff.firstMs,
-        backoffMaxMs: rules.backoff.maxMs,
-        order: rules.isOrdered ? 'key' : 'none',
-        rate: rules.rate?.text ?? null,
-        burst: rules.rate?.burst ?? null,
-        maxRunning: rules.runningMax || null,
-        maxRunningPerKey: rules.runningPerKey || null,
-        areLimitsPinned: rules.areLimitsPinned,
-        track: rules.tracksAll,
-        historyMax: rules.history.count,
-        historyMs: rules.history.ms,
-      },
-    }
+  describeTopics(group: string): Promise<ResponseIn<typeof messages.describeQueue>> {
+    return this.#ask(messages.describeQueue, { group })
   }
 
-  async #countLetters(group: string, topic: string): Promise<number | null> {
+  /** Resolves with the number of dead letters that were not redriven yet; null: it is not known now. */
+  async countLetters(group: string, topic: string): Promise<number | null> {
     const facts = await this.#ask(messages.describeQueue, { group: redriveGroupOf(group), topic }, 0).catch(
       error => {
         if (error instanceof DmqError) return null
@@ -151,9 +122,15 @@ export class Queues {
     })
   }
 
-  purge(group: string, body: CoordinatedPurgeBody): Promise<void> {
+  /** `removeEach`: removes the jobs of a state that no range of offsets has. */
+  purge(
+    group: string,
+    body: CoordinatedPurgeBody,
+    removeEach: (phase: 'running' | 'blocked') => Promise<void>,
+  ): Promise<void> {
     const which = body.state ?? (body.letterTopic === undefined ? 'all' : 'dead')
     return this.#longPurges.run(group, which, async () => {
+      if (which === 'running' || which === 'blocked') return removeEach(which)
       // Statuses go first, since a job whose record alone is purged runs again.
       await purgeTracked(this.#broker, this.#tracked, group, which)
       await this.#purgeRecords(group, body)
@@ -165,7 +142,8 @@ export class Queues {
     { letterTopic, scheduleTopic, state }: CoordinatedPurgeBody,
   ): Promise<void> {
     if (state === 'scheduled') return clearSchedule(this.#broker, scheduleTopic ?? '', true)
-    if (state !== undefined) return this.#drop(group, state)
+    if (state === 'available' || state === 'waiting') return this.#drop(group, state)
+    if (state !== undefined) return
     if (letterTopic !== undefined) {
       const request = { group: redriveGroupOf(group), topic: letterTopic, movesToEnd: 'all' } as const
       return void (await this.redrives.run(() => this.#ask(messages.startQueue, request)))

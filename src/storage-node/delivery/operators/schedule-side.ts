@@ -48,12 +48,14 @@ async function cancelAllIn({ peerClient }: Broker, partition: TopicIdPartition, 
     )
 }
 
+export type ScheduleFacts = Pick<QueueRow, 'schedule' | 'tracked' | 'ofStatuses'>
+
 /** Resolves with the state of the schedule that feeds one of a queue's topics, and with the counts of the queue's tracked jobs. */
 export async function scheduleOf(
   broker: Broker,
   queue: string,
   topics: readonly string[],
-): Promise<Pick<QueueRow, 'schedule' | 'tracked'>> {
+): Promise<ScheduleFacts> {
   const { image } = broker.clusterView
   const target = topics.find(
     one => scheduleTargetOf(image.topic(scheduleNameOf(one)) ?? { config: {} }) === one,
@@ -66,7 +68,7 @@ export async function scheduleOf(
   if (shown == null)
     return { schedule: { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 } }
   const { count, nextDueAt, lateMs, fault, refused, repeating, nextRunAt, skipping, takenIds, isFull } = shown
-  const tracked: TrackedSummary | null = JSON.parse(shown.tracked)
+  const summary: (TrackedSummary & Pick<QueueRow, 'ofStatuses'>) | null = JSON.parse(shown.tracked)
   const schedule = {
     topic,
     count,
@@ -81,5 +83,7 @@ export async function scheduleOf(
     takenIds,
     isFull,
   }
-  return tracked !== null && target === queue ? { schedule, tracked } : { schedule }
+  if (summary === null || target !== queue) return { schedule }
+  const { ofStatuses, ...tracked } = summary
+  return { schedule, tracked, ...(ofStatuses && { ofStatuses }) }
 }

@@ -22,7 +22,7 @@ import type { PutResult, UniqueJob } from '../schedule/unique-jobs.ts'
 import { markerOfRetry } from '../schedule/unique-rules.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
-import { LISTED_BYTES, show } from './show-schedule.ts'
+import { LISTED_BYTES, listScheduled, show } from './show-schedule.ts'
 
 const RUNS_SHOWN = 3
 
@@ -37,6 +37,11 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
       schedule: scheduler && (await show(scheduler, request, schedules.roomOf(scheduler.schedule) === 0)),
     }
   })
+  broker.peers.serve(messages.listScheduled, async request => {
+    const scheduler = await schedulerOf(request.topicId)
+    return scheduler && listScheduled(scheduler.schedule, request)
+  })
+
   broker.peers.serve(messages.moveScheduledJob, async request => {
     const scheduler = broker.writeFault === null ? await schedulerOf(request.topicId) : null
     // The clock of the node that asks may be ahead, and a record whose time is beyond the limit is no job.

@@ -1,6 +1,6 @@
 import { contentBytes, detached } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm, dueOf } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
@@ -8,6 +8,7 @@ import { idHash } from '../schedule/id-hash.ts'
 import { unlessNotNow } from '../schedule/not-now.ts'
 import { stateOfKind } from '../schedule/own-records.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
+import { shownRecord } from '../shares/shown-record.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { TrackedJobs } from './tracked-jobs.ts'
 
@@ -54,9 +55,12 @@ export async function show(
   const delayed =
     tracked === undefined ? [] : await unlessNotNow(trackedJobs(scheduler.tracked, id, limit), null)
   if (delayed === null) return null
-  const dueTimes = [first?.due, tracked?.counts.nextDueAt].filter(at => at != null)
+  const dueTimes = [
+    first?.due,
+    schedule.tracked.table.following('scheduled', null, 1, false)[0]?.sortKey,
+  ].filter(at => at != null)
   return {
-    count: count + (tracked?.counts.delayed ?? 0),
+    count: count + schedule.tracked.table.count('scheduled'),
     nextDueAt: dueTimes.length === 0 ? -1 : Math.ceil(Math.min(...dueTimes)),
     lateMs,
     fault,
@@ -71,7 +75,9 @@ export async function show(
     skipping: scheduler.repeating.skipping,
     takenIds: schedule.markers,
     isFull,
-    tracked: JSON.stringify(tracked?.counts ?? null),
+    tracked: JSON.stringify(
+      tracked === undefined ? null : { ...tracked.counts, ofStatuses: tracked.ofStatuses },
+    ),
     takenUntil: id === null ? -1 : await takenUntil(schedule, id),
   }
 }
@@ -82,21 +88,49 @@ async function trackedJobs(
   limit: number,
 ): Promise<ShownSchedule['jobs']> {
   if (id === null && limit === 0) return []
-  const which = id === null ? { page: { state: 'delayed' as const, limit } } : { ids: [id.toString()] }
-  const { jobs } = await tracked.read({ ...which, withData: true })
+  const which = id === null ? { phase: 'scheduled' as const, after: null, limit } : { ids: [id.toString()] }
+  const { jobs } = await tracked.list({ which, valueBytes: Number.MAX_SAFE_INTEGER })
   return jobs
-    .filter(job => job?.state === 'delayed')
-    .map(job => {
-      const { key, value, headers } = job!.data!
-      return {
-        id: Buffer.from(job!.id),
-        dueAt: job!.dueAt!,
-        scheduledAt: job!.addedAt,
-        key: bytesOf(key),
-        value: bytesOf(value),
-        headers: headers.map(header => ({ name: Buffer.from(header.name), value: bytesOf(header.value) })),
-      }
+    .filter(({ status }) => status.state === 'delayed' && status.starts === 0)
+    .map(({ status, record: { key, value, headers } }) => ({
+      id: Buffer.from(status.id),
+      dueAt: status.dueAt!,
+      scheduledAt: status.addedAt,
+      key: bytesOf(key),
+      value: bytesOf(value),
+      headers: headers.map(header => ({ name: Buffer.from(header.name), value: bytesOf(header.value) })),
+    }))
+}
+
+export async function listScheduled(
+  schedule: ScheduleLeader,
+  { after, limit, valueBytes }: RequestIn<typeof messages.listScheduled>,
+): Promise<ResponseIn<typeof messages.listScheduled>> {
+  schedule.followStart()
+  const [due, offset] = after?.split(' ').map(Number) ?? []
+  const place = offset === undefined ? undefined : { due: due!, offset }
+  const wanted = [...schedule.jobs.inOrder(place).take(limit)]
+  if (wanted.some(one => one.offset >= schedule.held.highWatermark) && !(await schedule.committed()))
+    return null
+  const jobs: NonNullable<ResponseIn<typeof messages.listScheduled>>['jobs'] = []
+  let bytes = 0
+  let cursor = after
+  for (const one of wanted) {
+    if (bytes >= LISTED_BYTES) return { jobs, next: cursor }
+    const stored = await schedule.recordAt(one.offset)
+    if (stored === null) return null
+    cursor = `${one.due} ${one.offset}`
+    if (stored === 'gone') continue
+    const record = shownRecord({ ...deliveredForm(stored), timestamp: stored.timestamp }, valueBytes)
+    jobs.push({
+      id: stored.key!.toString(),
+      dueAt: dueOf(stored, stored.timestamp) as number,
+      record,
+      cursor,
     })
+    bytes += Math.min(valueBytes, contentBytes(stored))
+  }
+  return { jobs, next: wanted.length === limit ? cursor : null }
 }
 
 async function takenUntil(schedule: ScheduleLeader, id: Buffer): Promise<number> {

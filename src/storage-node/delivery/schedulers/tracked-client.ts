@@ -1,6 +1,6 @@
 import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { PeerMessage, RequestIn } from '../../../shared/protocol/peers/message.ts'
+import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type {
@@ -37,6 +37,7 @@ export class TrackedClient {
   readonly #flush
   readonly #end
   readonly #read
+  readonly #list
   readonly #events
 
   constructor(broker: Broker, schedules: Schedules, leaders: Leaders) {
@@ -51,6 +52,7 @@ export class TrackedClient {
     this.#flush = this.#call(messages.flushRuns, tracked => tracked.flush())
     this.#end = this.#call(messages.endRuns, (tracked, { endings }) => tracked.end(endings))
     this.#read = this.#call(messages.readTracked, (tracked, { body }) => tracked.read(body))
+    this.#list = this.#call(messages.listStatuses, (tracked, request) => tracked.list(request))
     this.#events = this.#call(messages.readEvents, (tracked, { after, wakes }) =>
       tracked.events(after, wakes),
     )
@@ -124,6 +126,13 @@ export class TrackedClient {
 
   read({ id: topicId }: Topic, body: ReadBody): Promise<ReadAnswer | Unknown> {
     return this.#read({ topicId, body })
+  }
+
+  list(
+    { id: topicId }: Topic,
+    request: Omit<RequestIn<typeof messages.listStatuses>, 'topicId'>,
+  ): Promise<NonNullable<ResponseIn<typeof messages.listStatuses>> | Unknown> {
+    return this.#list({ topicId, ...request })
   }
 
   /** Tells a queue what has become of its records. Resolves with whether that is committed. */

@@ -3,6 +3,7 @@ import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type {
   ChangeResult,
@@ -17,19 +18,20 @@ import { isScheduled, type Status, stateOf } from '../../queues/tracked/status.t
 import { begin } from '../runs/attempts.ts'
 import { Dispatcher } from '../runs/dispatcher.ts'
 import { Reconciler } from '../runs/reconciler.ts'
-import { unlessNotNow } from '../schedule/not-now.ts'
+import { NotNow, unlessNotNow } from '../schedule/not-now.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { keyOf } from '../schedule/tracked-keys.ts'
 import { apply, remove } from '../tracked/changes.ts'
 import { end } from '../tracked/end-attempt.ts'
+import { listStatuses, statusCountsOf } from '../tracked/phases.ts'
 import { fullUntil } from '../tracked/rate-window.ts'
 import { freeId, reservationOf } from '../tracked/reservations.ts'
 import { carryOut, dueAtOf, type RoomCheck, refusal } from '../tracked/steps.ts'
 import { Store } from '../tracked/store.ts'
 import type { Transaction, Trim } from '../tracked/transaction.ts'
-import { expire, HISTORY_MS_MIN, needsSnapshot, trim, writeSnapshot } from '../tracked/upkeep.ts'
+import { expire, HISTORY_MS_MIN, markOldRows, needsSnapshot, trim, writeSnapshot } from '../tracked/upkeep.ts'
 import { countOf, countsOf, eventsAfter, read } from '../tracked/views.ts'
 
 /** A client's last request is remembered for longer than it is repeated. */
@@ -52,6 +54,12 @@ export type TrackedParts = {
   readonly followUp: (queue: string, all: readonly FollowUp[]) => void
 }
 
+type Summary = {
+  readonly counts: TrackedSummary
+  readonly ofStatuses: StatusCounts
+  readonly lateMs: number
+  readonly fault: string | null
+}
 type MoveResult = (typeof MOVE_RESULTS)[number]
 type StoredRequest = Changed & { readonly request: number }
 
@@ -246,6 +254,15 @@ export class TrackedJobs {
     return answer
   }
 
+  /** For those who watch a queue. Unlike {@link read} it writes nothing, so a deposed leader may still answer. */
+  async list(request: Parameters<typeof listStatuses>[1]): ReturnType<typeof listStatuses> {
+    const { store } = this
+    store.schedule.followStart()
+    const listed = await listStatuses(store, request)
+    if (!(await store.schedule.committed())) throw new NotNow()
+    return listed
+  }
+
   /**
    * Frees these ids, and removes those of their jobs that wait for their first run. It is committed with the caller's next append.
    * Resolves with false if it is not done.
@@ -290,16 +307,19 @@ export class TrackedJobs {
   }
 
   /** For those who watch a queue. It may lack a commit. Undefined: it is not known now. */
-  async summary(): Promise<{ counts: TrackedSummary; lateMs: number; fault: string | null } | undefined> {
+  async summary(): Promise<Summary | undefined> {
     const { table, schedule } = this.store
     const counts = await unlessNotNow(countsOf(this.store), undefined)
+    const ofStatuses = await unlessNotNow(statusCountsOf(this.store), undefined)
     const limitedUntil = await unlessNotNow(fullUntil(this.store), null)
     const nextDueAt = table.first('delayed')?.sortKey ?? null
     const droppedEarly = this.#recentlyEvicted
     const unsent = table.count('ready') + table.count('prioritized')
     const lateMs = Math.max(0, Math.floor(schedule.now - (nextDueAt ?? schedule.now)))
     return (
-      counts && {
+      counts &&
+      ofStatuses && {
+        ofStatuses,
         counts: { ...counts, unsent, nextDueAt, limitedUntil, ...(droppedEarly && { droppedEarly }) },
         lateMs,
         fault: this.dispatcher.fault,
@@ -390,6 +410,7 @@ export class TrackedJobs {
     if (!store.schedule.isOurs || store.table.size === 0) return Number.POSITIVE_INFINITY
     await this.#afterRequest()
     while (await expire(store));
+    if (store.schedule.isWritable) await markOldRows(store)
     if (needsSnapshot(store) && store.schedule.isWritable) await writeSnapshot(store)
     return UPKEEP_MS
   }

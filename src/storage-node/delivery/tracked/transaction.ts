@@ -2,7 +2,9 @@ import { after, type Soon } from '../../../shared/base/soon.ts'
 import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { markedTurnOf } from '../../queues/tracked/row-marks.ts'
 import { type JobList, type Keep, type Status, sortKeyOf } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import type { Moment } from '../../queues/tracked/step.ts'
@@ -233,7 +235,8 @@ export class Transaction {
       const status = placedAt(changed, base)
       const json = status === changed ? text : JSON.stringify(status)
       remembered.push([base + records.length, status, json.length])
-      records.push(rowRecord(key, json, { list: status.list, sortKey: sortKeyOf(status), turn: status.turn }))
+      const turn = markedTurnOf(status, Boolean(status.fields?.[NEXT_RUN]))
+      records.push(rowRecord(key, json, { list: status.list, sortKey: sortKeyOf(status), turn }))
     }
     if (events.length > 0) {
       const number = this.count('lastEvents')

@@ -1,6 +1,7 @@
 // What a leader deletes and writes by itself, so that a schedule with tracked jobs stays small, and is quick to load.
 
 import { nextTurn } from '../../../shared/io/in-steps.ts'
+import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import { NotNow } from '../schedule/not-now.ts'
 import type { Snapshot } from '../schedule/tracked-index.ts'
@@ -65,6 +66,25 @@ export async function expire(store: Store): Promise<boolean> {
     await trim(store, { ...rules.history, list: 'failed' }, HISTORY_MS_MIN),
   ]
   return rows.length >= AT_ONCE || more.includes(AT_ONCE)
+}
+
+/** Writes the delayed and failed jobs again that release 0.6 has stored without marks, so that they are counted rightly. */
+export async function markOldRows(store: Store): Promise<void> {
+  for (const list of ['failed', 'delayed'] as const)
+    for (let last: Row | undefined; store.table.countMarked(list, MARKS.known) < store.table.count(list); ) {
+      const rows = store.table.following(list, last ?? null, AT_ONCE, false)
+      last = rows.at(-1)
+      if (last === undefined) break
+      await store.writeEach(
+        rows.filter(({ turn }) => marksIn(turn) === 0),
+        async (transaction, row) => {
+          const status = isCurrent(store, row) ? await transaction.statusAt(row) : undefined
+          if (status !== undefined) transaction.put(status)
+        },
+      )
+      if (!(await store.schedule.committed())) throw new NotNow()
+      await nextTurn(store.broker.clock)
+    }
 }
 
 /** A snapshot is due after a quarter as many records as it has rows. So it costs some bytes for each, and a load reads few of them. */

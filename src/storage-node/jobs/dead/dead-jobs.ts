@@ -3,8 +3,7 @@ import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import { redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { LetterList, ReasonCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
-import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
+import type { LetterList } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
 import { rangesFrom } from '../../topics/records-from.ts'
 import type { TopicRecord } from '../../topics/topic-record.ts'
@@ -13,7 +12,6 @@ import type { RecordAccess } from '../record-access.ts'
 import { type Letter, type LetterTest, letterIn, letterView } from './letter.ts'
 
 const PAGE_BUDGET: SearchBudget = { bytes: 64 * 1024 * 1024, ms: 5_000 }
-const REASONS_MAX = 1_000
 /** A second dead letter follows the first within seconds, so only the last deaths are compared. */
 const DEATHS_COMPARED = 20_000
 
@@ -60,7 +58,7 @@ export function isUnfinished({ next, removed, ranges }: Unfinished, offset: numb
 }
 
 /** Yields one dead letter for each death, though a crash may have written two. */
-async function* deathsIn(queue: string, search: NewestRecords): AsyncGenerator<[Letter, TopicRecord]> {
+export async function* deathsIn(queue: string, search: NewestRecords): AsyncGenerator<[Letter, TopicRecord]> {
   const seen = new BoundedMap<string, true>(DEATHS_COMPARED)
   for await (const record of search.read()) {
     const letter = letterIn(queue, record.headers)!
@@ -79,18 +77,4 @@ export async function listDead(records: RecordAccess, asked: DeadSearch, limit: 
     if (letters.length === limit) break
   }
   return { letters, hasMore: search.next !== null, next: search.next }
-}
-
-export async function countDead(records: RecordAccess, asked: DeadSearch): Promise<ReasonCounts> {
-  const search = await searchDead(records, asked)
-  const byReason = new Map<string, ReasonCounts['reasons'][number]>()
-  let count = 0
-  for await (const [letter, { timestamp }] of deathsIn(asked.queue, search)) {
-    count += 1
-    const reason = reasonGroupOf(letter.reason)
-    const known = byReason.get(reason)
-    if (known !== undefined) known.count += 1
-    else if (byReason.size < REASONS_MAX) byReason.set(reason, { reason, count: 1, lastDiedAt: timestamp })
-  }
-  return { count, reasons: [...byReason.values()].sort((a, b) => b.count - a.count), next: search.next }
 }

@@ -1,9 +1,8 @@
 import { isLetterHeader, LETTER_HEADERS } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import type { DeadFilter, JobView, LetterView } from '../../../shared/protocol/rest/queue-schemas.ts'
-import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
-import { matcherOf } from '../../topics/where.ts'
-import { jobIdOf } from '../job-id.ts'
+import type { JobView, LetterView } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { JobTest } from '../job-filter.ts'
+import { jobIdOf, jobNameOf } from '../job-id.ts'
 
 type Headers = readonly { readonly name: string; readonly value: unknown }[]
 
@@ -66,16 +65,17 @@ export function letterView(
 
 export type LetterTest = (letter: Letter, record: Required<KeyAndValue>) => boolean
 
-/** Throws if `where` cannot be read. */
-export function letterTestOf({ reason = '', search, where }: DeadFilter = {}): LetterTest {
-  const matches = where === undefined ? () => true : matcherOf(where)
-  const hasText = (text: string, letter: Letter, { key, value, headers }: Required<KeyAndValue>): boolean => {
-    const own = headers.filter(header => !isLetterHeader(header)).map(header => header.value)
-    const isPosition = text === `${letter.partition}:${letter.offset}` || text === jobIdOf(headers, letter)
-    return isPosition || [letter.reason, key, value, ...own].some(part => part?.includes(text) === true)
-  }
-  return (letter, record) =>
-    (letter.reason.includes(reason) || (reason.includes('<') && reasonGroupOf(letter.reason) === reason)) &&
-    (search === undefined || hasText(search, letter, record)) &&
-    matches(record.value)
+/** `test` null: all match. */
+export function letterTestOf(test: JobTest | null): LetterTest {
+  if (test === null) return () => true
+  return (letter, { key, value, headers }) =>
+    test({
+      id: jobIdOf(headers, letter),
+      name: jobNameOf(headers),
+      position: letter,
+      reason: letter.reason,
+      key,
+      value,
+      headers: headers.filter(header => !isLetterHeader(header)),
+    })
 }

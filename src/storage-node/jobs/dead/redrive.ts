@@ -14,6 +14,7 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { asRedriven } from '../../delivery/runs/run-record.ts'
 import type { Delivered } from '../../delivery/schedule/own-records.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
+import { jobTestOf } from '../job-filter.ts'
 import type { RecordAccess } from '../record-access.ts'
 import { DeadIds } from './dead-ids.ts'
 import type { LetterTest } from './letter.ts'
@@ -45,7 +46,7 @@ export class Redrive {
     this.#group = redriveGroupOf(queue)
     this.#asked = asked
     this.#statuses = new LetterStatuses(records, queue)
-    this.#matches = letterTestOf(asked.filter)
+    this.#matches = letterTestOf(jobTestOf(asked.filter))
     if (asked.drop === true) this.#done.dropped = 0
   }
 

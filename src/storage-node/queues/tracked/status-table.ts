@@ -1,4 +1,5 @@
 import type { IdHash } from '../due-table.ts'
+import { MARK_SETS, MARKS, marksIn } from './row-marks.ts'
 import { SortedRows } from './sorted-rows.ts'
 
 /**
@@ -31,6 +32,12 @@ export type Row = {
   readonly turn: number
 }
 
+/** The two parts of the delayed jobs, each in the order of that list. */
+export type DelayedPart = 'scheduled' | 'retrying'
+export type Place = Pick<Row, 'sortKey' | 'turn'>
+
+const DELAYED = LISTS.indexOf('delayed')
+
 // The numbers of a row.
 const ID = 0
 const OFFSET = 2
@@ -51,9 +58,12 @@ export class StatusTable {
   #next = new Int32Array(0)
   #buckets = Int32Array.of(NONE)
   #firstFree = NONE
-  #sorted = this.#newLists()
+  #sorted = this.#newLists(LISTS.length)
+  #delayedParts = this.#newLists(2)
+  /** How many rows each list has with each set of marks. */
+  readonly #marked = new Int32Array(MARK_SETS * LISTS.length)
 
-  #newLists(): SortedRows[] {
+  #newLists(length: number): SortedRows[] {
     const isBefore = (a: number, b: number): boolean => {
       const numbers = this.#numbers
       const atA = WIDTH * a
@@ -64,10 +74,11 @@ export class StatusTable {
         ? numbers[atA + OFFSET]! < numbers[atB + OFFSET]!
         : numbers[atA + TURN]! < numbers[atB + TURN]!
     }
-    return LISTS.map(() => new SortedRows(isBefore))
+    return Array.from({ length }, () => new SortedRows(isBefore))
   }
 
-  #listOf(list: List): SortedRows {
+  #listOf(list: List | DelayedPart): SortedRows {
+    if (list === 'scheduled' || list === 'retrying') return this.#delayedParts[Number(list === 'retrying')]!
     return this.#sorted[LISTS.indexOf(list)]!
   }
 
@@ -76,13 +87,35 @@ export class StatusTable {
     return row === NONE ? undefined : this.#rowAt(row)
   }
 
-  count(list: List): number {
+  count(list: List | DelayedPart): number {
     return this.#listOf(list).size
   }
 
   /** Counts the rows of a list whose sort key is at most this. */
   countUpTo(list: List, sortKey: number): number {
     return this.#listOf(list).countWhile(row => this.#numbers[WIDTH * row + SORT_KEY]! <= sortKey)
+  }
+
+  /** Counts the rows of a list of jobs that have all these marks. */
+  countMarked(list: List, marks: number): number {
+    const first = MARK_SETS * LISTS.indexOf(list)
+    return this.#marked
+      .subarray(first, first + MARK_SETS)
+      .reduce((sum, count, own) => sum + ((own & marks) === marks ? count : 0), 0)
+  }
+
+  /** Returns the rows that follow a place in a list, or those before it, the nearest first. `place` null: from its end. */
+  following(list: List | DelayedPart, place: Place | null, limit: number, isReversed: boolean): Row[] {
+    const sorted = this.#listOf(list)
+    const isEarlier = (row: number): boolean => {
+      const sortKey = this.#numbers[WIDTH * row + SORT_KEY]!
+      if (sortKey !== place!.sortKey) return sortKey < place!.sortKey
+      // Marks may change while a row keeps its place.
+      return Math.floor(this.#numbers[WIDTH * row + TURN]!) < Math.floor(place!.turn) + Number(!isReversed)
+    }
+    const rank = place === null ? (isReversed ? sorted.size : 0) : sorted.countWhile(isEarlier)
+    const rows = isReversed ? sorted.slice(rank - limit, rank).reverse() : sorted.slice(rank, rank + limit)
+    return rows.map(row => this.#rowAt(row))
   }
 
   /** Returns the rows of a list from one rank up to another. */
@@ -103,18 +136,29 @@ export class StatusTable {
   #set(high: number, low: number, offset: number, sortKey: number, turn: number, list: number): void {
     let row = this.#find(high, low)
     if (row === NONE) row = this.#add(high, low)
-    else this.#sorted[this.#lists[row]!]!.delete(row)
+    else this.#unlist(row)
     this.#numbers[WIDTH * row + OFFSET] = offset
     this.#numbers[WIDTH * row + SORT_KEY] = sortKey
     this.#numbers[WIDTH * row + TURN] = turn
     this.#lists[row] = list
     this.#sorted[list]!.add(row)
+    const marks = marksIn(turn)
+    this.#marked[MARK_SETS * list + marks]! += 1
+    if (list === DELAYED) this.#delayedParts[Number((marks & MARKS.retrying) > 0)]!.add(row)
+  }
+
+  #unlist(row: number): void {
+    const list = this.#lists[row]!
+    this.#sorted[list]!.delete(row)
+    const marks = marksIn(this.#numbers[WIDTH * row + TURN]!)
+    this.#marked[MARK_SETS * list + marks]! -= 1
+    if (list === DELAYED) this.#delayedParts[Number((marks & MARKS.retrying) > 0)]!.delete(row)
   }
 
   delete(id: IdHash): void {
     const row = this.#find(id[0], id[1])
     if (row === NONE) return
-    this.#sorted[this.#lists[row]!]!.delete(row)
+    this.#unlist(row)
     const bucket = this.#bucketOf(id[0])
     let before = this.#buckets[bucket]!
     if (before === row) this.#buckets[bucket] = this.#next[row]!
@@ -137,7 +181,9 @@ export class StatusTable {
     this.#next = new Int32Array(0)
     this.#buckets = Int32Array.of(NONE)
     this.#firstFree = NONE
-    this.#sorted = this.#newLists()
+    this.#sorted = this.#newLists(LISTS.length)
+    this.#delayedParts = this.#newLists(2)
+    this.#marked.fill(0)
     this.load(all, offset)
   }
 

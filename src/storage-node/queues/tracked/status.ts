@@ -32,6 +32,8 @@ export type JobFacts = {
   readonly addedAt: number
   /** When its first attempt was due, unless that is `addedAt`. */
   readonly firstDueAt?: number | undefined
+  /** Since when its present run is due, unless that is `addedAt`. */
+  readonly availableAt?: number | undefined
   /** The idempotency key that its first record had, if that was sent without a status. */
   readonly runId?: string | undefined
   /** The offset of its data, and how often that has changed. */

@@ -90,7 +90,9 @@ export function runAnew(status: Status, dueAt: number | undefined, moment: Momen
   const { id } = status
   const event =
     dueAt === undefined ? { event: 'waiting', id, from: stateOf(status) } : { event: 'delayed', id, dueAt }
-  return { ...stepTo(withNewRun(status, dueAt, moment)), events: [event] }
+  const isFirstRun = status.run === '' && dueAt === undefined
+  const job = isFirstRun ? status : { ...status, availableAt: dueAt ?? moment.now }
+  return { ...stepTo(withNewRun(job, dueAt, moment)), events: [event] }
 }
 
 /** Returns the job as it waits in its queue. */

@@ -2,6 +2,8 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -10,12 +12,14 @@ import { visibleQueue } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { countDead, listDead } from '../../jobs/dead/dead-jobs.ts'
+import { listDead } from '../../jobs/dead/dead-jobs.ts'
 import { letterTestOf, letterView } from '../../jobs/dead/letter.ts'
-import { Redrive } from '../../jobs/dead/redrive.ts'
-import { jobIdOf } from '../../jobs/job-id.ts'
+import { jobTestOf } from '../../jobs/job-filter.ts'
+import { jobIdOf, jobNameOf } from '../../jobs/job-id.ts'
+import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
+import { requireSearch } from '../queues/job-rights.ts'
 
 const LIMIT = 100
 const QUEUES_AT_ONCE = 4
@@ -30,7 +34,12 @@ export const handleListCoordinatedQueues = storageEndpoint(routes.listCoordinate
   const rows: QueueRow[] = []
   await inParallel(await queues.coordinated(), QUEUES_AT_ONCE, async name => {
     try {
-      const { settings: _, workers: __, partitions: ___, ...row } = await queues.describe(name)
+      const {
+        settings: _,
+        workers: __,
+        partitions: ___,
+        ...row
+      } = await (await QueueJobs.open(context, name)).count()
       rows.push(row)
     } catch (error) {
       // It was deleted meanwhile.
@@ -43,7 +52,7 @@ export const handleListCoordinatedQueues = storageEndpoint(routes.listCoordinate
 export const handleDescribeQueue = storageEndpoint(
   routes.describeQueueAtStorage,
   async (context, { params, query, caller }) => {
-    const queue = await context.jobs.queues.describe(nameIn(params.groupId, query))
+    const queue = await (await QueueJobs.open(context, nameIn(params.groupId, query))).count()
     return visibleQueue(context.security.accessOf(caller), queue)
   },
 )
@@ -69,7 +78,12 @@ export const handleListJobs = storageEndpoint(
       readable: reads.map(({ resourceName }) => resourceName),
     })
     return {
-      jobs: jobs.map(job => ({ ...job, id: job.record && jobIdOf(job.record.headers, job) })),
+      jobs: jobs.map(job => ({
+        ...job,
+        id: job.record && jobIdOf(job.record.headers, job),
+        name: jobNameOf(job.record?.headers ?? []),
+        phase: phaseOf(job) as Phase,
+      })),
       hasMore,
     }
   },
@@ -82,14 +96,15 @@ export const handleListLetters = storageEndpoint(
     const queue = nameIn(params.groupId, query)
     const topic = await letterTopicOf(context, queue, caller)
     if (topic === null) return { letters: [], hasMore: false }
-    const { newestFirst = false, before, reason, search, where, limit = LIMIT } = query
-    if (newestFirst || (before ?? reason ?? search ?? where) !== undefined) {
+    const { newestFirst = false, before, limit = LIMIT } = query
+    const filter = jobTestOf(query)
+    if (newestFirst || before !== undefined || filter !== null) {
       if ((query.from ?? query.partition) !== undefined)
         throw new DmqError(
           'INVALID_REQUEST',
           'from and partition list the oldest dead jobs first. With newestFirst or a filter, page with before',
         )
-      return listDead(context, { queue, letterTopic: topic, isWanted: letterTestOf(query), before }, limit)
+      return listDead(context, { queue, letterTopic: topic, isWanted: letterTestOf(filter), before }, limit)
     }
 
     const { jobs, hasMore } = await queues.jobs({
@@ -108,15 +123,9 @@ export const handleListLetters = storageEndpoint(
 export const handleCountReasons = storageEndpoint(
   routes.countReasonsAtStorage,
   async (context, { params, query, caller }) => {
-    const queue = nameIn(params.groupId, query)
-    const letterTopic = await letterTopicOf(context, queue, caller)
-    if (letterTopic === null) return { count: 0, reasons: [], next: null }
-    return countDead(context, {
-      queue,
-      letterTopic,
-      isWanted: letterTestOf(query),
-      before: query.before,
-    })
+    const queue = await QueueJobs.open(context, nameIn(params.groupId, query))
+    requireSearch(context, caller, queue.topics, ['dead'])
+    return queue.dead.countReasons(jobTestOf(query), query.before)
   },
 )
 
@@ -145,14 +154,12 @@ export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, 
   return new Answer(204)
 })
 
-export const handleRedriveQueue = storageEndpoint(routes.redriveCoordinatedQueue, (context, call) => {
-  const records = context
-  const redrive = new Redrive(records, nameIn(call.params.groupId, call.query), call.body)
-  return records.jobs.queues.redrives.run(() => redrive.step())
-})
+export const handleRedriveQueue = storageEndpoint(routes.redriveCoordinatedQueue, async (context, call) =>
+  (await QueueJobs.open(context, nameIn(call.params.groupId, call.query))).redrive(call.body),
+)
 
 export const handlePurgeQueue = storageEndpoint(routes.purgeCoordinatedQueue, async (context, call) => {
-  await context.jobs.queues.purge(nameIn(call.params.groupId, call.query), call.body)
+  await (await QueueJobs.open(context, nameIn(call.params.groupId, call.query))).purge(call.body)
   return new Answer(204)
 })
 

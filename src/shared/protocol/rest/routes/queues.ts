@@ -4,7 +4,18 @@ import { closed } from '../fields.ts'
 import { QueueParams } from '../job-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, textIn } from '../needs.ts'
-import { ChangedJob, FindJobQuery, FoundJobs, Outcomes, OutcomesQuery, WhichJob } from '../one-job-schemas.ts'
+import {
+  ChangedJob,
+  ChangedJobs,
+  ChangeJobsBody,
+  FindJobQuery,
+  FoundJobs,
+  JobPage,
+  Outcomes,
+  OutcomesQuery,
+  SearchJobsQuery,
+  WhichJob,
+} from '../one-job-schemas.ts'
 import {
   CoordinatedPurgeBody,
   CoordinatedRedriveBody,
@@ -110,7 +121,8 @@ const JOBS = {
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
-    summary: 'The unfinished jobs of a queue. It locks none.',
+    summary:
+      'The unfinished jobs that the topic of a queue has, by partition and offset. `searchJobs` has all jobs.',
     params: QueueParams,
     querystring: JobsQuery,
     response: { 200: JobList },
@@ -118,6 +130,47 @@ const JOBS = {
 } as const
 export const listJobs = metadataRoute(JOBS)
 export const listJobsAtStorage = storageRoute(JOBS)
+
+const SEARCH = {
+  name: 'searchJobs',
+  method: 'GET',
+  path: '/queues/:groupId/search',
+  needs: groupRight('DESCRIBE'),
+  nameInQuery: 'groupId',
+  audit: 'use',
+  schema: {
+    summary: 'Lists the jobs of a queue by their state, whether they are tracked or not. It locks none.',
+    description:
+      'The content of a job is shown with READ on the topic that has it. A filter needs that for each topic that it searches: the topic of the queue, its schedule, and its dead-letter queue.',
+    params: QueueParams,
+    querystring: SearchJobsQuery,
+    response: { 200: JobPage },
+  },
+} as const
+
+export const searchJobs = metadataRoute(SEARCH)
+export const searchJobsAtStorage = storageRoute(SEARCH)
+
+const CHANGE_JOBS = {
+  name: 'changeJobs',
+  method: 'POST',
+  path: '/queues/:groupId/change-jobs',
+  needs: groupRight('READ'),
+  nameInQuery: 'groupId',
+  schema: {
+    summary: 'Retries or removes the jobs that a search finds. For dead jobs there is the redrive.',
+    description:
+      'One request takes some hundred jobs. Repeat it with the `next` of its response until that is null. It needs the permissions of a purge, and with a filter those of its search.',
+    params: QueueParams,
+    querystring: NameQuery,
+    body: ChangeJobsBody,
+    response: { 200: ChangedJobs },
+  },
+} as const
+
+/** The storage node tells the audit log. */
+export const changeJobs = metadataRoute({ ...CHANGE_JOBS, audit: 'none' })
+export const changeJobsAtStorage = storageRoute(CHANGE_JOBS)
 
 const LETTERS = {
   name: 'listLetters',

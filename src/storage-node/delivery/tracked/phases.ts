@@ -1,0 +1,123 @@
+import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { ShownRecord, StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
+import type { JobList, Status } from '../../queues/tracked/status.ts'
+import type { Place, Row, StatusTable } from '../../queues/tracked/status-table.ts'
+import { shownRecord } from '../shares/shown-record.ts'
+import type { Store } from './store.ts'
+import { viewOf } from './views.ts'
+
+// The tracked jobs that only their statuses know of, by the phases in which users see them.
+
+/** The oldest job is looked for among so many priorities, the least urgent first. */
+const PRIORITIES_MAX = 1_000
+const LISTED_BYTES = 4 * 1024 * 1024
+/** Rows that one request looks at. */
+const ROWS_MAX = 20_000
+
+/** The others in the phase `available` have records in the topic. */
+const LISTS_OF = {
+  scheduled: ['scheduled'],
+  retrying: ['retrying'],
+  available: ['ready', 'prioritized'],
+  completed: ['completed'],
+  dead: ['failed'],
+} as const
+
+export async function statusCountsOf(store: Store): Promise<StatusCounts> {
+  const { table, rules, schedule } = store
+  const nextRuns = (...lists: readonly JobList[]): number =>
+    lists.reduce((sum, list) => sum + table.countMarked(list, MARKS.nextRun), 0)
+  const retryingNextRuns = table.countMarked('delayed', MARKS.nextRun | MARKS.retrying)
+  const counts = {
+    retrying: table.count('retrying'),
+    dead:
+      rules.letterTopic === null ? table.count('failed') : table.countMarked('failed', MARKS.noDeadLetter),
+    nextRuns: {
+      scheduled: nextRuns('delayed') - retryingNextRuns,
+      retrying: retryingNextRuns,
+      available: nextRuns('ready', 'waiting', 'prioritized', 'offered'),
+      running: nextRuns('active'),
+    },
+  }
+  const oldest = await store.statusAt(longestWaiting(table))
+  const since = oldest === undefined ? schedule.now : (oldest.availableAt ?? oldest.addedAt)
+  return { ...counts, oldestAvailableMs: Math.max(0, Math.round(schedule.now - since)) }
+}
+
+/** A job with a priority gets a new record whenever it was recalled, so the topic cannot tell its age. */
+function longestWaiting(table: StatusTable): Row | undefined {
+  let oldest = table.first('ready')
+  for (const list of ['prioritized', 'offered'] as const)
+    for (let end = table.count(list), looks = 0; end > 0 && looks < PRIORITIES_MAX; looks++) {
+      end = table.countUpTo(list, table.slice(list, end - 1, end)[0]!.sortKey - 1)
+      const first = table.slice(list, end, end + 1)[0]!
+      if (oldest === undefined || first.turn < oldest.turn) oldest = first
+    }
+  return oldest
+}
+
+type Asked = Omit<RequestIn<typeof messages.listStatuses>, 'topicId'>
+type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
+
+export async function listStatuses(store: Store, { which, valueBytes }: Asked): Promise<Listed> {
+  const listed: Listed = { jobs: [], next: null }
+  let bytes = 0
+  let rows = 0
+  for (const { row, cursor } of 'ids' in which ? rowsWith(store, which.ids) : rowsIn(store, which)) {
+    const status = await store.statusAt(row && store.table.get(row.id))
+    if (status !== undefined && ('ids' in which || status.list === row!.list)) {
+      const job = { status: viewOf(status), record: await recordOf(store, status, valueBytes), cursor }
+      listed.jobs.push(job)
+      bytes += JSON.stringify(job).length
+    }
+    if (
+      listed.jobs.length === ('ids' in which ? -1 : which.limit) ||
+      bytes >= LISTED_BYTES ||
+      ++rows === ROWS_MAX
+    )
+      return { ...listed, next: cursor }
+  }
+  return listed
+}
+
+type Candidate = { readonly row: Row | undefined; readonly cursor: string }
+
+/** A cursor is the number of ids that were looked at. */
+function* rowsWith(store: Store, ids: readonly string[]): Generator<Candidate> {
+  for (const [i, id] of ids.entries()) yield { row: store.rowOf('status', id), cursor: `${i + 1}` }
+}
+
+/** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
+function* rowsIn(
+  store: Store,
+  { phase, after, limit }: Exclude<Asked['which'], { ids: unknown }>,
+): Generator<Candidate> {
+  const [first = 0, sortKey, turn] = after?.split(' ').map(Number) ?? []
+  const isReversed = phase === 'completed' || phase === 'dead'
+  // The dead-letter queue lists the others.
+  const marks = phase === 'dead' && store.rules.letterTopic !== null ? MARKS.noDeadLetter : 0
+  if (marks > 0 && store.table.countMarked('failed', marks) === 0) return
+  for (const [i, list] of LISTS_OF[phase].entries()) {
+    let place: Place | null = i === first && turn !== undefined ? { sortKey: sortKey!, turn } : null
+    for (let hasMore = i >= first; hasMore; ) {
+      const rows = store.table.following(list, place, limit, isReversed)
+      for (const row of rows)
+        yield {
+          row: (marksIn(row.turn) & marks) === marks ? row : undefined,
+          cursor: `${i} ${row.sortKey} ${row.turn}`,
+        }
+      place = rows.at(-1) ?? null
+      hasMore = rows.length === limit
+    }
+  }
+}
+
+async function recordOf(store: Store, { dataAt, addedAt }: Status, valueBytes: number): Promise<ShownRecord> {
+  const record = (await store.recordAt(dataAt)) ?? { key: null, value: null, headers: [] }
+  const headers = record.headers.filter(({ name }) => name !== SCHEDULE_HEADERS.key)
+  const key = headerIn(record, SCHEDULE_HEADERS.key)
+  return shownRecord({ timestamp: addedAt, key, value: record.value, headers }, valueBytes)
+}

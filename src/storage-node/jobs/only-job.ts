@@ -1,0 +1,37 @@
+import { DmqError } from '../../shared/base/errors.ts'
+import { timeText } from '../../shared/base/time-text.ts'
+import type { WhichJob } from '../../shared/protocol/rest/one-job-schemas.ts'
+import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
+import type { Found, FoundWithLookup } from './source.ts'
+
+/** Returns the one job that a command means, or throws an error that says why there is none. */
+export function onlyJobOf(
+  { all, searchedBackTo, mayHaveMissed }: FoundWithLookup,
+  { id, partition = 0, offset }: WhichJob,
+  queue: string,
+): Found {
+  // An id may be used again, so a job that is done says nothing of an older one.
+  const isUndecided = mayHaveMissed && all.every(({ job }) => job.state === 'done')
+  if (all.length === 1 && !isUndecided) return all[0]!
+  const name =
+    id === undefined ? `at ${partition}:${offset}` : `with the id ${JSON.stringify(id.slice(0, 200))}`
+  if (isUndecided)
+    throw new DmqError(
+      'SEARCH_INCOMPLETE',
+      `the queue ${queue} has no unfinished or dead job ${name} since ${timeText(searchedBackTo!)}. ${olderRecordsText(id)}. Nothing was done`,
+    )
+  if (all.length === 0)
+    throw new DmqError(
+      'UNKNOWN_JOB',
+      `the queue ${queue} has no ${searchedBackTo === null ? '' : 'unfinished or dead '}job ${name}`,
+    )
+  const jobs = all.map(({ job: { state, partition, offset } }) => ({ state, partition, offset }))
+  const listed = jobs.map(({ state, partition, offset }) =>
+    offset === null ? 'one is scheduled' : `${partition}:${offset} is ${state}`,
+  )
+  throw new DmqError(
+    'AMBIGUOUS_JOB',
+    `the queue ${queue} has ${all.length} jobs ${name}: ${listed.join(', ')}. Name one by its partition and offset; a scheduled one can be cancelled or rescheduled`,
+    { jobs },
+  )
+}

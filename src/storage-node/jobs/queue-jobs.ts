@@ -1,0 +1,207 @@
+import { DmqError } from '../../shared/base/errors.ts'
+import { inParallel } from '../../shared/base/in-parallel.ts'
+import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
+import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
+import { shareRulesOf } from '../../shared/metadata/share-config.ts'
+import type { Topic } from '../../shared/metadata/topic.ts'
+import { COPY_OF } from '../../shared/metadata/topic-config.ts'
+import type {
+  ChangedJobs,
+  FindJobQuery,
+  FoundJob,
+  WhichJob,
+} from '../../shared/protocol/rest/one-job-schemas.ts'
+import type {
+  CoordinatedPurgeBody,
+  CoordinatedRedriveBody,
+  QueueView,
+  Redriven,
+} from '../../shared/protocol/rest/queue-schemas.ts'
+import { NEXT_RUN } from '../../shared/protocol/rest/tracked-limits.ts'
+import { UNKNOWN } from '../broker/peer-client.ts'
+import type { JobAction } from '../delivery/workers/leaders.ts'
+import { DeadSet } from './dead/dead-set.ts'
+import type { FoundPage, ListRequest } from './merged-list.ts'
+import { mergedList } from './merged-list.ts'
+import { onlyJobOf } from './only-job.ts'
+import { queueViewOf } from './queue-view.ts'
+import type { JobAccess } from './record-access.ts'
+import type { Found, FoundWithLookup, JobSource, Lookup, PageRequest, QueueTopics } from './source.ts'
+import { newLookup, onlyTopicOf } from './source.ts'
+import { LetterSource } from './sources/letter-source.ts'
+import { ScheduleSource } from './sources/schedule-source.ts'
+import { StatusSource } from './sources/status-source.ts'
+import { TopicSource } from './sources/topic-source.ts'
+
+/** One request retries or removes so many jobs, and so many of them at once. */
+const CHANGES = { page: 500, atOnce: 32 }
+
+/**
+ * The jobs of one queue, for one request. Tracking decides what is remembered of a job, and never where it is found: whoever
+ * counts, lists, finds or changes jobs asks this, and it asks the sources.
+ */
+export class QueueJobs {
+  readonly topics: QueueTopics
+  readonly dead: DeadSet
+  readonly #access: JobAccess
+  readonly #schedule: ScheduleSource
+  readonly #topic: TopicSource
+  readonly #letters: LetterSource
+  readonly #statuses: StatusSource
+
+  /** Throws UNKNOWN_GROUP. `sees`: whether the caller may know of a topic. The jobs of the others are left out. */
+  static async open(
+    access: JobAccess,
+    queue: string,
+    sees: (topic: string) => boolean = () => true,
+  ): Promise<QueueJobs> {
+    const names = await access.jobs.queues.topicsOf(queue)
+    const { image } = access.node
+    const named = (name: string | null): Topic | null =>
+      (name !== null && sees(name) && image.topic(name)) || null
+    const schedule = names.length === 1 ? named(scheduleNameOf(names[0]!)) : null
+    const isSchedule =
+      schedule !== null && scheduleTargetOf(schedule) === names[0] && !schedule.config[COPY_OF]
+    return new QueueJobs(access, names, {
+      queue,
+      topics: names.flatMap(name => named(name) ?? []),
+      letters: named(shareRulesOf(image.cluster, queue).letterTopic),
+      schedule: isSchedule ? schedule : null,
+    })
+  }
+
+  /** Also those that the caller may not know of. */
+  readonly topicNames: readonly string[]
+
+  private constructor(access: JobAccess, topicNames: readonly string[], topics: QueueTopics) {
+    this.topicNames = topicNames
+    this.topics = topics
+    this.#access = access
+    this.#schedule = new ScheduleSource(access, topics)
+    this.#letters = new LetterSource(access, topics)
+    this.#topic = new TopicSource(access, topics, this.#letters)
+    this.#statuses = new StatusSource(access, topics, {
+      schedule: this.#schedule,
+      topic: this.#topic,
+      letters: this.#letters,
+    })
+    this.dead = new DeadSet(access, topics, this.#statuses)
+  }
+
+  /** It counts in the order in which jobs move, so one that moves meanwhile is counted twice, and not never. */
+  async count(): Promise<QueueView> {
+    const { queue } = this.topics
+    const schedule = await this.#statuses.count()
+    const topic = await this.#topic.count()
+    const letters = await this.#letters.count()
+    return queueViewOf(queue, shareRulesOf(this.#access.node.image.cluster, queue), {
+      schedule,
+      topic,
+      letters,
+    })
+  }
+
+  list(request: ListRequest): Promise<FoundPage> {
+    const sources: readonly JobSource[] = [this.#topic, this.#letters, this.#schedule, this.#statuses]
+    const readers = sources.map(
+      source => async (page: PageRequest) => this.#statuses.addedTo(await source.list(page), page),
+    )
+    return mergedList(readers, request, this.#access.clock)
+  }
+
+  /** Finds the jobs with an id, or the one at an offset. */
+  async find(which: FindJobQuery): Promise<FoundWithLookup> {
+    this.#check(which)
+    const lookup = newLookup()
+    // A status answers at once. Only a job without one is searched for.
+    const tracked = await this.#statuses.find(which, lookup)
+    if (tracked.length > 0) return { ...lookup, all: tracked }
+    const all = await this.#statuses.inPlaceOf(await this.#findRecords(which, lookup), which, lookup)
+    return { ...lookup, all }
+  }
+
+  #check({ id, partition, offset }: FindJobQuery): void {
+    const { name, rows } = onlyTopicOf(this.topics)
+    if (id === undefined ? offset === undefined : (partition ?? offset) !== undefined)
+      throw new DmqError('INVALID_REQUEST', 'give either the id of a job, or its partition and offset')
+    if ((partition ?? 0) >= rows.length)
+      throw new DmqError(
+        'UNKNOWN_PARTITION',
+        `${name} has no partition ${partition}: it has ${rows.length}, from 0 on`,
+      )
+  }
+
+  /** It looks in the order in which jobs move, so one that moves meanwhile is not missed. */
+  async #findRecords(which: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    const found: Found[] = []
+    // A job that is being redriven is in the queue before its dead letter is finished.
+    const isListed = ({ job }: Found): boolean =>
+      found.some(one => one.job.partition === job.partition && one.job.offset === job.offset)
+    for (const source of [this.#schedule, this.#topic, this.#letters]) {
+      found.push(...(await source.find(which, lookup)).filter(one => !isListed(one)))
+      if (found.length > 0 && (which.first === true || which.id === undefined)) return found
+    }
+    return found.length > 0 ? found : this.#topic.findDone(which, lookup)
+  }
+
+  /** Retries or removes one job. `allow` throws if the caller may not do that to it. */
+  async act(
+    which: WhichJob,
+    action: JobAction,
+    allow: (found: Found) => void,
+  ): Promise<{ readonly found: Found; readonly isChanged: boolean }> {
+    const { peers, broker } = this.#access
+    const { queue } = this.topics
+    const changed = await peers.retry(async () => {
+      const result = await this.find(which)
+      // A job that is on its way is in the schedule and in the queue for a moment, and must not pass for two.
+      const now = broker.expiryClock.epoch()
+      const isDue = ({ job }: Found): boolean => job.state === 'scheduled' && job.dueAt! <= now
+      if (result.all.length > 1 && result.all.some(isDue)) return UNKNOWN
+      const found = onlyJobOf(result, which, queue)
+      allow(found)
+      const whole = found.owner === this.#topic ? await this.#letters.addedTo(found) : found
+      const acted = await found.owner.act(whole, action)
+      return acted === 'moved' ? UNKNOWN : { found, isChanged: acted === 'changed' }
+    })
+    if (changed !== UNKNOWN) return changed
+    throw new DmqError(
+      'COORDINATOR_NOT_AVAILABLE',
+      `the job is on its way into the queue or into the dead-letter queue, and nothing was done. Try again; dmq explain queue ${queue} says more`,
+    )
+  }
+
+  /** Retries or removes the jobs of one page. Those that have come into their states since the first page stay, or it might never end. */
+  async actOnPage(
+    action: JobAction,
+    { after, ...request }: Omit<ListRequest, 'limit'>,
+  ): Promise<ChangedJobs> {
+    const { broker } = this.#access
+    const [, time, cursor] = /^(\d+)\.(.+)$/.exec(after ?? '') ?? [undefined, undefined, after]
+    const began = Number(time ?? Math.ceil(broker.expiryClock.epoch()))
+    const { jobs, next } = await this.list({ ...request, after: cursor, limit: CHANGES.page })
+    const meant = time === undefined ? jobs : jobs.filter(({ job }) => lastChangeOf(job) <= began)
+    const done = { changed: 0, spared: 0, next: next && `${began}.${next}` }
+    await inParallel(meant, CHANGES.atOnce, async found => {
+      if (action === 'remove' && found.job.status?.fields[NEXT_RUN]) done.spared += 1
+      else if ((await found.owner.act(found, action)) === 'changed') done.changed += 1
+    })
+    return done
+  }
+
+  purge(body: CoordinatedPurgeBody): Promise<void> {
+    return this.#access.jobs.queues.purge(this.topics.queue, body, async phase => {
+      let after: string | undefined
+      do after = (await this.actOnPage('remove', { phases: [phase], filter: null, after })).next ?? undefined
+      while (after !== undefined)
+    })
+  }
+
+  redrive(body: CoordinatedRedriveBody): Promise<Redriven> {
+    return this.#access.jobs.queues.redrives.run(() => this.dead.redrive(body))
+  }
+}
+
+function lastChangeOf({ status, record, runningSince }: FoundJob): number {
+  return Math.max(status?.startedAt ?? 0, runningSince ?? 0, record?.timestamp ?? 0)
+}

@@ -1,0 +1,53 @@
+import { displayNameOf, isQueueOfBullmq } from '../../shared/base/bullmq-names.ts'
+import type { ShareRules } from '../../shared/metadata/share-config.ts'
+import { phaseCountsOf, totalsOf } from '../../shared/protocol/rest/queue-counts.ts'
+import type { QueueView } from '../../shared/protocol/rest/queue-schemas.ts'
+import type { ScheduleFacts } from '../delivery/operators/schedule-side.ts'
+import type { TopicFacts } from './sources/topic-source.ts'
+
+export type Counted = {
+  readonly topic: TopicFacts
+  readonly schedule: ScheduleFacts
+  /** Null: they are not known now. */
+  readonly letters: number | null
+}
+
+/** Joins the counts of the sources. */
+export function queueViewOf(
+  name: string,
+  rules: ShareRules,
+  { topic, schedule, letters }: Counted,
+): QueueView {
+  const isBullmq = isQueueOfBullmq(name, rules)
+  // A failed job of BullMQ has only its status, so without those the dead letters tell nothing.
+  const isDeadKnown = letters !== null && !(isBullmq && schedule.schedule?.count === null)
+  const view = {
+    name,
+    displayName: isBullmq ? displayNameOf(name) : name,
+    isBullmq,
+    ...topic,
+    ...totalsOf(topic.partitions, schedule),
+    isPaused: rules.isPaused,
+    letterTopic: rules.letterTopic,
+    ...schedule,
+    dead: isDeadKnown ? letters + (schedule.ofStatuses?.dead ?? 0) : null,
+    settings: {
+      attempts: rules.deliveriesMax,
+      lockMs: rules.lockMs,
+      locksMax: rules.locksMax,
+      backoff: rules.backoff.mode,
+      backoffMs: rules.backoff.firstMs,
+      backoffMaxMs: rules.backoff.maxMs,
+      order: rules.isOrdered ? 'key' : 'none',
+      rate: rules.rate?.text ?? null,
+      burst: rules.rate?.burst ?? null,
+      maxRunning: rules.runningMax || null,
+      maxRunningPerKey: rules.runningPerKey || null,
+      areLimitsPinned: rules.areLimitsPinned,
+      track: rules.tracksAll,
+      historyMax: rules.history.count,
+      historyMs: rules.history.ms,
+    },
+  }
+  return { ...view, phases: phaseCountsOf(view) }
+}

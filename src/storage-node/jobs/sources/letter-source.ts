@@ -1,0 +1,205 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { Unknown } from '../../broker/peer-client.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { JobAction, ReopenResult } from '../../delivery/workers/leaders.ts'
+import type { TopicRecord } from '../../topics/topic-record.ts'
+import { DeadIds } from '../dead/dead-ids.ts'
+import { deathsIn, searchDead } from '../dead/dead-jobs.ts'
+import type { Letter } from '../dead/letter.ts'
+import { letterIn, letterTestOf } from '../dead/letter.ts'
+import { noRoom, unknownOutcome } from '../faults.ts'
+import { jobIdOf } from '../job-id.ts'
+import type { RecordAccess } from '../record-access.ts'
+import type {
+  Acted,
+  DeadLetter,
+  Found,
+  JobSource,
+  Lookup,
+  PageRequest,
+  QueueTopics,
+  SourcePage,
+} from '../source.ts'
+import {
+  contentIn,
+  FOUND_MAX,
+  LOOKUP_BUDGET,
+  NO_JOBS,
+  NOTHING_KNOWN,
+  newLookup,
+  noteEnd,
+  onlyTopicOf,
+  VALUE_BYTES,
+} from '../source.ts'
+import { changeAt, positionOf } from './positions.ts'
+
+type LetterSearch = {
+  readonly isMeant: (letter: Letter, record: TopicRecord) => boolean
+  readonly max: number
+  readonly before?: string | undefined
+  /** No older dead letter is wanted. */
+  readonly since?: number
+}
+
+/** The dead jobs that have a dead letter. */
+export class LetterSource implements JobSource<number | null> {
+  readonly #records: RecordAccess
+  readonly #topics: QueueTopics
+
+  constructor(records: RecordAccess, topics: QueueTopics) {
+    this.#records = records
+    this.#topics = topics
+  }
+
+  /** Null: it is not known now. */
+  async count(): Promise<number | null> {
+    const { queue } = this.#topics
+    const { letterTopic } = shareRulesOf(this.#records.broker.clusterView.image.cluster, queue)
+    return letterTopic === null ? 0 : this.#records.jobs.queues.countLetters(queue, letterTopic)
+  }
+
+  async list(request: PageRequest): Promise<SourcePage> {
+    const { queue, letters: source } = this.#topics
+    const { phase, after, limit, filter } = request
+    if (source === null || phase !== 'dead') return NO_JOBS
+    const asked = {
+      queue,
+      letterTopic: source.name,
+      isWanted: letterTestOf(filter),
+      before: after ?? undefined,
+    }
+    const search = await searchDead(this.#records, asked)
+    const jobs: SourcePage['jobs'][number][] = []
+    for await (const [letter, record] of deathsIn(queue, search)) {
+      const found = this.#foundOf([{ ...record, letter }], VALUE_BYTES.listed)
+      if (jobs.push({ ...found, cursor: search.place }) === limit) break
+    }
+    return { jobs, next: search.next, isFiltered: true }
+  }
+
+  #foundOf(letters: readonly DeadLetter[], valueBytes?: number): Found {
+    const newest = letters[0]!
+    const { partition, offset, deliveryCount: attempts, reason } = newest.letter
+    const record = { ...newest, headers: newest.headers.filter(header => !isLetterHeader(header)) }
+    const facts = { ...NOTHING_KNOWN, partition, offset, attempts, reason, diedAt: newest.timestamp }
+    const job = { ...facts, state: 'dead', ...contentIn(record, newest.letter, valueBytes) } as const
+    return { job, source: this.#topics.letters!, owner: this, letters }
+  }
+
+  async find({ id, partition = 0, offset, before, first }: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    const isMeant: LetterSearch['isMeant'] = (letter, record) =>
+      id === undefined
+        ? letter.partition === partition && letter.offset === offset
+        : jobIdOf(record.headers, letter) === id
+    const max = id === undefined || first === true ? 1 : FOUND_MAX
+    const found = await this.#search({ isMeant, before, max }, lookup)
+    lookup.mayHaveMissed = lookup.searchedBackTo !== null
+    return found
+  }
+
+  /** A retry that has ended halfway leaves its job in the queue with its dead letters. This adds them to an unfinished job. */
+  async addedTo(found: Found): Promise<Found> {
+    const { state, partition, offset, record } = found.job
+    if (record === null || ['scheduled', 'dying', 'dead', 'done'].includes(state)) return found
+    const { id } = onlyTopicOf(this.#topics)
+    const isMeant = (letter: Letter): boolean =>
+      letter.topicId === id && letter.partition === partition && letter.offset === offset
+    const [dead] = await this.#search({ isMeant, max: 1, since: record.timestamp }, newLookup())
+    return { ...found, letters: dead?.letters ?? [] }
+  }
+
+  /** Resolves with up to `max` jobs. No dead letter is older than its death, so the search ends at the oldest of theirs. */
+  async #search({ isMeant, before, max, since = 0 }: LetterSearch, lookup: Lookup): Promise<Found[]> {
+    const { queue, letters: source } = this.#topics
+    const topic = onlyTopicOf(this.#topics)
+    if (source === null) return []
+    const isWanted = (letter: Letter, record: object): boolean =>
+      letter.topic === topic.name && isMeant(letter, record as TopicRecord)
+    const search = await searchDead(
+      this.#records,
+      { queue, letterTopic: source.name, isWanted, before },
+      LOOKUP_BUDGET,
+    )
+    const byPosition = new Map<string, DeadLetter[]>()
+    let oldestDeath = Number.POSITIVE_INFINITY
+    for await (const record of search.read(() => (byPosition.size < max ? since : oldestDeath))) {
+      const letter = letterIn(queue, record.headers)!
+      const position = `${letter.partition}:${letter.offset}`
+      if (byPosition.size === max && !byPosition.has(position)) continue
+      byPosition.set(position, [...(byPosition.get(position) ?? []), { ...record, letter }])
+      oldestDeath = Math.min(oldestDeath, Number(letter.death?.split('-').at(-1)) || record.timestamp)
+    }
+    if (byPosition.size < max) noteEnd(lookup, search)
+    return Array.from(byPosition.values(), letters => this.#foundOf(letters))
+  }
+
+  async act(found: Found, action: JobAction): Promise<Acted> {
+    // The job comes first, so a crash leaves it in both places and not in none.
+    if (action === 'retry') await this.#reopen(found)
+    await this.drop(found)
+    return 'changed'
+  }
+
+  /**
+   * Drops the dead letters of a job that is in the queue already. It is reopened once more, which does nothing to an unfinished job:
+   * if it has died again since it was found, its letters must not go without it.
+   */
+  async finishRetry(found: Found): Promise<boolean> {
+    const leaderEpoch = found.letters[0]?.letter.leaderEpoch ?? null
+    if (leaderEpoch === null) return false
+    const result = await this.#reopenWithId(found, leaderEpoch)
+    if (result === UNKNOWN) throw unknownOutcome(this.#topics.queue)
+    if (result === 'reopened') await this.drop(found)
+    return result === 'reopened'
+  }
+
+  async #reopen(found: Found): Promise<void> {
+    const { queue } = this.#topics
+    const topic = onlyTopicOf(this.#topics)
+    const { topicId, leaderEpoch } = found.letters[0]!.letter
+    const isInPlace = topicId === topic.id && leaderEpoch !== null
+    const result = isInPlace ? await this.#reopenWithId(found, leaderEpoch) : 'deleted'
+    if (result === UNKNOWN) throw unknownOutcome(this.#topics.queue)
+    if (result === 'reopened') return
+    throw new DmqError(
+      'UNKNOWN_JOB',
+      `the record of this job is not in ${topic.name} any more. To send its dead letter as a new job: dmq queue redrive ${queue} --append --search ${found.job.partition}:${found.job.offset}`,
+    )
+  }
+
+  async #reopenWithId(found: Found, leaderEpoch: number): Promise<ReopenResult> {
+    const id = await this.takeIdOf(found)
+    if (id === UNKNOWN) return UNKNOWN
+    const [result] = await this.#records.jobs.leaders.reopen(this.#topics.queue, [
+      { ...positionOf(onlyTopicOf(this.#topics), found), leaderEpoch },
+    ])
+    if (result !== UNKNOWN) await id.confirm()
+    return result!
+  }
+
+  /** Takes the id of a dead job again, if that was sent as a unique one. The caller confirms it when the job is back. */
+  async takeIdOf(found: Found): Promise<{ confirm(): Promise<void> } | Unknown> {
+    const { queue, schedule } = this.#topics
+    const ids = new DeadIds(this.#records, queue)
+    const letters = found.letters.slice(0, 1)
+    const [taken] = await ids.take(letters)
+    if (taken === UNKNOWN) return UNKNOWN
+    if (taken === 'noRoom') throw noRoom(schedule ?? onlyTopicOf(this.#topics))
+    if (taken === 'duplicate')
+      throw new DmqError(
+        'JOB_ID_TAKEN',
+        'this job was sent as a unique one, and another job has taken its id. Retry it when that one is finished, or remove it',
+      )
+    return { confirm: () => ids.confirm(letters) }
+  }
+
+  async drop({ letters }: Found): Promise<void> {
+    const { queue, letters: source } = this.#topics
+    const group = await this.#records.jobs.queues.openLetters(queue, source!.name)
+    const positions = letters.map(({ partition, offset }) => ({ topicId: source!.id, partition, offset }))
+    await changeAt(this.#records, { queue, group }, 'remove', positions)
+  }
+}

@@ -1,0 +1,231 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
+import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
+import { runHeaderIn } from '../../delivery/runs/run-record.ts'
+import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import type { JobAction } from '../../delivery/workers/leaders.ts'
+import { idBeside } from '../../queues/tracked/status.ts'
+import { statusesNotServed } from '../faults.ts'
+import type { JobAccess } from '../record-access.ts'
+import type { Acted, Found, JobSource, Lookup, PageRequest, QueueTopics, SourcePage } from '../source.ts'
+import { NO_JOBS, newLookup, onlyTopicOf, valueBytesFor } from '../source.ts'
+import { statusesOfRuns } from '../tracked-attempts.ts'
+import type { LetterSource } from './letter-source.ts'
+import type { ScheduleSource } from './schedule-source.ts'
+import type { TopicSource } from './topic-source.ts'
+
+type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
+
+/** The other sources that have a part of a tracked job. */
+type Others = {
+  readonly schedule: ScheduleSource
+  readonly topic: TopicSource
+  readonly letters: LetterSource
+}
+
+/** The tracked jobs. It counts and lists those that have no record in the topic and no dead letter, and decides on all. */
+export class StatusSource implements JobSource<ScheduleFacts> {
+  readonly #access: JobAccess
+  readonly #topics: QueueTopics
+  readonly #others: Others
+
+  constructor(access: JobAccess, topics: QueueTopics, others: Others) {
+    this.#access = access
+    this.#topics = topics
+    this.#others = others
+  }
+
+  /** Null: the queue can have no tracked jobs now, as far as this node knows. */
+  get #schedule(): Topic | null {
+    return statusesOf(this.#access.node.image, this.#topics.queue)
+  }
+
+  count(): Promise<ScheduleFacts> {
+    return this.#others.schedule.count()
+  }
+
+  async list(request: PageRequest): Promise<SourcePage> {
+    const { phase, after, limit } = request
+    const schedule = this.#topics.schedule && this.#schedule
+    if (schedule === null || phase === 'running' || phase === 'blocked') return NO_JOBS
+    const listed = await this.#access.jobs.tracked.list(schedule, {
+      which: { phase, after, limit },
+      valueBytes: valueBytesFor(request),
+    })
+    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    return {
+      jobs: listed.jobs.map(one => ({ ...this.#listedOf(schedule, one), cursor: one.cursor })),
+      next: listed.next,
+    }
+  }
+
+  #listedOf(schedule: Topic, { status, record }: Listed['jobs'][number]): Found {
+    const found = this.#foundOf(schedule, status)
+    return { ...found, job: { ...found.job, record } }
+  }
+
+  #foundOf(schedule: Topic, status: JobStatus): Found {
+    const job = foundJobOf(status, this.#access.broker.expiryClock.epoch())
+    // Workers may read the topic, and so what lies there.
+    return {
+      job,
+      source: status.position === null ? schedule : onlyTopicOf(this.#topics),
+      owner: this,
+      letters: [],
+    }
+  }
+
+  /** Adds their statuses to jobs that other sources have listed. Those keep the states in which they were counted there. */
+  async addedTo(page: SourcePage, request: PageRequest): Promise<SourcePage> {
+    const schedule = this.#schedule
+    const { tracksAll } = shareRulesOf(this.#access.node.image.cluster, this.#topics.queue)
+    const mayHaveStatus = ({ job, owner }: Found): boolean =>
+      owner !== this && job.offset !== null && job.id !== null && (tracksAll || hasRunHeader(job))
+    let ids = page.jobs.filter(mayHaveStatus).flatMap(({ job }) => idsOf(job))
+    if (schedule === null || this.#topics.topics.length > 1 || ids.length === 0) return page
+
+    const known = new Map<string, Listed['jobs'][number]>()
+    while (ids.length > 0) {
+      const listed = await this.#access.jobs.tracked.list(schedule, {
+        which: { ids },
+        valueBytes: valueBytesFor(request),
+      })
+      if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+      for (const one of listed.jobs) known.set(one.status.id, one)
+      ids = ids.slice(Number(listed.next ?? ids.length))
+    }
+    const jobs = page.jobs.map(found => {
+      const candidates = mayHaveStatus(found) ? idsOf(found.job).flatMap(id => known.get(id) ?? []) : []
+      const own = candidates.find(({ status }) => isRecordOf(status, found.job))
+      if (own === undefined) return found
+      const { state, partition, offset, diedAt } = found.job
+      const { job } = this.#listedOf(schedule, own)
+      return {
+        ...found,
+        job: { ...job, state, partition, offset, diedAt: job.diedAt ?? diedAt },
+        owner: this,
+      }
+    })
+    return { ...page, jobs }
+  }
+
+  async find({ id }: FindJobQuery, _lookup: Lookup, schedule = this.#schedule): Promise<Found[]> {
+    if (schedule === null || id === undefined || id === '' || id.length > TRACKED_LIMITS.idLength) return []
+    const answer = await this.#access.jobs.tracked.read(schedule, { ids: [id], withData: true })
+    if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    const [status] = answer.jobs
+    if (status == null) return []
+    const found = this.#foundOf(schedule, status)
+    return [
+      (await this.#isBlocked(found.job)) ? { ...found, job: { ...found.job, state: 'blocked' } } : found,
+    ]
+  }
+
+  /** Only the queue knows of the other jobs with its key. */
+  async #isBlocked({ state, partition, offset }: FoundJob): Promise<boolean> {
+    const { runningPerKey } = shareRulesOf(this.#access.node.image.cluster, this.#topics.queue)
+    if (runningPerKey === 0 || offset === null || (state !== 'available' && state !== 'waiting')) return false
+    return (await this.#others.topic.stateAt(partition!, offset)) === 'blocked'
+  }
+
+  /**
+   * Returns a job by its status if other sources have found its records. It may have been added during their search, or this node
+   * may not have heard of its schedule. To act on its record alone would leave its status, which runs it again.
+   */
+  async inPlaceOf(all: Found[], which: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    const { queue } = this.#topics
+    if (all.length === 0 || areStatusesCopied(this.#access.node.image, queue)) return all
+    const hasRuns = all.some(({ job }) => hasRunHeader(job))
+    const schedule = hasRuns ? await statusesOfRuns(this.#access, queue) : this.#schedule
+    if (schedule === UNKNOWN)
+      throw statusesNotServed({ name: scheduleNameOf(queue) }, 'COORDINATOR_NOT_AVAILABLE')
+    if (which.id !== undefined) {
+      const late = hasRuns ? await this.find(which, lookup, schedule) : []
+      return late.length === 0 ? all : late
+    }
+    const { id, partition, offset } = all[0]!.job
+    const [tracked] = id === null ? [] : await this.find({ id }, lookup, schedule)
+    return tracked?.job.partition === partition && tracked.job.offset === offset ? [tracked] : all
+  }
+
+  async act(found: Found, action: JobAction): Promise<Acted> {
+    const { job } = found
+    const { topic, letters } = this.#others
+    const change = changeFor(job, action)
+    // Where keys matter, a job waits for its retry in the queue.
+    if (change === null) return job.state === 'waiting' ? topic.act(found, 'retry') : 'unchanged'
+    const schedule = this.#schedule!
+    const dead = job.state === 'dead' ? await this.#lettersOf(job) : undefined
+    const ids = action === 'retry' && dead !== undefined ? await letters.takeIdOf(dead) : null
+    if (ids === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+    // The dead letter goes before the status changes, which has all of the job. Left behind by a request that ends halfway, it would
+    // run the job once more when that status is no longer kept.
+    if (dead !== undefined) await letters.drop(dead)
+    const changed = await this.#access.jobs.tracked.change(
+      schedule,
+      this.#topics.queue,
+      { changes: [change] },
+      true,
+    )
+    if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+    await ids?.confirm()
+    const { error, state } = changed.results[0]!
+    if (error?.code === 'UNKNOWN_JOB' && action === 'remove') return 'changed'
+    if (error?.code === 'UNKNOWN_JOB' || error?.code === 'WRONG_JOB_STATE') return 'moved'
+    if (error !== undefined) throw new DmqError('INVALID_REQUEST', error.message)
+    // It has failed between the search and its removal.
+    const late = state === 'failed' && job.state !== 'dead' ? await this.#lettersOf(job) : undefined
+    if (late !== undefined) await letters.drop(late)
+    return 'changed'
+  }
+
+  /** A status is failed before the queue has heard of it. So the record is finished first, after which no dead letter can come. */
+  async #lettersOf({ status, partition, offset }: FoundJob): Promise<Found | undefined> {
+    if (partition === null || offset === null) return undefined
+    if (await this.#others.topic.isUnfinishedRecordOf(status!.id, partition, offset)) {
+      const topic = onlyTopicOf(this.#topics)
+      const position = { topicId: topic.id, partition, offset }
+      const [result] = await this.#access.jobs.leaders.change(this.#topics.queue, 'remove', [position])
+      if (result === UNKNOWN) throw statusesNotServed(topic, 'COMMIT_TIMEOUT')
+    }
+    return (await this.#others.letters.find({ partition, offset }, newLookup()))[0]
+  }
+}
+
+function changeFor({ state, status }: FoundJob, action: 'retry' | 'remove'): Change | null {
+  const { id, state: from } = status!
+  if (action === 'remove') return { remove: { id, evenIfActive: true } }
+  if (state === 'dead') return { move: { id, from: [from], resets: ['attempts'] } }
+  return from === 'delayed' ? { move: { id, from: [from] } } : null
+}
+
+function runHeaderOf({ record }: FoundJob): string | undefined {
+  const value = record?.headers.findLast(({ name }) => name === RUN_HEADER)?.value
+  return typeof value === 'string' ? value : undefined
+}
+
+function hasRunHeader(job: FoundJob): boolean {
+  return runHeaderOf(job) !== undefined
+}
+
+/** Returns the ids that the status of a record may have. */
+function idsOf(job: FoundJob): string[] {
+  const beside = idBeside(job.id!, { partition: job.partition!, offset: job.offset! })
+  return hasRunHeader(job) ? [job.id!] : [job.id!, beside]
+}
+
+/** A status hears the position of its record only after that is written. */
+function isRecordOf({ position, state, addedAt }: JobStatus, job: FoundJob): boolean {
+  if (position !== null) return position.partition === job.partition && position.offset === job.offset
+  const isUnsent = job.state === 'available' && (state === 'waiting' || state === 'prioritized')
+  return isUnsent && runHeaderIn(runHeaderOf(job) ?? '').addedAt === addedAt
+}

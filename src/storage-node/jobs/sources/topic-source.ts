@@ -1,0 +1,269 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { JobList, JobState, JobView, ShownRecord } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { rangesIn } from '../../delivery/operators/coordinator-side.ts'
+import { shownRecord } from '../../delivery/shares/shown-record.ts'
+import type { JobAction } from '../../delivery/workers/leaders.ts'
+import { idBeside } from '../../queues/tracked/status.ts'
+import type { Range } from '../../topics/records-from.ts'
+import { rangesFrom } from '../../topics/records-from.ts'
+import { TopicReader } from '../../topics/topic-reader.ts'
+import type { TopicRecord } from '../../topics/topic-record.ts'
+import { isUnfinished } from '../dead/dead-jobs.ts'
+import { jobIdOf } from '../job-id.ts'
+import { NewestRecords } from '../newest-records.ts'
+import type { RecordAccess } from '../record-access.ts'
+import type { Acted, Found, JobSource, Lookup, PageRequest, QueueTopics, SourcePage } from '../source.ts'
+import {
+  contentIn,
+  FOUND_MAX,
+  LOOKUP_BUDGET,
+  NO_JOBS,
+  NOTHING_KNOWN,
+  newLookup,
+  noteEnd,
+  onlyTopicOf,
+  VALUE_BYTES,
+} from '../source.ts'
+import type { LetterSource } from './letter-source.ts'
+import { changeAt, positionOf } from './positions.ts'
+
+/** The leader of a partition looks up no more records for one request. */
+const PAGE_MAX = 500
+
+const STATES: Partial<Record<Phase, JobState>> = {
+  available: 'available',
+  running: 'running',
+  retrying: 'waiting',
+  blocked: 'blocked',
+  dead: 'dying',
+}
+
+export type TopicFacts = ResponseIn<typeof messages.describeQueue>
+
+/** The jobs whose records the share group has yet to finish. A tracked job is among them while it has such a record. */
+export class TopicSource implements JobSource<TopicFacts> {
+  readonly #records: RecordAccess
+  readonly #topics: QueueTopics
+  readonly #letters: LetterSource
+
+  constructor(records: RecordAccess, topics: QueueTopics, letters: LetterSource) {
+    this.#records = records
+    this.#topics = topics
+    this.#letters = letters
+  }
+
+  get #topic(): Topic {
+    return onlyTopicOf(this.#topics)
+  }
+
+  count(): Promise<TopicFacts> {
+    return this.#records.jobs.queues.describeTopics(this.#topics.queue)
+  }
+
+  /** A cursor is the number of a partition among those of all topics, and an offset. */
+  async list(request: PageRequest): Promise<SourcePage> {
+    const state = STATES[request.phase]
+    if (state === undefined) return NO_JOBS
+    const all = this.#topics.topics.flatMap(topic =>
+      Array.from(topic.rows, (_, partition) => ({ topic, partition })),
+    )
+    const [first = 0, firstOffset = 0] = request.after?.split(':').map(Number) ?? []
+    const limit = Math.min(request.limit, PAGE_MAX)
+    const jobs: SourcePage['jobs'][number][] = []
+    const isComplete =
+      state !== 'available' ||
+      all.every(one => this.#records.client.leaderOf(one.topic.name, one.partition) !== null)
+    for (const [i, { topic, partition }] of all.entries()) {
+      if (i < first) continue
+      const asked = { state, partition, from: i === first ? firstOffset : 0, limit: limit - jobs.length }
+      const { jobs: views, hasMore } = await this.#views(topic, asked)
+      const whole = request.filter === null ? undefined : await this.#wholeRecords(topic, views)
+      for (const view of views) {
+        const record = whole?.get(view.offset) ?? view.record
+        const content = { id: record && jobIdOf(record.headers, view), record }
+        jobs.push({ ...this.#foundOf(topic, view, content), cursor: `${i}:${view.offset + 1}` })
+      }
+      if (hasMore || jobs.length === limit) return { jobs, next: jobs.at(-1)!.cursor, isComplete }
+    }
+    return { jobs, next: null, isComplete }
+  }
+
+  #views(
+    { name }: Topic,
+    asked: Pick<RequestIn<typeof messages.listJobs>, 'state' | 'partition' | 'from' | 'limit'>,
+  ): Promise<JobList> {
+    const topics = [name]
+    return this.#records.jobs.queues.jobs({
+      ...asked,
+      group: this.#topics.queue,
+      topic: name,
+      topics,
+      readable: topics,
+    })
+  }
+
+  /** The coordinator tells only the beginnings of long records. */
+  async #wholeRecords({ name }: Topic, views: readonly JobView[]): Promise<Map<number, ShownRecord>> {
+    const whole = new Map<number, ShownRecord>()
+    const cut = views.filter(({ record }) => record?.isCut === true)
+    for (const [start, end] of rangesIn(cut.map(({ offset }) => offset))) {
+      const range = { partition: cut[0]!.partition, start, end }
+      for await (const chunk of new TopicReader(this.#records.client, name, [range]).read())
+        for (const record of chunk) whole.set(record.offset, shownRecord(record, VALUE_BYTES.searched))
+    }
+    return whole
+  }
+
+  #foundOf(source: Topic, view: JobView, content: Pick<FoundJob, 'id' | 'record'>): Found {
+    const { partition, offset, state, deliveryCount: attempts, worker, runningSince = null, until } = view
+    const job = {
+      partition,
+      offset,
+      state,
+      attempts,
+      worker,
+      runningSince,
+      reason: view.failure,
+      diedAt: null,
+      dueAt: state === 'running' ? null : until,
+      ...(this.#topics.topics.length > 1 && { topic: source.name }),
+      ...content,
+    }
+    return { job, source, owner: this, letters: [] }
+  }
+
+  async find(which: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    const { id, partition = 0, offset, first } = which
+    if (id === undefined)
+      return [
+        (await this.#unfinishedAt(partition, offset!, await this.#recordAt(partition, offset!))) ?? [],
+      ].flat()
+    const states = await this.#records.jobs.queues.unfinished(this.#topics.queue, this.#topic.name)
+    const open = (await this.#wholeRanges([...states.keys()])).map(range => {
+      const { ranges, next } = states[range.partition]!
+      return { ...range, start: Math.min(range.end, Math.max(range.start, ranges[0]?.[0] ?? next)) }
+    })
+    const isOpen = (record: TopicRecord): boolean =>
+      jobIdOf(record.headers, record) === id && isUnfinished(states[record.partition]!, record.offset)
+    const records = await this.#search(open, isOpen, first === true ? 1 : FOUND_MAX, lookup)
+    const found: Found[] = []
+    for (const record of records) {
+      const unfinished = await this.#unfinishedAt(record.partition, record.offset, record)
+      if (unfinished !== null) found.push(unfinished)
+    }
+    // If the first has finished meanwhile, an older one may not have.
+    const isAgain = first === true && records.length > 0 && found.length === 0
+    return isAgain ? (await this.find({ ...which, first: false }, lookup)).slice(0, 1) : found
+  }
+
+  /** Finds the newest record of a job that no source has. */
+  async findDone({ id, partition = 0, offset }: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    const hasId = (record: TopicRecord): boolean => jobIdOf(record.headers, record) === id
+    const records =
+      id === undefined
+        ? [(await this.#recordAt(partition, offset!)) ?? []].flat()
+        : await this.#search(await this.#wholeRanges([...this.#topic.rows.keys()]), hasId, 1, lookup)
+    return records.map(record => {
+      const position = { partition: record.partition, offset: record.offset }
+      const facts = { ...NOTHING_KNOWN, ...position, attempts: null, state: 'done' } as const
+      return {
+        job: { ...facts, ...contentIn(record, record) },
+        source: this.#topic,
+        owner: this,
+        letters: [],
+      }
+    })
+  }
+
+  /** Unlike {@link find} it does not read the record. Undefined: the job is finished. */
+  async stateAt(partition: number, offset: number): Promise<JobState | undefined> {
+    return (await this.#unfinishedAt(partition, offset, undefined))?.job.state as JobState | undefined
+  }
+
+  /**
+   * Resolves with whether the queue has yet to finish the record of a tracked job. A status outlives its record, so its position may be
+   * that of another job: the topic was created again, or an unclean election has cut it.
+   */
+  async isUnfinishedRecordOf(id: string, partition: number, offset: number): Promise<boolean> {
+    const state = (await this.#records.jobs.queues.unfinished(this.#topics.queue, this.#topic.name))[
+      partition
+    ]
+    if (state === undefined || !isUnfinished(state, offset)) return false
+    // Its record may be in a bucket that does not answer, and that may be why its dead letter is late.
+    if ((await this.stateAt(partition, offset)) === 'dying') return true
+    const record = await this.#recordAt(partition, offset)
+    if (record === undefined) return false
+    const own = jobIdOf(record.headers, record)
+    return id === own || id === idBeside(own, record)
+  }
+
+  async #recordAt(partition: number, offset: number): Promise<TopicRecord | undefined> {
+    const [whole] = await this.#wholeRanges([partition])
+    const range = { partition, start: Math.max(offset, whole!.start), end: Math.min(offset + 1, whole!.end) }
+    return (await this.#search([range], () => true, 1, newLookup()))[0]
+  }
+
+  #wholeRanges(partitions: readonly number[]): Promise<Range[]> {
+    return rangesFrom(this.#records.client, this.#topic.name, partitions, { kind: 'earliest' })
+  }
+
+  async #search(
+    ranges: readonly Range[],
+    isWanted: (record: TopicRecord) => boolean,
+    max: number,
+    lookup: Lookup,
+  ): Promise<TopicRecord[]> {
+    const search = new NewestRecords(this.#records.client, this.#topic.name, ranges, isWanted, LOOKUP_BUDGET)
+    const found: TopicRecord[] = []
+    for await (const record of search.read()) if (found.push(record) === max) return found
+    noteEnd(lookup, search)
+    return found
+  }
+
+  /** `record` is left out if it is deleted. */
+  async #unfinishedAt(
+    partition: number,
+    offset: number,
+    record: TopicRecord | undefined,
+  ): Promise<Found | null> {
+    const source = this.#topic
+    const { jobs } = await this.#views(source, { partition, from: offset, limit: 1 })
+    const view = jobs.find(one => one.offset === offset)
+    if (view !== undefined)
+      return this.#foundOf(
+        source,
+        view,
+        record === undefined ? { id: null, record: null } : contentIn(record, record),
+      )
+    // The list lacks a job that no worker has reached if its leader is silent. Such a job must not pass for done.
+    const states =
+      record === undefined ? [] : await this.#records.jobs.queues.unfinished(this.#topics.queue, source.name)
+    if (states[partition] === undefined || !isUnfinished(states[partition], offset)) return null
+    throw new DmqError(
+      'LEADER_NOT_AVAILABLE',
+      `the leader of ${source.name}-${partition} does not say what has become of this job. Try again`,
+    )
+  }
+
+  async act(found: Found, action: JobAction): Promise<Acted> {
+    const { state } = found.job
+    const change = (): Promise<void> =>
+      changeAt(this.#records, this.#topics, action, [positionOf(this.#topic, found)])
+    if (action === 'remove') {
+      if (state === 'done') return 'unchanged'
+      // A retry that ended halfway has left these, and a redrive would bring the job back.
+      if (found.letters.length > 0) await this.#letters.drop(found)
+      await change()
+      return 'changed'
+    }
+    const isResumed = await this.#letters.finishRetry(found)
+    if (state === 'dying') return 'moved'
+    if (state === 'waiting') await change()
+    return state === 'waiting' || isResumed ? 'changed' : 'unchanged'
+  }
+}

@@ -1,0 +1,50 @@
+// The jobs of a queue by their states, whether they are tracked or not.
+
+import { DmqError } from '../../../shared/base/errors.ts'
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
+import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
+import { jobTestOf } from '../../jobs/job-filter.ts'
+import { storageEndpoint } from '../context.ts'
+import { openToChange, openToList, requireSearch, visibleJob } from '../queues/job-rights.ts'
+
+const LIMIT = 100
+
+export const handleSearchJobs = storageEndpoint(
+  routes.searchJobsAtStorage,
+  async (context, { params, query, caller }) => {
+    const queue = await openToList(context, nameIn(params.groupId, query), caller)
+    const phases = PHASES_OF[query.state ?? 'all']
+    const filter = jobTestOf(query)
+    if (filter !== null) requireSearch(context, caller, queue.topics, phases)
+    const { jobs, ...page } = await queue.list({
+      phases,
+      filter,
+      after: query.after,
+      limit: query.limit ?? LIMIT,
+    })
+    return { ...page, jobs: jobs.map(found => visibleJob(context, caller, queue.topics, found)) }
+  },
+)
+
+export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, async (context, call) => {
+  const { body, caller } = call
+  const { action, state, after } = body
+  const phases: readonly Phase[] = PHASES_OF[state]
+  if (phases.includes('dead'))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the state is ${state}; expected one without dead jobs. To retry or drop those, redrive the queue`,
+    )
+  const queue = await openToChange(context, nameIn(call.params.groupId, call.query), caller, action)
+  const access = context.security.accessOf(caller)
+  const { schedule } = queue.topics
+  if (schedule !== null) requireAll(access, [onJobs(access, 'WRITE', schedule.name)])
+  const filter = jobTestOf(body.filter)
+  if (filter !== null) requireSearch(context, caller, queue.topics, phases)
+  // A retry does nothing to the others.
+  const meant = action === 'remove' ? phases : phases.filter(one => one === 'scheduled' || one === 'retrying')
+  return queue.actOnPage(action, { phases: meant, filter, after })
+})

@@ -1,0 +1,101 @@
+// What a caller may see of the jobs of a queue, and do to them.
+
+import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
+import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
+import { onTopic } from '../../../shared/security/acl.ts'
+import type { Caller } from '../../../shared/security/caller.ts'
+import type { JobAction } from '../../delivery/workers/leaders.ts'
+import { jobNameOf } from '../../jobs/job-id.ts'
+import { QueueJobs } from '../../jobs/queue-jobs.ts'
+import type { Found, QueueTopics } from '../../jobs/source.ts'
+import { onlyTopicOf } from '../../jobs/source.ts'
+import type { StorageContext } from '../context.ts'
+import { requireServing } from '../endpoints/serving.ts'
+import { requireLevel } from './level.ts'
+import { bareStatus } from './tracked-queue.ts'
+
+/** Opens a queue with the topics that the caller may know of. */
+export function openToList(context: StorageContext, queue: string, caller: Caller): Promise<QueueJobs> {
+  const access = context.security.accessOf(caller)
+  return QueueJobs.open(context, queue, topic => access.sees(onTopic('DESCRIBE', topic)))
+}
+
+/** The same for a caller who looks for a single job, which takes the permissions of a redrive. */
+export async function openToHandle(
+  context: StorageContext,
+  name: string,
+  caller: Caller,
+): Promise<QueueJobs> {
+  requireServing(context)
+  const queue = await openToList(context, name, caller)
+  const access = context.security.accessOf(caller)
+  const { letterTopic } = shareRulesOf(context.node.image.cluster, name)
+  const names = [...queue.topicNames, ...(letterTopic === null ? [] : [letterTopic])]
+  requireAll(
+    access,
+    names.map(topic => onJobs(access, 'READ', topic)),
+  )
+  return queue
+}
+
+export async function openToChange(
+  context: StorageContext,
+  queueName: string,
+  caller: Caller,
+  action: JobAction,
+): Promise<QueueJobs> {
+  const queue = await openToHandle(context, queueName, caller)
+  const { name, config } = onlyTopicOf(queue.topics)
+  requireLevel(context, messages.changeJobs, `to ${action} a single job needs`)
+  if (!config[COPY_OF]) return queue
+  throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
+}
+
+/** What a filter finds tells what the jobs have. Dead jobs are for those who may read the dead-letter queue, wherever they are stored. */
+export function requireSearch(
+  { security }: StorageContext,
+  caller: Caller,
+  { topics, letters, schedule }: QueueTopics,
+  phases: readonly Phase[],
+): void {
+  const searched = new Set(
+    phases.flatMap(phase => {
+      if (phase === 'dead') return letters === null ? topics : [letters]
+      return phase === 'running' || phase === 'blocked' || schedule === null ? topics : [...topics, schedule]
+    }),
+  )
+  const needs = Array.from(searched, ({ name }) => onTopic('READ', name))
+  requireAll(security.accessOf(caller), needs)
+  for (const need of needs) security.audit.used(caller, need)
+}
+
+/** An operator handles jobs without seeing what is in them. */
+export function visibleJob(
+  { security }: StorageContext,
+  caller: Caller,
+  { queue }: QueueTopics,
+  { job: whole, source }: Found,
+): FoundJob {
+  const access = security.accessOf(caller)
+  const { status, record, state } = whole
+  const seesStatus = status === undefined || access.sees(onTopic('READ', scheduleNameOf(queue)))
+  const job = {
+    ...whole,
+    ...(!seesStatus && { status: bareStatus(status) }),
+    phase: phaseOf(whole),
+    // The record of a dead job is its dead letter, which has the time of its death.
+    sentAt: status?.addedAt ?? (state === 'dead' ? null : (record?.timestamp ?? null)),
+  }
+  const read = onTopic('READ', source.name)
+  if (!access.sees(read))
+    return { ...job, id: state === 'scheduled' ? job.id : null, name: null, reason: null, record: null }
+  security.audit.used(caller, read)
+  return { ...job, name: status?.name ?? jobNameOf(record?.headers ?? []) }
+}
