@@ -11,9 +11,6 @@ type Delivery = {
   readonly message: { readonly offset: string; readonly value: Buffer }
 }
 
-/** How often the broker is asked for a commit, before that counts as refused. */
-const LOOKS_MAX = 20
-
 const { KafkaJS, CODES } = createRequire(resolve('.dmq/clients/confluent-javascript/package.json'))(
   '@confluentinc/kafka-javascript',
 )
@@ -55,15 +52,12 @@ async function subscribed(topic: string, config: object): Promise<any> {
   return consumer
 }
 
-/** `commitOffsets` does not wait for the broker, so the commit is read back. */
+/**
+ * `commitOffsets` does not wait for the broker. To read the commit back would not do either: if its response was lost, librdkafka
+ * sends it once more, perhaps behind the next one, and the group's offset goes back.
+ */
 async function commit(consumer: any, topic: string, { partition, message }: Delivery): Promise<void> {
-  const metadata = randomUUID()
-  await consumer.commitOffsets([{ topic, partition, offset: `${BigInt(message.offset) + 1n}`, metadata }])
-  for (let i = 0; i < LOOKS_MAX; i++) {
-    const [stored] = await consumer.committed([{ topic, partition }], 5_000)
-    if (stored.metadata === metadata) return
-  }
-  throw new Error('the broker does not have the commit')
+  consumer._getInternalClient().commitSync([{ topic, partition, offset: Number(message.offset) + 1 }])
 }
 
 const timeout = 60_000
