@@ -6,6 +6,8 @@ import { INPUT } from './workload.ts'
 
 /** A member that is gone may still count for 45 s. A delayed request may fence the next member, which then also counts for 45 s. */
 const PEACE_MS = 150_000
+/** With the smallest cache and the deepest lists of segments, a record in the bucket takes a pipeline most of a second. */
+const REMOTE_RECORD_MS = 1_000
 const LOOK_EVERY_MS = 100
 
 /** Checks that clients recover after the last fault: groups become stable, everything is read and copied, and no transaction is open. */
@@ -22,12 +24,14 @@ export class ClientLiveness {
     const inputs = readersOf(clients.newClient(), INPUT, clientPlan.inputs)
     for (const input of inputs) void this.#readAll(input)
 
-    const end = timeline.now + PEACE_MS
+    const began = timeline.now
+    const msPerRecord = this.#run.brokerPlan.tier === undefined ? 0 : REMOTE_RECORD_MS
     for (let missing: string | null = ''; missing !== null; ) {
       await this.#run.advance(timeline.now + LOOK_EVERY_MS)
       missing = inputs.every(({ isAtEnd }) => isAtEnd) ? this.#missing() : 'not everything can be read'
-      if (missing !== null && timeline.now > end)
-        violated('G5', `not within ${PEACE_MS} ms of peace: ${missing}`)
+      const limitMs = PEACE_MS + msPerRecord * this.#written.size
+      if (missing !== null && timeline.now > began + limitMs)
+        violated('G5', `not within ${limitMs} ms of peace: ${missing}`)
     }
     coverage.add('clientsSettled')
   }

@@ -17,6 +17,7 @@ import { ORIGINAL, PLAIN_TWIN, TIERED_TWIN, TWINS, TwinWriter } from './twins.ts
 const SPREADS_MS = [0, 1_500, 6_000, 6_000]
 const UPLOAD_MS = 3_000
 const MOVE_MS = 1_500
+const BUCKET_FAULTS_MS = 30_000
 const READ_ATTEMPTS = 100
 /** They have so few replicas that a move can replace all of them. */
 const NOMADS = { 'tiered-nomad': {}, 'plain-nomad': { 'cleanup.policy': 'delete' } }
@@ -125,6 +126,8 @@ export class Restores {
     const cloned = await cluster.clone(snapshots)
     const invariants = new RestoreInvariants(snapshots, cloned, objects)
     await startBrokers(cluster, chance.fork(), run)
+    // A search of the bucket takes so many requests that one of them would always fail.
+    cluster.timeline.after(BUCKET_FAULTS_MS, () => (bucket.faultShare = 0))
     await giveUpMissing(cluster, invariants, run)
     if (hasTakenLogBack(cloned, cluster.image!)) run.coverage.add('keptLogsTakenBack')
 

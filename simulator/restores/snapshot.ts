@@ -25,7 +25,7 @@ export type Snapshots = {
   readonly deletedBefore: ReadonlyMap<string, number>
   /** True if a broker has lost records with its disk before its snapshot. Nothing then tells that they have existed. */
   readonly hasLostDisk: boolean
-  /** The keys that the bucket had at any of the snapshots. Its versions bring them back. */
+  /** The keys that the bucket had, or had lost, at any of the snapshots. Its versions bring them back. */
   readonly keys: ReadonlySet<string>
   /** The values that the twins must have, and the number of the first one that no disk can have. */
   readonly committed: readonly string[]
@@ -52,7 +52,7 @@ export async function takeSnapshots(parts: SnapshotParts, spreadMs: number): Pro
   const before = run.recordInvariants.settled()
   const committed = [...(writer?.committed ?? [])]
   const volumes = new Map(world.machines.map(machine => [machine, machine.isWhole ? machine.volume : -1]))
-  const keys = new Set(bucket.memory.objects.keys())
+  const keys = new Set([...bucket.memory.objects.keys(), ...bucket.lost])
   const brokers = new Map<number, BrokerSnapshot>()
   let voter: VoterSnapshot | null = null
   let hasLostDisk = false
@@ -71,7 +71,7 @@ export async function takeSnapshots(parts: SnapshotParts, spreadMs: number): Pro
       )
       hasLostDisk ||= volumes.get(machine) !== machine.volume || machine.isJournalDamaged
     }
-    for (const key of bucket.memory.objects.keys()) keys.add(key)
+    for (const key of [...bucket.memory.objects.keys(), ...bucket.lost]) keys.add(key)
     for (const { logs } of world.machines)
       for (const [key, { real }] of logs)
         deletedBefore.set(key, Math.max(deletedBefore.get(key) ?? 0, real?.logStart ?? 0))
