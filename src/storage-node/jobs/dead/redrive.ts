@@ -173,10 +173,25 @@ export class Redrive {
     const stays = (job: Taken): boolean => failed.has(job) && unchanged.has(failed.get(job)!)
     const tracked = withIds.filter(job => failed.has(job) && !stays(job))
     this.#done.reopened += tracked.length
-    const { revived, undecided } = await this.#bringBack(withIds.filter(job => !failed.has(job)))
+    const { revived, undecided } = await this.#bringBack(
+      await this.#stillHeld(withIds.filter(job => !failed.has(job))),
+    )
     const decided = withIds.filter(job => !undecided.has(job))
     await ids.confirm(decided, job => revived.get(job) ?? job.letter)
     return [...tracked, ...revived.keys()]
+  }
+
+  /**
+   * Leaves out the dead letters that were dropped since this request has taken them. The removal of a tracked job drops its dead letter
+   * before its status, so a job whose status was just missed must not be brought back by that letter.
+   */
+  async #stillHeld(all: readonly Taken[]): Promise<readonly Taken[]> {
+    const topicId = this.#topic(this.#asked.letterTopic)?.id
+    if (all.length === 0 || topicId === undefined) return []
+    const renewals = all.map(job => ({ ...job, topicId, type: 'renew' as const }))
+    const results = await this.#records.jobs.leaders.acknowledge(this.#group, renewals)
+    if (results.includes(UNKNOWN)) throw notServed(this.#asked.letterTopic)
+    return all.filter((_, i) => results[i] !== 'lockLost')
   }
 
   /** `revived`: with the positions that their jobs have now. */

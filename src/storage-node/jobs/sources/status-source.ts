@@ -159,6 +159,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
 
   async act(found: Found, action: JobAction): Promise<Acted> {
     const { job } = found
+    const { id } = job.status!
     const { topic, letters } = this.#others
     const change = changeFor(job, action)
     // Where keys matter, a job waits for its retry in the queue.
@@ -170,21 +171,23 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     // The dead letter goes before the status changes, which has all of the job. Left behind by a request that ends halfway, it would
     // run the job once more when that status is no longer kept.
     if (dead !== undefined) await letters.drop(dead)
+    // A job that has failed since it was found may have a dead letter by now, which must go first.
+    const ifJobs = action === 'retry' ? {} : { ifJobs: [{ id, state: job.status!.state }] }
     const changed = await this.#access.jobs.tracked.change(
       schedule,
       this.#topics.queue,
-      { changes: [change] },
+      { changes: [change], ...ifJobs },
       true,
     )
     if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
     await ids?.confirm()
-    const { error, state } = changed.results[0]!
+    // A request that was sent again finds the job gone.
+    if (changed.results.length === 0)
+      return (await this.find({ id }, newLookup())).length === 0 ? 'changed' : 'moved'
+    const { error } = changed.results[0]!
     if (error?.code === 'UNKNOWN_JOB' && action === 'remove') return 'changed'
     if (error?.code === 'UNKNOWN_JOB' || error?.code === 'WRONG_JOB_STATE') return 'moved'
     if (error !== undefined) throw new DmqError('INVALID_REQUEST', error.message)
-    // It has failed between the search and its removal.
-    const late = state === 'failed' && job.state !== 'dead' ? await this.#lettersOf(job) : undefined
-    if (late !== undefined) await letters.drop(late)
     return 'changed'
   }
 

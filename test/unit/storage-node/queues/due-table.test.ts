@@ -26,6 +26,8 @@ test('the table agrees with a sorted list, while it grows and shrinks and its id
       if (offset % 100 !== 0) continue
       const sorted = [...model.values()].sort((a, b) => a.due - b.due || a.offset - b.offset)
       assert.deepEqual([...table.inOrder()], sorted, `seed ${seed}`)
+      const half = sorted.length >> 1
+      assert.deepEqual([...table.inOrder(sorted[half - 1])], sorted.slice(half), `seed ${seed}`)
       assert.deepEqual(
         sorted.map(job => table.get(job.id)),
         sorted,

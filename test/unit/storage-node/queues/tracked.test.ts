@@ -6,6 +6,7 @@ import {
   isKnownRun,
   runOf,
 } from '../../../../src/storage-node/delivery/tracked/counters.ts'
+import { MARK_SETS, MARKS } from '../../../../src/storage-node/queues/tracked/row-marks.ts'
 import { type Row, StatusTable } from '../../../../src/storage-node/queues/tracked/status-table.ts'
 
 test('the table of statuses has what a sorted list has, while it grows and shrinks, and after a snapshot', () => {
@@ -57,4 +58,34 @@ test('a restored schedule does not take the runs of its original for its own, al
     runs.map(run => isKnownRun(restored, run)),
     [true, false, true, false],
   )
+})
+
+test('rows are counted and paged by their marks, also after a snapshot, and a change of marks keeps a place', () => {
+  const rowOf = (turn: number, marks: number): Row => ({
+    id: [turn + 10, 0],
+    offset: turn + 10,
+    list: 'delayed',
+    sortKey: 7,
+    turn: turn + marks / MARK_SETS,
+  })
+  const { known, retrying, nextRun } = MARKS
+  const first = new StatusTable()
+  for (const row of [rowOf(-2, known | retrying), rowOf(1, 0), rowOf(2, known | nextRun), rowOf(3, known)])
+    first.set(row)
+  const table = new StatusTable()
+  table.load(first.snapshot())
+  const figures = () => [
+    table.count('scheduled'),
+    table.count('retrying'),
+    table.countMarked('delayed', known),
+    table.countMarked('delayed', nextRun),
+  ]
+  assert.deepEqual(figures(), [3, 1, 3, 1])
+  table.set(rowOf(1, known | retrying))
+  table.delete(rowOf(2, 0).id)
+  assert.deepEqual(figures(), [1, 2, 3, 0])
+  assert.deepEqual(table.following('delayed', rowOf(1, 0), 5, false), [rowOf(3, known)])
+  assert.deepEqual(table.following('retrying', rowOf(1, known | retrying), 5, true), [
+    rowOf(-2, known | retrying),
+  ])
 })

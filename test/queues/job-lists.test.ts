@@ -1,0 +1,236 @@
+// The one list of a queue's jobs, at the routes.
+
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { ask } from '../../harness/http.ts'
+import { until } from '../../harness/until.ts'
+import type { FoundJob, JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
+import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
+import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
+import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
+import { sharedScene } from './delivery-scene.ts'
+import { HOUR_MS } from './queue-scene.ts'
+
+const idsOf = (jobs: readonly FoundJob[]) => jobs.map(({ id }) => id)
+
+describe('the list of all jobs', () => {
+  const shared = sharedScene(1)
+
+  async function newQueue(name: string, more: Partial<CreateQueueBody> = {}) {
+    const { scene } = shared
+    await scene.known(scene.create({ name, partitions: 1, ...more }))
+    const get = (route: string, query: object) =>
+      scene.write('GET', `/queues/${name}/${route}?${new URLSearchParams(JSON.parse(JSON.stringify(query)))}`)
+    const post = (route: string, body: object) => scene.write('POST', `/queues/${name}/${route}`, body)
+    const change = async (changes: Change[]): Promise<void> => {
+      for (let left = changes; left.length > 0; ) {
+        const body = { changes: left.slice(0, 1_000) }
+        const { results } = await scene.atStorage('POST', `/queues/${name}/tracked/change`, body)
+        assert.doesNotMatch(JSON.stringify(results), /"error"/)
+        left = left.slice(results.length)
+      }
+    }
+    return {
+      get,
+      post,
+      change,
+      add: (...jobs: Partial<ChangeOf<'add'>>[]) =>
+        change(jobs.map(job => ({ add: { value: job.id!, ...job } }))),
+      send: (...jobs: [id: string, value?: string][]) =>
+        scene.send(
+          name,
+          jobs.map(([id, value = id]) => ({ value, headers: [{ name: 'dmq-job-id', value: id }] })),
+        ),
+      /** Follows `next` to the end. */
+      async list(query: object): Promise<FoundJob[]> {
+        const jobs: FoundJob[] = []
+        for (let after: string | null | undefined; after !== null; ) {
+          const page: JobPage = await get('search', { ...query, after })
+          jobs.push(...page.jobs)
+          after = page.next
+        }
+        return jobs
+      },
+      phases: async () => (await scene.describe(name)).phases!,
+    }
+  }
+  /** As a job of BullMQ, it has failed without a dead letter. */
+  const failed = (id: string, failure: string) => ({ id, past: { attempts: 1, starts: 1, failure } })
+
+  test('scheduled jobs of both kinds come in the order of their times, with any size of page', async () => {
+    const { add, list } = await newQueue('times')
+    for (const i of [1, 2, 5]) await shared.scene.schedule('times', `j${i}`, i * HOUR_MS)
+    await add(...[3, 4, 6].map(i => ({ id: `j${i}`, delayMs: i * HOUR_MS })))
+    for (const limit of [1, 2, 4, 100])
+      assert.deepEqual(idsOf(await list({ state: 'scheduled', limit })), ['j1', 'j2', 'j3', 'j4', 'j5', 'j6'])
+  })
+
+  test('available jobs are listed once each, those with a priority last and by it', async () => {
+    const { add, send, list, phases } = await newQueue('priorities', { partitions: 3 })
+    await send(['p1'], ['p2'], ['p3'])
+    const ranked = Array.from({ length: 30 }, (_, i) => ({ id: `t${i}`, priority: 30 - i }))
+    await add(...ranked)
+    const expected = ['p1', 'p2', 'p3', ...ranked.map(({ id }) => id)].sort()
+    await until('the priorities are at rest', async () => (await phases()).available === 33)
+    for (const limit of [1, 7, 100]) {
+      const ids = idsOf(await list({ state: 'available', limit }))
+      assert.deepEqual(ids.toSorted(), expected)
+      assert.deepEqual(ids.slice(-3), ['t2', 't1', 't0'])
+    }
+  })
+
+  test('a search reads all of a value, in every source, and shows its beginning', async () => {
+    const { add, send, list } = await newQueue('long')
+    const value = `${'x'.repeat(5_000)} needle`
+    await send(['letter', value])
+    await shared.scene.kill('long', 1)
+    await send(['plain', value], ['other'])
+    const headers = [{ name: 'dmq-delay-ms', value: `${HOUR_MS}` }]
+    await shared.scene.send('long.scheduled', [{ key: 'delayed', value, headers }])
+    await add(
+      { id: 'tracked', value, delayMs: 2 * HOUR_MS },
+      { ...failed('status', 'no'), value },
+      { id: 'not' },
+    )
+    const found = await list({ search: 'needle' })
+    assert.deepEqual(
+      found.map(({ id, phase }) => `${id} ${phase}`),
+      ['plain available', 'delayed scheduled', 'tracked scheduled', 'status dead', 'letter dead'],
+    )
+    assert.ok(found.every(({ record }) => record!.isCut && record!.value === value.slice(0, 1_024)))
+  })
+
+  test('a tracked job in a backoff is counted, listed and purged with the plain ones', async () => {
+    const { add, send, list, phases, post } = await newQueue('backoff', {
+      backoff: 'fixed',
+      backoffMs: HOUR_MS,
+    })
+    await send(['plain'])
+    await add({ id: 'tracked' }, { id: 'later', delayMs: HOUR_MS })
+    const jobs = await shared.scene.take('backoff', 2)
+    await shared.scene.acknowledge('backoff', { release: jobs.map(({ receipt }) => ({ receipt })) })
+    const { waiting, lag, schedule } = await shared.scene.describe('backoff')
+    assert.deepEqual([waiting, lag, schedule!.count], [2, 2, 1])
+    assert.deepEqual(idsOf(await list({ state: 'retrying' })).sort(), ['plain', 'tracked'])
+    assert.deepEqual(idsOf(await list({ state: 'delayed' }))[0], 'later')
+    assert.deepEqual(await post('purge', { state: 'retrying' }), { jobs: 2, scheduled: 0, dead: 0 })
+    const { retrying, scheduled } = await phases()
+    assert.deepEqual([retrying, scheduled], [0, 1])
+  })
+
+  test('failed jobs without dead letters are counted by reason and redriven, over several requests', async () => {
+    const { add, send, get, post, phases } = await newQueue('dead')
+    await send(['letter'])
+    await shared.scene.kill('dead', 1, 'timeout')
+    await add(
+      ...Array.from({ length: 1_200 }, (_, i) => failed(`f${i}`, i % 3 === 0 ? 'refused' : 'timeout')),
+    )
+    assert.equal((await phases()).dead, 1_201)
+    const { reasons } = await countAllReasons(before => get('reasons', { before }))
+    assert.deepEqual(
+      reasons.map(({ reason, count }) => `${count} ${reason}`),
+      ['801 timeout', '400 refused'],
+    )
+
+    const redrive = (body: object) => redriveAll(next => post('redrive', { ...body, ...(next && { next }) }))
+    assert.equal((await redrive({ filter: { reason: 'refused' }, drop: true })).dropped, 400)
+    assert.equal((await redrive({ filter: { reason: 'timeout' } })).reopened, 801)
+    await until('all are available', async () => (await phases()).available === 801)
+    assert.equal((await phases()).dead, 0)
+  })
+
+  test('a queue without a dead-letter queue has its failed tracked jobs as dead ones', async () => {
+    const { add, list, post, phases } = await newQueue('bare')
+    await shared.scene.configure('bare', { 'errors.deadletterqueue.topic.name': '' })
+    await add({ id: 'a' }, { id: 'b' })
+    await shared.scene.kill('bare', 2)
+    assert.deepEqual([(await phases()).dead, (await list({ state: 'failed' })).length], [2, 2])
+    assert.equal((await post('redrive', { filter: { search: 'a' }, drop: true })).dropped, 1)
+    assert.equal((await post('purge', { dead: true })).dead, 1)
+    assert.equal((await phases()).dead, 0)
+  })
+
+  test('the next job of a job scheduler is in no preview of a purge, and no removal of many takes it', async () => {
+    const { add, list, post } = await newQueue('next')
+    await add({ id: 'next', delayMs: HOUR_MS, fields: { isNextRun: '1' } }, { id: 'other', delayMs: HOUR_MS })
+    assert.equal((await post('purge', { state: 'scheduled', dryRun: true })).scheduled, 1)
+    const removed = await post('change-jobs', { action: 'remove', state: 'scheduled' })
+    assert.deepEqual(removed, { changed: 1, spared: 1, next: null })
+    assert.deepEqual(idsOf(await list({})), ['next'])
+  })
+
+  test('all matches of a search run now, and running and completed jobs can be purged', async () => {
+    const { add, list, post, phases } = await newQueue('many')
+    for (const id of ['mail-1', 'sms-1']) await shared.scene.schedule('many', id, HOUR_MS)
+    await add(...['mail-2', 'mail-3', 'sms-2'].map(id => ({ id, delayMs: HOUR_MS })))
+    const body = { action: 'retry', state: 'delayed', filter: { search: 'mail' } }
+    assert.equal((await post('change-jobs', body)).changed, 3)
+    const jobs = await shared.scene.take('many', 3)
+    await shared.scene.accept(
+      'many',
+      jobs.filter(({ value }) => value === 'mail-3'),
+    )
+    assert.equal((await post('purge', { state: 'active' })).jobs, 2)
+    assert.equal((await post('purge', { state: 'completed' })).completed, 1)
+    // They run until their workers hear of it, and then do not come again.
+    const running = jobs.filter(({ value }) => value !== 'mail-3').map(({ receipt }) => receipt)
+    assert.deepEqual(await shared.scene.acknowledge('many', { renew: running }), running)
+    await shared.scene.acknowledge('many', { release: running.map(receipt => ({ receipt })) })
+    assert.deepEqual(idsOf(await list({})), ['sms-1', 'sms-2'])
+    assert.equal((await phases()).running, 0)
+  })
+
+  test('a tracked job that waits for its key is blocked, in its lookup as in the list', async () => {
+    const { add, get, list } = await newQueue('keys', { order: 'key' })
+    await add({ id: 'first', key: 'k' }, { id: 'second', key: 'k' })
+    await shared.scene.take('keys', 1)
+    await until(
+      'it is met',
+      async () => (await shared.scene.receive('keys')) && (await list({ state: 'blocked' }))[0],
+    )
+    assert.deepEqual(idsOf(await list({ state: 'blocked' })), ['second'])
+    assert.equal((await get('job', { id: 'second' })).jobs[0].phase, 'blocked')
+  })
+
+  test('a cursor that is not from a list is refused', async () => {
+    await newQueue('cursor')
+    const forged = Buffer.from(JSON.stringify({ phase: 0, after: ['x', null, null, null] })).toString(
+      'base64url',
+    )
+    for (const after of ['0:5', forged]) {
+      const url = `${shared.scene.cluster.storage[0]!.url}/api/v1/storage/queues/cursor/search?after=${after}`
+      const { status, body } = await ask('GET', url)
+      assert.deepEqual([status, body.error.code], [400, 'INVALID_REQUEST'])
+    }
+  })
+
+  test('a job that is removed while a redrive holds its dead letter stays removed', async t => {
+    const { add, list, post } = await newQueue('held')
+    await add({ id: 'a' })
+    await shared.scene.kill('held', 1)
+    const { judge } = LetterStatuses.prototype
+    t.mock.method(LetterStatuses.prototype, 'judge', async function (this: LetterStatuses, all: never) {
+      assert.equal((await post('remove', { id: 'a' })).isChanged, true)
+      return judge.call(this, all)
+    })
+    assert.equal((await redriveAll(next => post('redrive', next ? { next } : {}))).reopened, 0)
+    assert.deepEqual(await list({}), [])
+  })
+
+  test('a job that fails while it is being removed loses its dead letter before its status', async t => {
+    const { add, list, post } = await newQueue('failing')
+    await add({ id: 'a' })
+    const [job] = await shared.scene.take('failing', 1)
+    const { act } = StatusSource.prototype
+    const acts = t.mock.method(StatusSource.prototype, 'act')
+    acts.mock.mockImplementationOnce(async function (this: StatusSource, ...given) {
+      await shared.scene.acknowledge('failing', { reject: [{ receipt: job!.receipt }] })
+      await shared.scene.untilDead('failing', 1)
+      return act.apply(this, given)
+    })
+    assert.equal((await post('remove', { id: 'a' })).job.phase, 'dead')
+    assert.deepEqual(await list({}), [])
+  })
+})
