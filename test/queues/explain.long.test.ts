@@ -82,7 +82,10 @@ describe('explanations and metrics of queues', () => {
     await scene.create({ name: 'keyed', order: 'key' })
     await scene.send('keyed', [...Array(151).fill({ key: 'ada', value: 'x' }), { key: 'bob', value: 'y' }])
     await scene.take('keyed', 2)
-    await told('keyed', /150 jobs of keyed-0 wait for the key \\"ada\\".*offset 0 comes first: w runs it/)
+    await told(
+      'keyed',
+      /150 jobs of keyed-0 wait for the key \\"ada\\".*offset 0 of keyed-0 comes first: w runs it/,
+    )
   })
 
   test('while the topic for letters is missing, explain says so; then the letters arrive', async () => {

@@ -194,6 +194,18 @@ describe('the list of all jobs', () => {
     assert.equal((await get('job', { id: 'second' })).jobs[0].phase, 'blocked')
   })
 
+  test('dmq explain names a queue of BullMQ as its application does, and a job by its name and id', async () => {
+    const { add } = await newQueue('_x7bvideo_x7d', { track: true })
+    await add({ id: '7', name: 'encode' }, failed('8', 'no codec'))
+    const told = await until('the job is in the topic', async () => {
+      const { findings } = await shared.scene.write('GET', '/explain/group/_x7bvideo_x7d')
+      return findings.length === 2 && findings
+    })
+    assert.equal(told[0].what, 'a queue has dead jobs: {video} has 1 dead job')
+    assert.match(told[0].remedy, /^dmq job list '\{video\}' --state dead /)
+    assert.match(told[1].what, /^the oldest unfinished job is "encode" with the id "7": it is available/)
+  })
+
   test('a cursor that is not from a list is refused', async () => {
     await newQueue('cursor')
     const forged = Buffer.from(JSON.stringify({ phase: 0, after: ['x', null, null, null] })).toString(

@@ -5,6 +5,10 @@ import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../shared/metadata/topic-config.ts'
+import type { RequestIn } from '../../shared/protocol/peers/message.ts'
+import type * as messages from '../../shared/protocol/peers/messages.ts'
+import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
+import { phaseOf } from '../../shared/protocol/rest/job-phases.ts'
 import type {
   ChangedJobs,
   FindJobQuery,
@@ -14,6 +18,7 @@ import type {
 import type {
   CoordinatedPurgeBody,
   CoordinatedRedriveBody,
+  JobList,
   QueueView,
   Redriven,
 } from '../../shared/protocol/rest/queue-schemas.ts'
@@ -21,6 +26,7 @@ import { NEXT_RUN } from '../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'
 import { DeadSet } from './dead/dead-set.ts'
+import { jobIdOf, jobNameOf } from './job-id.ts'
 import type { FoundPage, ListRequest } from './merged-list.ts'
 import { mergedList } from './merged-list.ts'
 import { onlyJobOf } from './only-job.ts'
@@ -107,6 +113,18 @@ export class QueueJobs {
       source => async (page: PageRequest) => this.#statuses.addedTo(await source.list(page), page),
     )
     return mergedList(readers, request, this.#access.clock)
+  }
+
+  /** Lists only what the topics have, for those who look at one partition. */
+  async listByOffset(asked: Omit<RequestIn<typeof messages.listJobs>, 'group'>): Promise<JobList> {
+    const { jobs, hasMore } = await this.#access.jobs.queues.jobs({ ...asked, group: this.topics.queue })
+    const named = jobs.map(job => ({
+      ...job,
+      id: job.record && jobIdOf(job.record.headers, job),
+      name: jobNameOf(job.record?.headers ?? []),
+      phase: phaseOf(job) as Phase,
+    }))
+    return { jobs: named, hasMore }
   }
 
   /** Finds the jobs with an id, or the one at an offset. */

@@ -101,6 +101,11 @@ export const bullMqQueue: Subject = {
   async use(scene) {
     await using app = open(scene)
     const { queue } = app
+    // Release 0.6 has stored nothing that tells these from the scheduled jobs, and from those with a dead letter.
+    await until('the failed job is counted as dead, and the one in a backoff as retrying', async () => {
+      const { phases } = await scene.get(`/queues/${QUEUE}`)
+      return phases.dead === 1 && phases.retrying === 1 && phases.scheduled === 2
+    })
     const worker = app.worker()
     const run = async (): Promise<string> => {
       const job = await next(worker)

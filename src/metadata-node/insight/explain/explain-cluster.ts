@@ -22,6 +22,7 @@ import {
   lateSchedule,
   partlyPromoted,
   paused,
+  shownName,
   unwrittenLetters,
 } from './explain-queue.ts'
 import { type Finding, type FindingCode, finding } from './finding.ts'
@@ -314,7 +315,7 @@ function queueFindings({ round, image }: ClusterFacts): Ranked[] {
       ...partlyPromoted(queue, image),
       ...(queue.tracked?.droppedEarly?.failed ? droppedHistory(queue) : []),
     ]
-    const remedy = `dmq explain group ${shellWord(queue.name)}`
+    const remedy = `dmq explain queue ${shellWord(shownName(queue))}`
     return [
       ...risks.map(found => ranked('AT_RISK', 'queue', queue.name, { ...found, remedy })),
       ...paused(queue).map(found => ranked('MOVING', 'queue', queue.name, found)),

@@ -79,13 +79,26 @@ export function explainQueue(
           }),
         ]),
   ]
-  const told = `queue ${queue.name} has ${counted(queue.lag, 'unfinished job')}, and nothing holds it up`
+  const told = `queue ${shownName(queue)} has ${counted(queue.lag, 'unfinished job')}, and nothing holds it up`
   const first = findings.length === 0 ? [finding('HEALTHY', told)] : findings
-  return oldest === undefined ? first : [...first, oldestJob(oldest, known)]
+  // A job that more urgent ones have overtaken is not in the topic, and may be older than all that are.
+  const isOvertaken = (queue.tracked?.unsent ?? 0) > 0
+  return oldest === undefined || isOvertaken ? first : [...first, oldestJob(oldest, known)]
 }
 
-function command(verb: string, { name }: QueueRow, rest = ''): string {
-  return `dmq queue ${verb} ${shellWord(name)}${rest}`
+/** Only the commands for an existing queue know it by the name that its application gave it. */
+function command(words: string, queue: QueueRow, rest = ''): string {
+  return `dmq ${words} ${shellWord(words === 'queue create' ? queue.name : shownName(queue))}${rest}`
+}
+
+export function shownName({ name, displayName = name }: QueueRow): string {
+  return displayName
+}
+
+/** The offset names a job only for those who may not read it, or if it was sent without an id. */
+function jobText({ id, name, ...job }: JobView): string {
+  if (id == null || id === `${job.partition}-${job.offset}`) return `offset ${job.offset} of ${nameOf(job)}`
+  return `${name ? `${contentText(name)} with ` : 'the one with '}the id ${contentText(id)}`
 }
 
 function nameOf({ topic, partition }: Pick<QueuePartition, 'topic' | 'partition'>): string {
@@ -93,10 +106,12 @@ function nameOf({ topic, partition }: Pick<QueuePartition, 'topic' | 'partition'
 }
 
 function stateText({ state, worker, until, deliveryCount, failure }: JobView, queue: QueueView): string {
-  // A tracked job may have attempts of its own.
-  const attempts = queue.tracked === undefined ? queue.settings?.attempts : undefined
+  const attempts = queue.settings?.attempts
+  // Each attempt at a tracked job has a record of its own, which knows of no other.
   const attempt = (count: number): string =>
-    `attempt ${count}${attempts === undefined ? '' : ` of ${attempts}`}`
+    queue.tracked !== undefined
+      ? 'an attempt'
+      : `attempt ${count}${attempts === undefined ? '' : ` of ${attempts}`}`
   const text = {
     running: `${worker} runs it, as ${attempt(deliveryCount)}, and its lock ends at ${timeText(until)}`,
     waiting: `${attempt(deliveryCount + 1)} comes at ${timeText(until)}`,
@@ -108,14 +123,14 @@ function stateText({ state, worker, until, deliveryCount, failure }: JobView, qu
 }
 
 function oldestJob(job: JobView, { queue }: KnownQueue): Finding {
-  const what = `the oldest unfinished job is offset ${job.offset} of ${nameOf(job)}: ${stateText(job, queue)}`
+  const what = `the oldest unfinished job is ${jobText(job)}: ${stateText(job, queue)}`
   return finding('OLDEST_JOB', what, job.sentAt === null || job.sentAt < 0 ? {} : { since: job.sentAt })
 }
 
 export function paused(queue: QueueRow): Finding[] {
   if (!queue.isPaused) return []
-  const what = `a queue is paused: ${queue.name} has ${counted(queue.available, 'available job')}`
-  return [finding('QUEUE_PAUSED', what, { remedy: command('resume', queue) })]
+  const what = `a queue is paused: ${shownName(queue)} has ${counted(queue.available, 'available job')}`
+  return [finding('QUEUE_PAUSED', what, { remedy: command('queue resume', queue) })]
 }
 
 function copied({ queue, image }: KnownQueue): Finding[] {
@@ -151,14 +166,15 @@ export function partlyPromoted({ name, topics, letterTopic }: QueueRow, image: I
 
 /** These limits are intended, so nothing advises to raise them. */
 function limited(queue: QueueView): Finding[] {
-  const { name, limitedBy, heldUntil = null, settings, available } = queue
+  const { limitedBy, heldUntil = null, settings, available } = queue
+  const name = shownName(queue)
   if (limitedBy == null) return []
   const waiting = counted(available, 'available job')
   if (limitedBy === 'hold') {
     const what = `a handler holds the queue ${name} until ${timeText(heldUntil)}. It has ${waiting}`
     return [
       finding('QUEUE_LIMITED', what, {
-        remedy: `it goes on by itself. To end the hold now: ${command('resume', queue)}`,
+        remedy: `it goes on by itself. To end the hold now: ${command('queue resume', queue)}`,
       }),
     ]
   }
@@ -180,14 +196,14 @@ function skippedRuns(queue: QueueRow): Finding[] {
   const { skipping = [] } = queue.schedule ?? {}
   if (skipping.length === 0) return []
   const what = `the last run of ${skipping.map(contentText).join(', ')} was skipped, since the one before is unfinished`
-  const remedy = `${command('repeats', queue)} counts them, and ${command('job', queue, ' NAME')} shows the unfinished run`
+  const remedy = `${command('cron list', queue)} counts them, and ${command('job show', queue, ' NAME')} shows the unfinished run`
   return [finding('RUNS_SKIPPED', what, { remedy })]
 }
 
 function pausedRepeats(queue: QueueRow): Finding[] {
   const { paused = 0, topic } = queue.schedule ?? {}
   if (paused === 0) return []
-  const remedy = `${command('repeats', queue)} shows which, and ${command('resume-repeating', queue, ' NAME')} resumes one`
+  const remedy = `${command('cron list', queue)} shows which, and ${command('cron resume', queue, ' NAME')} resumes one`
   return [finding('REPEATS_PAUSED', `${topic} has ${counted(paused, 'paused repeating job')}`, { remedy })]
 }
 
@@ -204,8 +220,9 @@ export function fullSchedule({ schedule, tracked }: QueueRow): Finding[] {
   ]
 }
 
-export function droppedHistory({ name, tracked }: QueueRow): Finding[] {
-  const { completed = 0, failed = 0 } = tracked?.droppedEarly ?? {}
+export function droppedHistory(queue: QueueRow): Finding[] {
+  const name = shownName(queue)
+  const { completed = 0, failed = 0 } = queue.tracked?.droppedEarly ?? {}
   if (completed + failed === 0) return []
   const what = `a queue has lost history to make room on its node: ${name} has dropped ${counted(failed, 'failed job')} and ${counted(completed, 'completed job')} early`
   const remedy = 'let workers catch up with the queues of that node, or give it more --memory'
@@ -217,11 +234,11 @@ function limits(queue: QueueView): Finding[] {
     if (one.available === 0 || one.limitedBy) return []
     const name = nameOf(one)
     const reached = (what: string, remedy: string): Finding => finding('LIMIT_REACHED', what, { remedy })
-    const finish = `let workers finish them, or lower the attempts and the backoff: ${command('jobs', queue)} lists them`
+    const finish = `let workers finish them, or lower the attempts and the backoff: ${command('job list', queue)} lists them`
     if (one.running >= (queue.settings?.maxRunning ?? queue.settings?.locksMax ?? Number.POSITIVE_INFINITY))
       return reached(
         `${name} hands out no more jobs: ${one.running} are running, which is the limit`,
-        `raise it: ${command('create', queue, ' -c share.partition.max.record.locks=10000')}`,
+        `raise it: ${command('queue create', queue, ' -c share.partition.max.record.locks=10000')}`,
       )
     if (one.unfinished < one.unfinishedMax) return []
     if (!one.isLeaderFull && !queue.isCoordinatorFull)
@@ -239,7 +256,8 @@ function limits(queue: QueueView): Finding[] {
 }
 
 export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
-  const { name, available, running, oldestAvailableMs } = queue
+  const { available, running, oldestAvailableMs } = queue
+  const name = shownName(queue)
   if (oldestAvailableMs <= lateMs || queue.limitedBy) return []
   const why =
     running === 0
@@ -255,7 +273,8 @@ export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
 
 /** A long job is no finding by itself, but only if others wait for it. */
 export function hungJob(queue: QueueRow, lateMs = LATE_MS): Finding[] {
-  const { name, oldestRunningMs = 0, limitedBy, available, blocked, schedule } = queue
+  const { oldestRunningMs = 0, limitedBy, available, blocked, schedule } = queue
+  const name = shownName(queue)
   const lacksWorkers = !limitedBy && !queue.isPaused && queue.oldestAvailableMs > lateMs
   const harms = [
     ...(lacksWorkers ? [`${counted(available, 'job')} that no worker takes`] : []),
@@ -267,14 +286,13 @@ export function hungJob(queue: QueueRow, lateMs = LATE_MS): Finding[] {
   ]
   if (oldestRunningMs <= lateMs || harms.length === 0) return []
   const what = `a job has run for ${durationText(oldestRunningMs)}: ${name} has ${harms.join(', and ')}`
-  const remedy = `${command('jobs', queue, ' --state running')} names its worker. If it hangs, restart that worker, and give the handler a timeout`
+  const remedy = `${command('job list', queue, ' --state running')} names its worker. If it hangs, restart that worker, and give the handler a timeout`
   return [finding('JOB_RUNS_LONG', what, { remedy })]
 }
 
-export function blockedForLong(
-  { name, blocked, limitedBy, oldestBlockedMs = 0 }: QueueRow,
-  lateMs: number,
-): Finding[] {
+export function blockedForLong(queue: QueueRow, lateMs: number): Finding[] {
+  const { blocked, limitedBy, oldestBlockedMs = 0 } = queue
+  const name = shownName(queue)
   if (oldestBlockedMs <= lateMs || limitedBy) return []
   const what = `a job that waits for its key is ${durationText(oldestBlockedMs)} old: ${name} has ${counted(blocked, 'blocked job')}`
   return [finding('KEY_BLOCKS', what)]
@@ -287,7 +305,7 @@ function isolatedJobs(queue: QueueView): Finding[] {
   const what = `the workers of ${counted(count, 'job')} have died or lost their locks, perhaps by a poison job. So a worker gets only a few of these jobs at a time, and only one for a last attempt`
   const more =
     attempts < 3
-      ? `. With ${counted(attempts, 'attempt')}, every crash has this effect: ${command('create', queue, ' --attempts 3')}`
+      ? `. With ${counted(attempts, 'attempt')}, every crash has this effect: ${command('queue create', queue, ' --attempts 3')}`
       : ''
   return [
     finding('JOBS_ISOLATED', what, {
@@ -306,7 +324,7 @@ function blockingKeys({ queue, lineHeads }: KnownQueue): Finding[] {
   return lineHeads.map(head => {
     const { longestLine } = queue.partitions.find(one => nameOf(one) === nameOf(head))!
     const key = head.record?.key == null ? 'one key' : `the key ${contentText(head.record.key)}`
-    const first = `offset ${head.offset} comes first: ${stateText(head, queue)}`
+    const first = `${jobText(head)} comes first: ${stateText(head, queue)}`
     return finding('KEY_BLOCKS', `${counted(longestLine!.jobs, 'job')} of ${nameOf(head)} wait for ${key}`, {
       because: [finding('OLDEST_JOB', first)],
       remedy: `jobs with one key run ${perKey === 1 ? 'one' : perKey} at a time. Fix what holds up the first, or give them finer keys`,
@@ -314,9 +332,9 @@ function blockingKeys({ queue, lineHeads }: KnownQueue): Finding[] {
   })
 }
 
-export function unwrittenLetters({ name, dying }: QueueRow, fault: string | null): Finding[] {
+export function unwrittenLetters(queue: QueueRow, fault: string | null): Finding[] {
   if (fault === null) return []
-  const what = `dead letters cannot be written: ${name} keeps ${counted(dying, 'dead job')} until they can`
+  const what = `dead letters cannot be written: ${shownName(queue)} keeps ${counted(queue.dying, 'dead job')} until they can`
   return [finding('LETTERS_UNWRITTEN', what, { because: [finding('LETTERS_UNWRITTEN', fault)] })]
 }
 
@@ -328,11 +346,15 @@ function letters({ queue, image }: KnownQueue): Finding[] {
 
 export function deadJobs(queue: QueueRow): Finding[] {
   if (!queue.dead) return []
-  const remedy = `${command('jobs', queue, ' --state dead')} shows why. When that is fixed: ${command('redrive', queue)}, or for one ${command('retry', queue, ' ID')}. To drop them: ${command('purge', queue, ' --dead')}`
+  const remedy = `${command('job list', queue, ' --state dead')} shows why. When that is fixed: ${command('queue redrive', queue)}, or for one ${command('job retry', queue, ' ID')}. To drop them: ${command('queue purge', queue, ' --state dead')}`
   return [
-    finding('JOBS_DEAD', `a queue has dead jobs: ${queue.name} has ${counted(queue.dead, 'dead job')}`, {
-      remedy,
-    }),
+    finding(
+      'JOBS_DEAD',
+      `a queue has dead jobs: ${shownName(queue)} has ${counted(queue.dead, 'dead job')}`,
+      {
+        remedy,
+      },
+    ),
   ]
 }
 
@@ -368,7 +390,7 @@ function refusedJobs({ queue, refused, image }: KnownQueue): Finding[] {
       `the topic refuses ${counted(refused.length, 'scheduled job')}; each is tried every minute`,
       {
         because,
-        remedy: `change the config of the topic, or cancel them: ${command('cancel', queue, ' ID')}`,
+        remedy: `change the config of the topic, or remove them: ${command('job remove', queue, ' ID')}`,
       },
     ),
   ]
@@ -381,7 +403,7 @@ function lost({ queue, image }: KnownQueue): Finding[] {
     image.topic(topic)?.config[RETENTION_WAITS_FOR] === queue.name
       ? `retention.ms waits for this queue. Look at retention.bytes and cleanup.policy of ${topic}, and at who deletes records`
       : `let retention wait for it: dmq topic alter ${topic} -c ${shellWord(`${RETENTION_WAITS_FOR}=${queue.name}`)}`
-  const what = `${counted(queue.deleted, 'job')} of ${queue.name} got lost: records were deleted before they were finished`
+  const what = `${counted(queue.deleted, 'job')} of ${shownName(queue)} got lost: records were deleted before they were finished`
   return [finding('JOBS_LOST', what, { remedy })]
 }
 
@@ -395,7 +417,7 @@ function retention({ queue, image, firstJobs, now }: KnownQueue): Finding[] {
     return finding(
       'RETENTION_WAITS',
       `retention of ${nameOf(old)} waits at offset ${old.offset}: that job is older than retention.ms, and the log grows`,
-      { remedy: `finish the job, or drop all unfinished ones: ${command('purge', queue)}` },
+      { remedy: `finish the job, or drop all unfinished ones: ${command('queue purge', queue)}` },
     )
   })
 }

@@ -424,6 +424,8 @@ export const LettersQuery = Type.Object(
   closed,
 )
 
+export type LettersQuery = Static<typeof LettersQuery>
+
 export const ReasonsQuery = Type.Object(
   {
     ...NameQuery.properties,

@@ -21,7 +21,7 @@ export function ownerFieldOf(queue: string, listed: RepeatList): { readonly queu
 export function unknownRepeat(queue: string, name: string): RequestFailed {
   return new RequestFailed(
     'UNKNOWN_JOB',
-    `${queue} has no repeating job ${JSON.stringify(name)}. List them with: dmq queue repeats ${queue}`,
+    `${queue} has no repeating job ${JSON.stringify(name)}. List them with: dmq cron list ${queue}`,
   )
 }
 

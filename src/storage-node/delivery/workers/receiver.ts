@@ -341,6 +341,6 @@ export function unknownQueue(group: string): DmqError {
 function notServed({ group }: Source): DmqError {
   return new DmqError(
     'COORDINATOR_NOT_AVAILABLE',
-    `no partition of the queue ${group} is served now: its leaders or its coordinator are missing. Try again; dmq explain group ${group} says more`,
+    `no partition of the queue ${group} is served now: its leaders or its coordinator are missing. Try again; dmq explain queue ${group} says more`,
   )
 }

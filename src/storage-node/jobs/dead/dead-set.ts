@@ -1,10 +1,13 @@
 // All dead jobs of a queue: first those that have only a status, then those with a dead letter.
 
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
-import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
+import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import type {
   CoordinatedRedriveBody,
+  LetterList,
+  LettersQuery,
   ReasonCounts,
   Redriven,
   RedrivePlace,
@@ -14,8 +17,8 @@ import { jobTestOf, searchedOf } from '../job-filter.ts'
 import type { JobAccess } from '../record-access.ts'
 import type { QueueTopics, SourcePage } from '../source.ts'
 import type { StatusSource } from '../sources/status-source.ts'
-import { deathsIn, searchDead } from './dead-jobs.ts'
-import { letterTestOf } from './letter.ts'
+import { deathsIn, listDead, searchDead } from './dead-jobs.ts'
+import { letterTestOf, letterView } from './letter.ts'
 import { LetterStatuses } from './letter-statuses.ts'
 import { ReasonTally } from './reasons.ts'
 import { Redrive } from './redrive.ts'
@@ -48,6 +51,35 @@ export class DeadSet {
   async #statusPage(after: string, filter: JobTest | null): Promise<SourcePage> {
     const page = await this.#statuses.list({ phase: 'dead', after: after || null, limit: PAGE, filter })
     return { ...page, jobs: page.jobs.filter(({ job }) => filter?.(searchedOf(job)) ?? true) }
+  }
+
+  /** Lists only the dead letters, with their own offsets. */
+  async letters(query: LettersQuery & { readonly limit: number }): Promise<LetterList> {
+    const { queue, letters } = this.#topics
+    if (letters === null) return { letters: [], hasMore: false }
+    const { newestFirst = false, before, partition, from, limit } = query
+    const filter = jobTestOf(query)
+    if (!newestFirst && before === undefined && filter === null) {
+      const topics = [letters.name]
+      const asked = { group: redriveGroupOf(queue), topic: letters.name, topics, readable: topics }
+      const { jobs, hasMore } = await this.#access.jobs.queues.jobs({
+        ...asked,
+        partition,
+        from: from ?? 0,
+        limit,
+      })
+      return { letters: jobs.flatMap(job => letterView(queue, job) ?? []), hasMore }
+    }
+    if ((from ?? partition) !== undefined)
+      throw new DmqError(
+        'INVALID_REQUEST',
+        'from and partition list the oldest dead jobs first. With newestFirst or a filter, page with before',
+      )
+    return listDead(
+      this.#access,
+      { queue, letterTopic: letters.name, isWanted: letterTestOf(filter), before },
+      limit,
+    )
   }
 
   async countReasons(filter: JobTest | null, before: string | undefined): Promise<ReasonCounts> {

@@ -1,9 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Answer } from '../../../shared/http/answer.ts'
-import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -12,10 +10,7 @@ import { visibleQueue } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { listDead } from '../../jobs/dead/dead-jobs.ts'
-import { letterTestOf, letterView } from '../../jobs/dead/letter.ts'
 import { jobTestOf } from '../../jobs/job-filter.ts'
-import { jobIdOf, jobNameOf } from '../../jobs/job-id.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
@@ -60,16 +55,14 @@ export const handleDescribeQueue = storageEndpoint(
 export const handleListJobs = storageEndpoint(
   routes.listJobsAtStorage,
   async (context, { params, query, caller }) => {
-    const { queues } = context.jobs
-    const group = nameIn(params.groupId, query)
+    const queue = await QueueJobs.open(context, nameIn(params.groupId, query))
     const access = context.security.accessOf(caller)
-    const topics = (await queues.topicsOf(group)).filter(
+    const topics = queue.topicNames.filter(
       topic => (query.topic ?? topic) === topic && access.sees(onTopic('DESCRIBE', topic)),
     )
     const reads = topics.map(topic => onTopic('READ', topic)).filter(need => access.sees(need))
     for (const need of reads) context.security.audit.used(caller, need)
-    const { jobs, hasMore } = await queues.jobs({
-      group,
+    return queue.listByOffset({
       state: query.state === 'acquired' ? 'running' : query.state,
       partition: query.partition,
       from: query.from ?? 0,
@@ -77,68 +70,36 @@ export const handleListJobs = storageEndpoint(
       topics,
       readable: reads.map(({ resourceName }) => resourceName),
     })
-    return {
-      jobs: jobs.map(job => ({
-        ...job,
-        id: job.record && jobIdOf(job.record.headers, job),
-        name: jobNameOf(job.record?.headers ?? []),
-        phase: phaseOf(job) as Phase,
-      })),
-      hasMore,
-    }
   },
 )
 
 export const handleListLetters = storageEndpoint(
   routes.listLettersAtStorage,
   async (context, { params, query, caller }) => {
-    const { queues } = context.jobs
-    const queue = nameIn(params.groupId, query)
-    const topic = await letterTopicOf(context, queue, caller)
-    if (topic === null) return { letters: [], hasMore: false }
-    const { newestFirst = false, before, limit = LIMIT } = query
-    const filter = jobTestOf(query)
-    if (newestFirst || before !== undefined || filter !== null) {
-      if ((query.from ?? query.partition) !== undefined)
-        throw new DmqError(
-          'INVALID_REQUEST',
-          'from and partition list the oldest dead jobs first. With newestFirst or a filter, page with before',
-        )
-      return listDead(context, { queue, letterTopic: topic, isWanted: letterTestOf(filter), before }, limit)
-    }
-
-    const { jobs, hasMore } = await queues.jobs({
-      group: redriveGroupOf(queue),
-      topic,
-      partition: query.partition,
-      from: query.from ?? 0,
-      limit,
-      topics: [topic],
-      readable: [topic],
-    })
-    return { letters: jobs.flatMap(job => letterView(queue, job) ?? []), hasMore }
+    const queue = await openToReadDead(context, nameIn(params.groupId, query), caller)
+    return queue.dead.letters({ ...query, limit: query.limit ?? LIMIT })
   },
 )
 
 export const handleCountReasons = storageEndpoint(
   routes.countReasonsAtStorage,
   async (context, { params, query, caller }) => {
-    const queue = await QueueJobs.open(context, nameIn(params.groupId, query))
-    requireSearch(context, caller, queue.topics, ['dead'])
+    const queue = await openToReadDead(context, nameIn(params.groupId, query), caller)
+    if (queue.topics.letters === null && (await queue.count()).dead !== 0)
+      requireSearch(context, caller, queue.topics, ['dead'])
     return queue.dead.countReasons(jobTestOf(query), query.before)
   },
 )
 
-/** Throws if there is no such queue, or the caller may not read its dead letters. Null: it has none. */
-async function letterTopicOf(context: StorageContext, queue: string, caller: Caller): Promise<string | null> {
-  await context.jobs.queues.topicsOf(queue)
-  const { image } = context.node
-  const { letterTopic } = shareRulesOf(image.cluster, queue)
-  if (letterTopic === null) return null
+/** Throws if there is no such queue, or the caller may not read its dead letters. */
+async function openToReadDead(context: StorageContext, name: string, caller: Caller): Promise<QueueJobs> {
+  const queue = await QueueJobs.open(context, name)
+  const { letterTopic } = shareRulesOf(context.node.image.cluster, name)
+  if (letterTopic === null) return queue
   const need = onTopic('READ', letterTopic)
   if (!context.security.accessOf(caller).may(need)) throw refusal(caller, need)
   context.security.audit.used(caller, need)
-  return image.topic(letterTopic) === undefined ? null : letterTopic
+  return queue
 }
 
 export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, async (context, call) => {

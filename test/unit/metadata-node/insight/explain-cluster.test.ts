@@ -148,7 +148,7 @@ test('dead jobs are a finding, behind those of a queue that stands still', () =>
   const mails = { name: 'mails', dead: 3 }
   const { state, verdict, findings } = withQueues(mails)
   assert.deepEqual([state, verdict], ['AT_RISK', 'Everything is served, but a queue has dead jobs'])
-  assert.match(findings[0]!.remedy!, /dmq queue jobs mails --state dead.*dmq queue redrive mails/)
+  assert.match(findings[0]!.remedy!, /dmq job list mails --state dead.*dmq queue redrive mails/)
   const slow = { name: 'slow', oldestAvailableMs: 3_600_000, available: 1, running: 0 }
   assert.match(withQueues(mails, slow).verdict, /a queue is behind/)
 
