@@ -22,7 +22,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'an attempt is known by the number of its lock alone',
     'storage-node/queues/tracked/attempt.ts',
     'isAt(name, claim) && name.lock === claim.lock',
-    'name.lock === claim.lock',
+    // A real node loads its partitions in one millisecond, with which their lock numbers begin. A simulated one does not.
+    '(name.partition === claim.partition ? name.lock === claim.lock : name.lock % 1000 === claim.lock % 1000)',
   ),
   mutation(
     'a job whose record is gone passes for completed',
