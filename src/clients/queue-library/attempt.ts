@@ -8,7 +8,7 @@ import { QueueError, textOf } from './errors.ts'
 import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
-import { NO_REPORTS, Reports, verdictOf } from './tracked/reports.ts'
+import { type Reporting, Reports, refusedReports, verdictOf } from './tracked/reports.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { Handler, Job, QueueOptions } from './types.ts'
 import { chosenVerdict, type Verdict } from './verdicts.ts'
@@ -68,8 +68,9 @@ export class Attempt<Value> {
     if (this.#isOver || this.#isLost || !mayBegin()) return void this.#end(GIVE_BACK)
 
     const { status } = this.record
-    const reports = status && new Reports(this.#parts.calls, status, error => report(error, this.#job))
-    this.#job = jobOf(queue, this.record, value, this.#abort, reports ?? NO_REPORTS)
+    const reportOwn = (error: unknown): void => report(error, this.#job)
+    const reports = status && new Reports(this.#parts.calls, status, reportOwn)
+    this.#job = jobOf(queue, this.record, value, this.#abort, reports ?? refusedReports(reportOwn))
     try {
       const running = traceAttempt(this.#job, handler)
       // Progress that the handler has not awaited must arrive before the end of its attempt.
@@ -149,7 +150,7 @@ function jobOf<Value>(
   record: ReceivedJob,
   value: Value,
   abort: AbortController,
-  { progress, log, update }: typeof NO_REPORTS,
+  { progress, log, update }: Reporting,
 ): Job<Value> {
   const { partition, offset, timestamp, deliveryCount } = record
   const own = (name: string): string | null =>

@@ -9,16 +9,21 @@ import type { Job } from '../types.ts'
 import { Reject, type Verdict } from '../verdicts.ts'
 import type { TrackedCalls } from './tracked-calls.ts'
 
-type Reporting = Pick<Job<unknown>, 'progress' | 'log' | 'update'>
+export type Reporting = Pick<Job<unknown>, 'progress' | 'log' | 'update'>
 
-async function notTracked(): Promise<void> {
-  throw new QueueError(
-    'NOT_TRACKED',
-    'this job has no status. Send it with { track: true }, or create its queue with that',
-  )
+/** Returns the calls for a job without a status. Each fails, and `report` hears of the first. */
+export function refusedReports(report: (error: unknown) => void): Reporting {
+  let refusal: Promise<void> | undefined
+  const refuse = (): Promise<void> => {
+    if (refusal !== undefined) return refusal
+    const message = 'this job has no status. Send it with { track: true }, or create its queue with that'
+    refusal = Promise.reject(new QueueError('NOT_TRACKED', message))
+    // A handler need not await the call, and an unhandled rejection would end its process.
+    refusal.catch(report)
+    return refusal
+  }
+  return { progress: refuse, log: refuse, update: refuse }
 }
-
-export const NO_REPORTS: Reporting = { progress: notTracked, log: notTracked, update: notTracked }
 
 export class Reports implements Reporting {
   /** Resolves when all so far are stored or refused. */
