@@ -4,6 +4,7 @@ import { bodyIn } from '../shared/base/body-text.ts'
 import { printable } from '../shared/base/printable.ts'
 import { isLetterHeader, LETTER_HEADERS } from '../shared/protocol/kafka/dead-letter.ts'
 import { SCHEDULE_HEADERS } from '../shared/protocol/kafka/scheduled-record.ts'
+import { phaseOf } from '../shared/protocol/rest/job-phases.ts'
 import type { JobView, QueueView, ShownRecord } from '../shared/protocol/rest/queue-schemas.ts'
 import { bytesOf } from '../shared/protocol/rest/record-line.ts'
 import type { Content } from '../shared/protocol/rest/record-schemas.ts'
@@ -33,13 +34,17 @@ function contentOf({ key, value, headers: all }: Texts, usualId: string): JobCon
   return { id, key, value: bodyIn(value ?? ''), headers }
 }
 
+function wordsFor(state: UnfinishedJob['state']): Pick<UnfinishedJob, 'phase' | 'state'> {
+  return { phase: phaseOf({ state }) as UnfinishedJob['phase'], state }
+}
+
 /** `whole`: its record, if the list has only the beginning. */
 export function unfinishedJobOf(job: JobView, whole: Texts | undefined): UnfinishedJob {
   const { partition, offset, state, deliveryCount, until, failure, record } = job
   const texts = whole ?? textsOf(record ?? { key: null, value: null, headers: [] })
   return {
     ...contentOf(texts, `${partition}-${offset}`),
-    state,
+    ...wordsFor(state),
     attempts: deliveryCount,
     dueAt: state === 'waiting' ? until : null,
     reason: failure,
@@ -48,14 +53,14 @@ export function unfinishedJobOf(job: JobView, whole: Texts | undefined): Unfinis
 
 export function scheduledJobOf(job: ScheduleView['jobs'][number]): UnfinishedJob {
   const content = contentOf(textsOf(job), textOf(job.id) ?? '')
-  return { ...content, state: 'scheduled', attempts: 0, dueAt: job.dueAt, reason: null }
+  return { ...content, ...wordsFor('scheduled'), attempts: 0, dueAt: job.dueAt, reason: null }
 }
 
 export function trackedJobOf(status: JobStatus, now: number): UnfinishedJob {
   const { state, attempts, dueAt, reason } = foundJobOf(status, now)
   return {
     ...contentOf(textsOf(status.data!), status.id),
-    state: state as UnfinishedJob['state'],
+    ...wordsFor(state as UnfinishedJob['state']),
     attempts: attempts!,
     dueAt,
     reason,
@@ -101,8 +106,8 @@ export function whyUnfinished(
   return [`${count} unfinished`, ...lines, ...new Set(causes.filter(Boolean))].join('\n')
 }
 
-function lineOf({ state, value, attempts, dueAt, reason }: UnfinishedJob, now: number): string {
-  const wait = state === 'waiting' ? ` for ${Math.max(0, Math.ceil(dueAt! - now))} ms` : ''
+function lineOf({ phase, value, attempts, dueAt, reason }: UnfinishedJob, now: number): string {
+  const wait = phase === 'retrying' ? ` for ${Math.max(0, Math.ceil(dueAt! - now))} ms` : ''
   const failure = reason === null ? '' : `, last failure: ${reason}`
-  return `${JSON.stringify(value).slice(0, SHOWN_LENGTH)} is ${state}${wait}; attempts: ${attempts}${failure}`
+  return `${JSON.stringify(value).slice(0, SHOWN_LENGTH)} is ${phase}${wait}; attempts: ${attempts}${failure}`
 }

@@ -109,11 +109,13 @@ export type JobContent = {
 }
 
 export type UnfinishedJob = JobContent & {
-  /** `waiting`: in a backoff. `blocked`: behind an earlier job with its key. `dying`: its dead letter is being written. */
+  /** `retrying`: in a backoff. `blocked`: behind an earlier job with its key. `dead`: its dead letter is being written. */
+  readonly phase: 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked' | 'dead'
+  /** The phase in older words: `waiting` is retrying, and `dying` is dead. */
   readonly state: 'scheduled' | 'available' | 'running' | 'waiting' | 'blocked' | 'dying'
   /** Deliveries so far. */
   readonly attempts: number
-  /** Of a job that is scheduled or waiting: epoch milliseconds by the cluster's clock. */
+  /** Of a job that is scheduled or retrying: epoch milliseconds by the cluster's clock. */
   readonly dueAt: number | null
   /** How its last attempt has failed. */
   readonly reason: string | null

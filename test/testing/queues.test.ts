@@ -85,7 +85,7 @@ test('drained: its failure lists the jobs, and says why they are left', async ()
   await cluster.idle('mails', PATIENTLY)
   await assert.rejects(
     cluster.drained('mails', { withinMs: 0 }),
-    /is waiting for \d+ ms; attempts: 1, last failure: AssertionError: mailbox full.*\n(.*\n)?cluster\.advance/,
+    /is retrying for \d+ ms; attempts: 1, last failure: AssertionError: mailbox full.*\n(.*\n)?cluster\.advance/,
   )
   await assert.rejects(cluster.drained('mials'), /there is no queue "mials"/)
 })

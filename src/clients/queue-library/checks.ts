@@ -2,6 +2,7 @@
 
 import { inspect } from 'node:util'
 import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
+import { PHASES, STATE_FILTERS } from '../../shared/protocol/rest/job-phases.ts'
 import { TRACKED_LIMITS, TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import { invalid } from './errors.ts'
 import type {
@@ -74,6 +75,11 @@ function oneOf(...words: string[]): Rule {
   return { expected: `one of ${words.join(', ')}`, fits: value => words.includes(value as string) }
 }
 
+/** The older words are taken, and not suggested. */
+function oneOrOlder(words: readonly string[], ...older: string[]): Rule {
+  return { ...oneOf(...words, ...older), expected: oneOf(...words).expected }
+}
+
 const BACKOFF = oneOf('off', 'fixed', 'exponential')
 const KEEP: Rule = {
   expected: '{ count, ms }, with one or both as whole numbers',
@@ -139,11 +145,16 @@ const SHAPES = {
   } satisfies Shape<RepeatOptions>,
   deadJobs: { reason: NAME, search: NAME, where: NAME } satisfies Shape<DeadFilter>,
   jobs: {
-    state: oneOf('scheduled', 'available', 'running', 'waiting', 'blocked', 'dying', 'dead'),
+    state: oneOrOlder(STATE_FILTERS, 'waiting', 'dying'),
+    search: NAME,
+    name: NAME,
+    reason: NAME,
+    where: NAME,
+    after: { expected: 'the `next` of a page', fits: value => value === null || NAME.fits(value) },
     limit: whole(1, 1_000),
   } satisfies Shape<JobFilter>,
   purge: {
-    state: oneOf('available', 'waiting', 'scheduled', 'dead', 'completed'),
+    state: oneOrOlder([...PHASES, 'delayed', 'active', 'failed'], 'waiting'),
   } satisfies Shape<PurgeOptions>,
   statuses: {
     state: oneOf(...TRACKED_STATES),

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { purgeAll } from '../../shared/protocol/rest/purge-all.ts'
+import { purgeAll, purgeBodyOf, totalOf } from '../../shared/protocol/rest/purge-all.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Shared } from './queue.ts'
@@ -25,10 +25,10 @@ export async function purge(
   state: Exclude<PurgeOptions['state'], 'completed'>,
 ): Promise<number> {
   shared.requireOpen('send')
-  const body = state === 'dead' ? { dead: true } : { state }
-  const { jobs, scheduled, dead } = await purgeAll(async dryRun => {
+  const body = purgeBodyOf(state)
+  const purged = await purgeAll(async dryRun => {
     const request = requestOf(routes.purgeQueueAtStorage, { params: { groupId }, body: { ...body, dryRun } })
     return (await shared.nodes.retry(ask => ask(request), CHANGE_MS)).body
   })
-  return jobs + scheduled + dead
+  return totalOf(purged)
 }

@@ -5,6 +5,7 @@ import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import type { CheckedJob, Way } from './job-lines.ts'
 import { cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
+import { JobLists } from './job-lists.ts'
 import { jsonOf } from './job-value.ts'
 import type { Ask, Nodes } from './nodes.ts'
 import { purge, setPaused } from './queue-control.ts'
@@ -21,6 +22,7 @@ import type {
   JobEvent,
   JobFilter,
   JobInfo,
+  JobList,
   JobStatus,
   NewJob,
   PurgeOptions,
@@ -37,8 +39,6 @@ import type {
   WorkOptions,
 } from './types.ts'
 import { dueOf } from './when.ts'
-
-const LISTED = 100
 
 /** What a queue needs of its connection. */
 export type Shared = {
@@ -60,6 +60,7 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly #senders: Readonly<Record<Way, Sender>>
   readonly #repeats: Repeats
   readonly #jobs: SingleJobs<Value>
+  readonly #lists: JobLists<Value>
 
   constructor(
     shared: Shared,
@@ -90,6 +91,7 @@ export class JobQueue<Value> implements Queue<Value> {
     }
     this.#repeats = new Repeats(shared, schedule, name, noSchedule)
     this.#jobs = new SingleJobs(shared, name)
+    this.#lists = new JobLists({ shared, name, schedule })
   }
 
   async send(value: Value, options: SendOptions = {}): Promise<string> {
@@ -207,13 +209,11 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   deadJobs(filter: DeadFilter = {}): AsyncIterable<JobInfo<Value>> {
-    return this.#jobs.dead(checked('deadJobs', filter))
+    return this.#lists.dead(checked('deadJobs', filter))
   }
 
-  async jobs(filter: JobFilter): Promise<JobInfo<Value>[]> {
-    const { state, limit = LISTED } = checked('jobs', filter)
-    if (state === undefined) throw invalid("jobs needs a state: jobs({ state: 'running' })")
-    return this.#jobs.list(state, limit, scheduleNameOf(this.topic ?? this.name))
+  jobs(filter: JobFilter = {}): JobList<Value> {
+    return this.#lists.list(filter)
   }
 
   pause(): Promise<void> {

@@ -110,20 +110,14 @@ export interface Queue<Value> {
   retry(which: WhichJob): Promise<boolean>
   /** Finishes a job without running it; the signal of a running one aborts. Resolves with false if it is done, or there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
   remove(which: WhichJob): Promise<boolean>
-  /** Yields the dead jobs, the newest first. A value of over 1 KiB is left out; `job` has it. */
-  deadJobs(filter?: DeadFilter): AsyncIterable<JobInfo<Value>>
-  /** Resolves with the first jobs in a state: scheduled ones by their time, dead ones from the newest on, and others by their position. */
-  jobs(filter: JobFilter): Promise<JobInfo<Value>[]>
+  /** Lists jobs, whether they are tracked or not. Await it for one page, or go through all with `for await`. A value of over 1 KiB is left out; `job` has it. */
+  jobs(filter?: JobFilter): JobList<Value>
   /** Stops all workers of the queue from getting jobs, until `resume`. Running jobs go on, and sends are still taken. */
   pause(): Promise<void>
   resume(): Promise<void>
   /** Drops the jobs in a state. Without one it drops all unfinished and scheduled jobs, running ones too. Resolves with how many there were just before. */
   purge(options?: PurgeOptions): Promise<number>
   counts(): Promise<JobCounts>
-  /** Resolves with the status of a tracked job. Null: there is none, or it is no longer kept. */
-  status(id: string): Promise<JobStatus<Value> | null>
-  /** Lists the tracked jobs in a state: finished ones from the newest on, and others in the order in which they run. */
-  statuses(filter: StatusFilter): Promise<JobStatus<Value>[]>
   /** Resolves with the lines that a tracked job has logged, the oldest first. */
   log(id: string): Promise<string[]>
   /** Waits for a tracked job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `UNKNOWN_JOB` or `ABORTED`. */
@@ -132,6 +126,12 @@ export interface Queue<Value> {
   events(options?: EventOptions): Promise<AsyncIterable<JobEvent>>
   /** Runs the handler for each job, until the worker is stopped. To return accepts the job; to throw has it tried again. */
   work(handler: Handler<Value>, options?: WorkOptions<Value>): Worker
+  /** @deprecated Use `jobs({ state: 'dead' })`. Yields the dead jobs, the newest first. */
+  deadJobs(filter?: DeadFilter): AsyncIterable<JobInfo<Value>>
+  /** @deprecated Use `job`. Resolves with the status of a tracked job. Null: there is none, or it is no longer kept. */
+  status(id: string): Promise<JobStatus<Value> | null>
+  /** @deprecated Use `jobs`. Lists the tracked jobs in a state: finished ones from the newest on, and others in the order in which they run. */
+  statuses(filter: StatusFilter): Promise<JobStatus<Value>[]>
 }
 
 /** One of the two. */
@@ -222,7 +222,10 @@ export type WhichJob =
   | string
   | { readonly partition: number | null; readonly offset: number | null; readonly id?: string | null }
 
-/** `waiting`: in a backoff. `blocked`: behind earlier jobs with its key. `dying`: its dead letter is being written. `done`: accepted, removed or purged. */
+/** The state of a job. `retrying`: in a backoff. `blocked`: behind earlier jobs with its key. Only a tracked job is `completed`. */
+export type JobPhase = 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked' | 'completed' | 'dead'
+
+/** The older words for a `JobPhase`. `waiting`: retrying. `dying`: its dead letter is being written. `done`: accepted, removed or purged. */
 export type JobState =
   | 'scheduled'
   | 'available'
@@ -236,6 +239,10 @@ export type JobState =
 /** Times are epoch milliseconds. What does not apply to its state is null. */
 export type JobInfo<Value> = {
   readonly id: string | null
+  readonly name: string | null
+  /** `done`: it is not tracked, and was accepted, removed or purged. */
+  readonly phase: JobPhase | 'done'
+  /** The phase in older words. */
   readonly state: JobState
   /** Undefined: it is not JSON, is too large, or may not be read. `parse` is not applied. */
   readonly value: Value | undefined
@@ -249,17 +256,68 @@ export type JobInfo<Value> = {
   readonly runningSince: number | null
   readonly dueAt: number | null
   readonly diedAt: number | null
+  /** Null for a dead job that is not tracked. */
+  readonly sentAt: number | null
+  /** Of its last attempt. A job that is not tracked has it only while it runs. */
+  readonly startedAt: number | null
+  /** When it has completed or died. */
+  readonly finishedAt: number | null
+  /** 0: it has none. This and the next three are null for a job that is not tracked. */
+  readonly priority: number | null
+  readonly progress: unknown
+  readonly result: unknown
+  /** The last ten, the oldest first. */
+  readonly failures: JobStatus<Value>['failures'] | null
 }
 
+/** A job must match all that is given. */
 export type JobFilter = {
-  readonly state: Exclude<JobState, 'done'>
-  /** Up to 1,000. Default: 100. */
+  /** Default: `unfinished`, which is all but the completed and the dead jobs. `delayed`: scheduled and retrying. `active`: running. `failed`: dead. `waiting` and `dying` are the older words of `JobState`. */
+  readonly state?:
+    | JobPhase
+    | 'delayed'
+    | 'active'
+    | 'failed'
+    | 'unfinished'
+    | 'all'
+    | 'waiting'
+    | 'dying'
+    | undefined
+  /** A part of the id, name, key, value, a header or the reason. */
+  readonly search?: string | undefined
+  /** The whole name, as it was sent. */
+  readonly name?: string | undefined
+  /** A part of the reason for which its last attempt has failed. */
+  readonly reason?: string | undefined
+  /** Comparisons on the value, such as `customer = "c-7"`. */
+  readonly where?: string | undefined
+  /** The `next` of the page before, which had the same filter. */
+  readonly after?: string | null | undefined
+  /** Up to 1,000. Default: 100 for a page, and no limit for `for await`. */
   readonly limit?: number | undefined
 }
 
+/** Jobs in the order in which they run; completed and dead ones from the newest on. `next` is the `after` of the next page, or null at the end. */
+export type JobPage<Value> = JobInfo<Value>[] & { readonly next: string | null }
+
+/** Resolves with one page. As an iterable it yields the jobs of all pages. */
+export type JobList<Value> = Promise<JobPage<Value>> & AsyncIterable<JobInfo<Value>>
+
 export type PurgeOptions = {
-  /** `available` has the blocked jobs too. `waiting`: those in a backoff. `completed`: the history of tracked jobs. */
-  readonly state?: 'available' | 'waiting' | 'scheduled' | 'dead' | 'completed' | undefined
+  /** `available` has the blocked jobs too. `delayed`: scheduled and retrying. `active`: running. `failed`: dead. `waiting` is an older word for `retrying`. */
+  readonly state?:
+    | 'available'
+    | 'running'
+    | 'retrying'
+    | 'blocked'
+    | 'scheduled'
+    | 'completed'
+    | 'dead'
+    | 'delayed'
+    | 'active'
+    | 'failed'
+    | 'waiting'
+    | undefined
 }
 
 export type DeadFilter = {
@@ -276,10 +334,14 @@ export type JobCounts = {
   readonly available: number
   readonly running: number
   /** In a backoff. */
+  readonly retrying: number
+  /** @deprecated Use `retrying`, which is the same. */
   readonly waiting: number
   /** Behind earlier jobs with their keys. */
   readonly blocked: number
   readonly scheduled: number | null
+  /** Tracked jobs that have succeeded, and are still kept. */
+  readonly completed: number | null
   readonly dead: number | null
   /** False: a partition has no leader, so there may be more. */
   readonly isComplete: boolean
@@ -292,7 +354,10 @@ export type JobCounts = {
 export type TrackedState = 'delayed' | 'prioritized' | 'waiting' | 'active' | 'completed' | 'failed'
 
 /** The totals have the jobs that are no longer kept too. */
-export type TrackedCounts = Readonly<Record<TrackedState | 'completedTotal' | 'failedTotal', number>>
+export type TrackedCounts = Readonly<Record<TrackedState | 'completedTotal' | 'failedTotal', number>> & {
+  /** Until when the rate limit of BullMQ keeps jobs back, in epoch milliseconds. Null: it does not. */
+  readonly limitedUntil: number | null
+}
 
 /** Times are epoch milliseconds. */
 export type JobStatus<Value> = {

@@ -95,7 +95,7 @@ export class TrackedJobs {
 }
 
 /** Other clients may store any text. */
-function parsed(json: string | null): unknown {
+export function parsed(json: string | null): unknown {
   try {
     return json === null ? undefined : JSON.parse(json)
   } catch {

@@ -1,7 +1,15 @@
-import type { Purged } from './queue-schemas.ts'
+import type { Purged, PurgedState } from './queue-schemas.ts'
 
-function totalOf({ jobs, scheduled, dead }: Purged): number {
-  return jobs + scheduled + dead
+export function totalOf({ jobs, scheduled, dead, completed = 0 }: Purged): number {
+  return jobs + scheduled + dead + completed
+}
+
+/** Names the jobs of a purge. Where it can, it uses the words that a node of release 0.6 knows. */
+export function purgeBodyOf(
+  state: PurgedState | undefined,
+): { dead: true } | { state: PurgedState | undefined } {
+  if (state === 'dead' || state === 'failed') return { dead: true }
+  return { state: state === 'retrying' ? 'waiting' : state }
 }
 
 /**

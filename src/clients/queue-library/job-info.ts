@@ -1,0 +1,47 @@
+import { phaseOf } from '../../shared/protocol/rest/job-phases.ts'
+import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { RestRequest } from '../../shared/protocol/rest/request.ts'
+import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
+import { jsonIn, textIn } from './attempt.ts'
+import type { Shared } from './queue.ts'
+import { parsed } from './tracked/tracked-jobs.ts'
+import type { JobInfo } from './types.ts'
+
+/** A node may search three topics before it responds. */
+const SEARCH_MS = 30_000
+
+export async function askAboutJobs<R extends Route>(
+  shared: Shared,
+  request: RestRequest<R>,
+  answerMs = SEARCH_MS,
+): Promise<AnswerOf<R>> {
+  shared.requireOpen('send')
+  return (await shared.nodes.retry(ask => ask(request), answerMs)).body
+}
+
+/** A node of 0.6 tells no phase, and the name and time of a job only in its status. */
+export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
+  const { record, status, topic: _, ...facts } = job
+  return {
+    ...facts,
+    phase: phaseOf(job),
+    name: job.name ?? status?.name ?? null,
+    key: textIn(record?.key ?? null),
+    value: valueIn(record) as Value | undefined,
+    sentAt: job.sentAt ?? status?.addedAt ?? null,
+    startedAt: status?.startedAt ?? job.runningSince,
+    finishedAt: status?.finishedAt ?? job.diedAt,
+    priority: status?.priority ?? null,
+    progress: parsed(status?.progress ?? null) ?? null,
+    result: parsed(status?.result ?? null) ?? null,
+    failures: status?.failures ?? null,
+  }
+}
+
+function valueIn(record: FoundJob['record']): unknown {
+  try {
+    return jsonIn(record?.value ?? null)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,76 @@
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import { checked } from './checks.ts'
+import type { QueueError } from './errors.ts'
+import { askAboutJobs, infoOf } from './job-info.ts'
+import {
+  type FoundPage,
+  type ListedQueue,
+  needsOlderList,
+  olderPage,
+  type PageFilter,
+} from './older-lists.ts'
+import type { DeadFilter, JobFilter, JobInfo, JobList, JobPage } from './types.ts'
+
+const LISTED = 100
+/** The pages of an iteration, after its first. */
+const PAGE = 500
+
+/** Lists the jobs of one queue. */
+export class JobLists<Value> {
+  readonly #queue: ListedQueue
+
+  constructor(queue: ListedQueue) {
+    this.#queue = queue
+  }
+
+  list(filter: JobFilter): JobList<Value> {
+    const first = (async () => this.#page({ ...checked('jobs', filter), limit: filter.limit ?? LISTED }))()
+    return Object.assign(first, { [Symbol.asyncIterator]: () => this.#all(first, filter) })
+  }
+
+  /** A job is left out until its dead letter is written. */
+  async *dead(given: DeadFilter): AsyncGenerator<JobInfo<Value>> {
+    for await (const job of this.list({ ...given, state: 'dead' })) if (job.state === 'dead') yield job
+  }
+
+  async *#all(first: Promise<JobPage<Value>>, filter: JobFilter): AsyncGenerator<JobInfo<Value>> {
+    let page = await first
+    yield* page
+    while (page.next !== null && filter.limit === undefined) {
+      page = await this.#page({ ...filter, after: page.next, limit: PAGE })
+      yield* page
+    }
+  }
+
+  /** A node ends its search after some seconds. Here a page is short only if it is the last. */
+  async #page(filter: PageFilter): Promise<JobPage<Value>> {
+    const jobs: JobInfo<Value>[] = []
+    let next = filter.after ?? null
+    do {
+      const found = await this.#ask({ ...filter, after: next, limit: filter.limit - jobs.length })
+      jobs.push(...found.jobs.map(infoOf<Value>))
+      next = found.next
+    } while (next !== null && jobs.length < filter.limit)
+    // Not enumerable, so the page still equals a plain array of its jobs.
+    return Object.defineProperty(jobs, 'next', { value: next }) as JobPage<Value>
+  }
+
+  async #ask(filter: PageFilter): Promise<FoundPage> {
+    if (needsOlderList(filter)) return olderPage(this.#queue, filter)
+    const { state = 'unfinished', name: jobName, after, ...rest } = filter
+    const query = {
+      ...rest,
+      state: state === 'waiting' ? 'retrying' : (state as Exclude<typeof state, 'dying' | 'waiting'>),
+      jobName,
+      after: after ?? undefined,
+    }
+    const { shared, name: groupId } = this.#queue
+    try {
+      return await askAboutJobs(shared, requestOf(routes.searchJobsAtStorage, { params: { groupId }, query }))
+    } catch (error) {
+      if ((error as QueueError).code === 'NOT_FOUND') return olderPage(this.#queue, filter)
+      throw error
+    }
+  }
+}
