@@ -2,7 +2,17 @@ import type { Command } from 'commander'
 
 /** The sections of `dmq --help`, with the everyday commands first. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  'Jobs and records:': ['queue', 'topic', 'produce', 'consume', 'group', 'schema', 'transaction'],
+  'Jobs and records:': [
+    'queue',
+    'job',
+    'cron',
+    'topic',
+    'produce',
+    'consume',
+    'group',
+    'schema',
+    'transaction',
+  ],
   'Status and troubleshooting:': ['explain', 'cluster', 'history', 'plan', 'wait'],
   'Running servers:': ['up', 'server', 'metadata', 'storage'],
   'Operating a cluster:': [

@@ -48,6 +48,7 @@ function indexOf(commands: readonly Command[]): string {
 
 function commandBlocks(command: Command, common: ReadonlySet<string>): string[] {
   const isNode = command.parent!.parent === null && NODE_COMMANDS.includes(command.name())
+  const listed = command.createHelp().visibleCommands(command)
   const options = optionsOf(command)
   const ofNodes = options.filter(option => isNode && NODE_FLAGS.has(option.long!))
   const shared = options.filter(option => common.has(keyOf(option)))
@@ -61,7 +62,7 @@ function commandBlocks(command: Command, common: ReadonlySet<string>): string[] 
         .replace(/[^.]$/, '$&.'),
     ),
     command.aliases().length === 0 ? '' : `Also named ${command.aliases().map(code).join(', ')}.`,
-    indexOf(command.commands),
+    indexOf(command.commands.filter(one => listed.includes(one))),
     ...argumentBlocks(command),
     table(OPTION_HEAD, own.map(optionRow)),
     ofNodes.length === 0 ? '' : 'It takes [the options of a node](options.md) as flags.',

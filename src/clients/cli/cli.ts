@@ -6,10 +6,12 @@ import { cluster } from './commands/cluster.ts'
 import { config } from './commands/config.ts'
 import { consume } from './commands/consume.ts'
 import { copy } from './commands/copy.ts'
+import { cron } from './commands/cron.ts'
 import { explain } from './commands/explain.ts'
 import { features } from './commands/features.ts'
 import { group } from './commands/group.ts'
 import { history } from './commands/history.ts'
+import { job } from './commands/job.ts'
 import { leader } from './commands/leader.ts'
 import { login } from './commands/login.ts'
 import { plan } from './commands/plan.ts'
@@ -27,6 +29,7 @@ import { topic } from './commands/topic.ts'
 import { transaction } from './commands/transaction.ts'
 import { user } from './commands/user.ts'
 import { wait } from './commands/wait.ts'
+import { orderOptions } from './option-order.ts'
 
 /** Entry point of this room: adds the commands that talk to a running cluster. They use only its REST API. */
 export function addClusterCommands(program: Command): void {
@@ -34,6 +37,8 @@ export function addClusterCommands(program: Command): void {
   produce(program)
   consume(program)
   queue(program)
+  job(program)
+  cron(program)
   schema(program)
   copy(program)
   broker(program)
@@ -58,4 +63,5 @@ export function addClusterCommands(program: Command): void {
   explain(program)
   plan(program)
   wait(program)
+  orderOptions(program)
 }

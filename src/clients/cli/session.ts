@@ -9,6 +9,7 @@ import { clusterClient } from './cluster-client.ts'
 import type { Credentials } from './login/credentials.ts'
 import { credentialsFor } from './login/credentials.ts'
 import { DEFAULT_BOOTSTRAP, savedLoginFor } from './login/login-file.ts'
+import { CONNECTION_OPTIONS, OWN_OPTIONS } from './option-order.ts'
 import { printJson, printText } from './output.ts'
 
 /** The storage nodes of `dmq up`. */
@@ -34,6 +35,7 @@ export type Session = {
 /** Adds the options that all cluster commands share. */
 export function clusterOptions(command: Command): Command {
   return tlsOptions(command)
+    .optionsGroup(CONNECTION_OPTIONS)
     .option(
       '-b, --bootstrap <urls>',
       'comma-separated URLs of metadata nodes (DMQ_BOOTSTRAP)',
@@ -50,11 +52,13 @@ export function clusterOptions(command: Command): Command {
       duration,
       10_000,
     )
+    .optionsGroup(OWN_OPTIONS)
     .option('--json', 'print JSON')
 }
 
 export function tlsOptions(command: Command): Command {
   return command
+    .optionsGroup(CONNECTION_OPTIONS)
     .option(
       '--ca-file <file>',
       'use TLS, and trust the CA certificates in this file (DMQ_CA_FILE)',
@@ -65,6 +69,7 @@ export function tlsOptions(command: Command): Command {
       'log in with the certificate of a user or a node in this folder (DMQ_TLS_DIR)',
       process.env.DMQ_TLS_DIR || undefined,
     )
+    .optionsGroup(OWN_OPTIONS)
 }
 
 /** Runs one command with a client, and closes it. `authorization` takes the place of any other login. */

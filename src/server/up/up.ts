@@ -321,7 +321,7 @@ function welcome(
     ...elsewhere(metadata, folder, secure),
     '  A job:',
     `     ${DMQ} queue create emails`,
-    `     ${DMQ} queue send emails --value '{"to":"ada@example.com"}'`,
+    `     ${DMQ} job send emails --value '{"to":"ada@example.com"}'`,
     `     ${DMQ} queue receive emails --wait 5s --accept`,
     '  A record:',
     `     ${DMQ} topic create orders --partitions 6 --replication-factor ${replicas}`,

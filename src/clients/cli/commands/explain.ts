@@ -10,6 +10,7 @@ import { CLUSTER_NAME } from '../../../shared/security/acl.ts'
 import { typedName, wholeNumber, withName } from '../arguments.ts'
 import { readAtController } from '../controller-read.ts'
 import { partitionName } from '../partition-name.ts'
+import { queueNamed } from '../queues/queue-name.ts'
 import { operationsIn } from '../security/rule-options.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 
@@ -29,7 +30,7 @@ export function explain(program: Command): void {
     .action(async (_options: object, command: Command) => {
       if (command.args.length > 0)
         command.error(
-          `error: ${JSON.stringify(command.args[0])} is not expected here. dmq explain takes nothing, or partition, broker, group or access; options come after that`,
+          `error: ${JSON.stringify(command.args[0])} is not expected here. dmq explain takes nothing, or partition, broker, group, queue or access; options come after that`,
         )
       await inSession(command, async session => {
         const view = await session.client.call(routes.explainCluster)
@@ -71,10 +72,11 @@ export function explain(program: Command): void {
 
   withName(clusterOptions(group.command('group').alias('queue')), '<group>')
     .description('why a consumer group or a queue is stuck or lagging')
-    .addHelpText('after', '\nExample:\n  dmq explain group billing')
+    .addHelpText('after', '\nExamples:\n  dmq explain group billing\n  dmq explain queue emails')
     .action(async (_name: string, _options: object, command: Command) => {
-      const groupId = typedName(command)
+      const typed = typedName(command)
       await inSession(command, async session => {
+        const groupId = group.args[0] === 'queue' ? await queueNamed(session.client, typed) : typed
         show(session, await session.client.call(routes.explainGroup, { params: { groupId } }))
       })
     })

@@ -4,7 +4,7 @@ import { printable } from '../../../shared/base/printable.ts'
 import type { LimitsBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { wholeNumber } from '../arguments.ts'
+import { typedName, wholeNumber } from '../arguments.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 
 type LimitFlags = Omit<LimitsBody, 'isPinned'> & { readonly pin?: true; readonly unpin?: true }
@@ -55,7 +55,8 @@ export function limitCommand(group: Command): void {
           : 'An application that calls createQueue with other limits sets those; --pin prevents that'
         print(
           answer,
-          () => `the limits of ${printable(groupId)} are ${isChanged ? 'set' : 'unchanged'}. ${lasting}`,
+          () =>
+            `the limits of ${printable(typedName(command))} are ${isChanged ? 'set' : 'unchanged'}. ${lasting}`,
         )
       }),
     )

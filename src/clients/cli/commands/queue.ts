@@ -6,37 +6,32 @@ import { printable } from '../../../shared/base/printable.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { duration, wholeNumber } from '../arguments.ts'
+import { duration, typedName, wholeNumber } from '../arguments.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
-import { jobCommands } from './queue-jobs.ts'
 import { limitCommand, limitOptions } from './queue-limits.ts'
-import { listJobs, purge, redrive } from './queue-many-jobs.ts'
-import { oneJobCommands } from './queue-one-job.ts'
-import { repeatCommands } from './queue-repeats.ts'
-import { scheduleCommands } from './queue-schedule.ts'
-import { trackedCommands } from './queue-tracked.ts'
+import { olderCommands } from './queue-older.ts'
+import { purge } from './queue-purge.ts'
+import { receiveCommand } from './queue-receive.ts'
+import { redrive } from './queue-redrive.ts'
 import { configEntry } from './topic.ts'
 
 export function queue(program: Command): void {
   const group = program
     .command('queue')
-    .description('job queues: create them, send jobs, and inspect, pause or redrive them')
+    .description('job queues: create, inspect, pause, redrive and purge them')
+    .addHelpText('after', '\ndmq job has the commands for jobs, and dmq cron those for repeating jobs.')
   create(group)
   look(group)
-  listJobs(group)
-  oneJobCommands(group)
-  jobCommands(group)
-  trackedCommands(group)
-  scheduleCommands(group)
-  repeatCommands(group)
   pause(group)
   limitCommand(group)
   redrive(group)
   purge(group)
+  receiveCommand(group)
   remove(group)
+  olderCommands(group)
 }
 
 type CreateFlags = Omit<CreateQueueBody, 'name'> & {
@@ -201,14 +196,14 @@ function pause(group: Command): void {
     ],
   ] as const)
     queueCommand(group, verb, description, 'emails').action(
-      onQueue(async ({ client, print }, groupId) => {
+      onQueue(async ({ client, print }, groupId, _flags, command) => {
         // With a key, a request that arrives after its own repeat does not undo a later command.
         const headers = { 'idempotency-key': randomUUID() }
         const { body: answer } = await client.exchange({
           ...requestOf(route, { params: { groupId } }),
           headers,
         })
-        print(answer, () => `queue ${printable(groupId)} is ${verb}d`)
+        print(answer, () => `queue ${printable(typedName(command))} is ${verb}d`)
       }),
     )
 }
@@ -225,12 +220,12 @@ function remove(group: Command): void {
     .option('--yes', 'do it')
     .action(
       onQueue<{ readonly keepTopics?: boolean; readonly yes?: boolean }>(
-        async ({ client, print }, groupId, { keepTopics, yes = false }) => {
+        async ({ client, print }, groupId, { keepTopics, yes = false }, command) => {
           const query = { keepTopics, validateOnly: !yes }
           const answer = await client.call(routes.deleteQueue, { params: { groupId }, query })
           const { deletedTopics: gone, keptTopics: kept } = answer
           const lines = [
-            `queue ${printable(groupId)} ${yes ? 'is' : 'would be'} deleted`,
+            `queue ${printable(typedName(command))} ${yes ? 'is' : 'would be'} deleted`,
             ...(gone.length === 0 ? [] : [`with all records of: ${gone.join(', ')}`]),
             ...(kept.length === 0 ? [] : [`topics that stay: ${kept.join(', ')}`]),
             ...(yes ? [] : ['', UNCHANGED]),

@@ -1,15 +1,16 @@
 import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
+import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
 import type { FoundJob, FoundJobs, Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { sheet, table } from '../table.ts'
-import { cell } from './queue-texts.ts'
+import { cell, ID_LENGTH } from './queue-texts.ts'
 
 const VALUE_LENGTH = 2_000
 
 const STATES: Readonly<Partial<Record<FoundJob['state'], string>>> = {
-  waiting: 'waiting in a retry delay',
+  waiting: 'retrying after a delay',
   blocked: 'blocked by earlier jobs with its key',
   dying: 'dead, and not in the dead-letter queue yet',
   done: 'done: it was accepted, removed or purged',
@@ -31,6 +32,8 @@ export function foundText({ jobs, searchedBackTo, isIdTaken, takenUntil }: Found
 function jobText(
   {
     id,
+    name,
+    sentAt,
     state,
     partition,
     offset,
@@ -47,10 +50,11 @@ function jobText(
 ): string {
   const rows: [string, string | number | null][] = [
     ['id', id],
-    ['name', status?.name ?? null],
+    ['name', name ?? status?.name ?? null],
     ['state', status?.state === 'completed' ? 'completed' : (STATES[state] ?? state)],
     ['priority', status?.priority || null],
     ['at', offset === null ? null : `${partition}:${offset}`],
+    ['sent', timeText(sentAt ?? null)],
     ['attempts', attempts],
     ['worker', worker],
     ['running for', runningSince === null ? null : durationText(Math.max(0, now - runningSince))],
@@ -71,6 +75,34 @@ function jobText(
   return sheet(rows.filter(([, text]) => text !== null))
 }
 
+/** A column that no job has a value for is left out. */
+export function foundJobsText(jobs: readonly FoundJob[]): string {
+  const columns = Object.entries(COLUMNS).filter(([, cellOf]) => jobs.some(job => cellOf(job) !== null))
+  return table(
+    columns.map(([head]) => head),
+    jobs.map(job => columns.map(([, cellOf]) => cellOf(job))),
+  )
+}
+
+const COLUMNS: Readonly<Record<string, (job: FoundJob) => string | number | null>> = {
+  // Who may not see an id can name the job by its position.
+  ID: ({ id, partition, offset }) =>
+    cell(id, ID_LENGTH) ?? (offset === null ? null : `${partition}:${offset}`),
+  NAME: ({ name }) => cell(name, 30),
+  STATE: phaseOf,
+  PRIORITY: ({ status }) => status?.priority || null,
+  ATTEMPTS: ({ attempts }) => attempts,
+  SENT: ({ sentAt }) => timeText(sentAt ?? null),
+  DUE: ({ dueAt }) => timeText(dueAt),
+  FINISHED: ({ status, diedAt }) => timeText(diedAt ?? status?.finishedAt ?? null),
+  WORKER: ({ worker }) => worker,
+  PROGRESS: ({ status }) => cell(status?.progress, 30),
+  KEY: ({ record }) => cell(record?.key, 30),
+  VALUE: ({ record }) => cell(record?.value),
+  RESULT: ({ status }) => cell(status?.result),
+  'LAST FAILURE': ({ reason }) => cell(reason, 200),
+}
+
 /** `lastOutcome` null: it has had no run, or the cluster does not tell. */
 export type ShownRepeat = RepeatView & { lastOutcome: Outcomes['jobs'][number]['outcome'] | null }
 
@@ -81,7 +113,7 @@ export function repeatsText(all: readonly ShownRepeat[]): string {
     all.map(one => [
       one.name,
       timingText(one),
-      one.isPaused ? 'paused' : timeText(one.nextRuns[0]!),
+      one.isPaused ? 'paused' : timeText(one.nextRuns[0] ?? null),
       timeText(one.lastRun?.dueAt ?? null),
       one.lastOutcome,
       one.skipped,

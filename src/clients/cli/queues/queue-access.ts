@@ -7,6 +7,7 @@ import { typedName, withName } from '../arguments.ts'
 import { withoutSchedule } from '../records/scheduled-lines.ts'
 import { StorageNodes } from '../records/storage-nodes.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
+import { queueNamed } from './queue-name.ts'
 
 /** A node waits for coordinators and leaders before it gives up. */
 export const ANSWER_MS = 40_000
@@ -18,7 +19,7 @@ export function queueCommand(
   description: string,
   ...examples: string[]
 ): Command {
-  const lines = examples.map(example => `\n  dmq queue ${name} ${example}`).join('')
+  const lines = examples.map(example => `\n  dmq ${group.name()} ${name} ${example}`).join('')
   return withName(clusterOptions(group.command(name)), '<queue>')
     .description(description)
     .addHelpText('after', `\nExample${examples.length > 1 ? 's' : ''}:${lines}`)
@@ -29,10 +30,15 @@ export function onQueue<Flags = object>(
   work: (session: Session, queue: string, flags: Flags, command: Command) => Promise<void>,
 ) {
   return function (this: Command): Promise<void> {
-    const queue = typedName(this)
-    return inSession(this, session => {
+    const typed = typedName(this)
+    return inSession(this, async session => {
       const client = session.client.with({ timeoutMs: Math.max(ANSWER_MS, session.timeoutMs) })
-      return work({ ...session, client }, queue, this.optsWithGlobals() as Flags, this)
+      return work(
+        { ...session, client },
+        await queueNamed(client, typed),
+        this.optsWithGlobals() as Flags,
+        this,
+      )
     })
   }
 }

@@ -2,21 +2,19 @@ import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { shellWord } from '../../../shared/base/shell-word.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
+import { PHASES, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import { phaseCountsOf } from '../../../shared/protocol/rest/queue-counts.ts'
 import type {
-  JobView,
-  LetterView,
   QueueRow,
   QueueView,
   ReasonCounts,
   Redriven,
 } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
-import { TRACKED_STATES } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { TrackedCounts } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { sheet, table } from '../table.ts'
 
 const CELL_LENGTH = 60
-const ID_LENGTH = 100
+export const ID_LENGTH = 100
 
 export const UNCHANGED = 'nothing was changed; the same command with --yes does it'
 
@@ -34,24 +32,27 @@ function age(ms: number): string | null {
   return ms === 0 ? null : `${Math.round(ms / 1_000)} s`
 }
 
-/** In BullMQ, a waiting job is ready to run. */
 export const STATES_MEAN =
-  'AVAILABLE jobs are ready to run. WAITING jobs are in a retry delay, or behind an earlier job with their key. SCHEDULED jobs are delayed.'
+  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones behind an earlier job with their key. Only tracked jobs are COMPLETED.'
+
+/** A node of 0.6 tells no `displayName`. */
+function shownNameOf({ name, displayName = name }: QueueRow): string {
+  return displayName
+}
 
 export function queuesText(queues: readonly QueueRow[]): string {
   if (queues.length === 0) return 'there are no queues'
   return table(
-    ['QUEUE', 'STATE', 'AVAILABLE', 'RUNNING', 'WAITING', 'SCHEDULED', 'DEAD', 'OLDEST'],
-    queues.map(queue => [
-      queue.name,
-      stateOf(queue),
-      queue.available,
-      queue.running,
-      queue.waiting + queue.blocked,
-      queue.schedule?.count ?? null,
-      queue.dead === null ? null : queue.dead + queue.dying,
-      age(queue.oldestAvailableMs),
-    ]),
+    ['QUEUE', 'STATE', ...PHASES.map(phase => phase.toUpperCase()), 'OLDEST'],
+    queues.map(queue => {
+      const counts = phaseCountsOf(queue)
+      return [
+        shownNameOf(queue),
+        stateOf(queue),
+        ...PHASES.map(phase => counts[phase]),
+        age(queue.oldestAvailableMs),
+      ]
+    }),
   )
 }
 
@@ -61,24 +62,20 @@ function stateOf({ isPaused, isComplete, limitedBy }: QueueRow): string {
   return limitedBy == null ? 'active' : limitedBy === 'hold' ? 'held' : 'limited'
 }
 
-export function trackedCountsText(counts: TrackedCounts): string {
-  return TRACKED_STATES.map(state => `${counts[state]} ${state}`).join(', ')
-}
-
 export function queueText(queue: QueueView): string {
-  const { schedule, letterTopic, workers, partitions } = queue
-  const next = schedule?.nextDueAt == null ? '' : `, the next at ${timeText(schedule.nextDueAt)}`
+  const { schedule, workers, partitions } = queue
   const head = sheet([
-    ['queue', queue.name],
+    ['queue', shownNameOf(queue)],
+    ...(queue.isBullmq
+      ? [['kind', `BullMQ; its topic and its share group are named ${queue.name}`] as const]
+      : []),
     ['state', queue.heldUntil ? `held by a handler until ${timeText(queue.heldUntil)}` : stateOf(queue)],
     ['unfinished', queue.lag],
-    ['scheduled', schedule && `${schedule.count ?? '?'} in ${schedule.topic}${next}`],
+    ...phaseRows(queue),
     ...(schedule?.repeating
       ? [['repeating', `${schedule.repeating}, the next at ${timeText(schedule.nextRunAt ?? null)}`] as const]
       : []),
     ...(schedule?.takenIds ? [['taken ids', schedule.takenIds] as const] : []),
-    ...(queue.tracked ? [['tracked', trackedCountsText(queue.tracked)] as const] : []),
-    ['dead', letterTopic && `${queue.dead ?? '?'} in ${letterTopic}`],
     ...(queue.deleted === 0
       ? []
       : [['lost', `${counted(queue.deleted, 'job')} deleted unfinished`] as const]),
@@ -86,7 +83,7 @@ export function queueText(queue: QueueView): string {
     ['coordinator', queue.coordinator],
   ])
   const jobs = table(
-    ['PARTITION', 'START', 'END', 'AVAILABLE', 'RUNNING', 'WAITING', 'BLOCKED', 'DYING', 'OLDEST'],
+    ['PARTITION', 'START', 'END', 'AVAILABLE', 'RUNNING', 'RETRYING', 'BLOCKED', 'OLDEST'],
     partitions.map(one => [
       `${one.topic}-${one.partition}`,
       one.start,
@@ -95,7 +92,6 @@ export function queueText(queue: QueueView): string {
       one.running,
       one.waiting,
       one.blocked,
-      one.dying,
       age(one.oldestAvailableMs),
     ]),
   )
@@ -107,7 +103,20 @@ export function queueText(queue: QueueView): string {
   ].join('\n\n')
 }
 
-function settingsOf({ settings, tracked }: QueueView): [string, string | number][] {
+function phaseRows(queue: QueueView): [string, string][] {
+  const { schedule, letterTopic, dying, isBullmq } = queue
+  const counts = phaseCountsOf(queue)
+  const next = schedule?.nextDueAt == null ? '' : `, the next at ${timeText(schedule.nextDueAt)}`
+  const unwritten = dying === 0 ? '' : `, ${dying} of them not written there yet`
+  const remarks: Partial<Record<Phase, string>> = {
+    scheduled: schedule === null ? '' : ` in ${schedule.topic}${next}`,
+    // BullMQ's failed jobs have no dead letters.
+    dead: letterTopic === null || isBullmq ? '' : ` in ${letterTopic}${unwritten}`,
+  }
+  return PHASES.map(phase => [phase, `${counts[phase] ?? '?'}${remarks[phase] ?? ''}`])
+}
+
+function settingsOf({ settings, tracked, isBullmq }: QueueView): [string, string | number][] {
   if (settings === null) return []
   const {
     attempts,
@@ -139,47 +148,17 @@ function settingsOf({ settings, tracked }: QueueView): [string, string | number]
     fixed: `fixed, ${span(backoffMs)}`,
     exponential: `exponential, from ${span(backoffMs)} up to ${span(backoffMaxMs)}`,
   }
-  return [
+  const ofAttempts: [string, string | number][] = [
     ['attempts', attempts],
     ['lock', span(lockMs)],
     ['backoff', waits[backoff] ?? backoff],
+  ]
+  return [
+    // BullMQ has these for each job or worker.
+    ...(isBullmq ? [] : ofAttempts),
     ['order', order === 'key' ? 'by key' : order],
     ...limits.filter((row): row is [string, string | number] => row[1] != null),
   ]
-}
-
-export function jobsText(jobs: readonly JobView[]): string {
-  return table(
-    ['PARTITION', 'OFFSET', 'STATE', 'ATTEMPTS', 'WORKER', 'UNTIL', 'KEY', 'VALUE', 'LAST FAILURE', 'ID'],
-    jobs.map(job => [
-      `${job.topic}-${job.partition}`,
-      job.offset,
-      job.state,
-      job.deliveryCount,
-      job.worker,
-      job.until === null ? null : timeText(job.until),
-      cell(job.record?.key, 30),
-      cell(job.record?.value),
-      cell(job.failure, 200),
-      cell(job.id, ID_LENGTH),
-    ]),
-  )
-}
-
-export function lettersText(letters: readonly LetterView[]): string {
-  return table(
-    ['PARTITION', 'OFFSET', 'DIED', 'ATTEMPTS', 'KEY', 'VALUE', 'REASON', 'ID'],
-    letters.map(({ id, job, diedAt, deliveryCount, record, reason }) => [
-      `${job.topic}-${job.partition}`,
-      job.offset,
-      timeText(diedAt),
-      deliveryCount,
-      cell(record.key, 30),
-      cell(record.value),
-      cell(reason, 200),
-      cell(id, ID_LENGTH),
-    ]),
-  )
 }
 
 export function reasonsText({ count, reasons }: Omit<ReasonCounts, 'next'>): string {
@@ -192,20 +171,20 @@ export function reasonsText({ count, reasons }: Omit<ReasonCounts, 'next'>): str
   return count === 0 ? head : `${head}\n\n${table(['JOBS', 'LAST DIED', 'REASON'], rows)}`
 }
 
-export function redrivenText(
-  queue: string,
-  { reopened, appended, deleted, unusable, idTaken = 0 }: Redriven,
-): string {
+export function redrivenText(queue: string, redriven: Redriven): string {
+  const { reopened, appended } = redriven
+  const head = `${counted(reopened + appended, 'job')} redriven${appended === 0 ? '' : `, ${appended} of them as new records`}`
+  return [head, ...stayingDeadLines(queue, redriven)].join('\n')
+}
+
+export function stayingDeadLines(queue: string, { deleted, unusable, idTaken = 0 }: Redriven): string[] {
   const stay = (count: number): string => `${counted(count, 'job')} ${count === 1 ? 'stays' : 'stay'} dead`
   return [
-    `${counted(reopened + appended, 'job')} redriven${appended === 0 ? '' : `, ${appended} of them as new records`}`,
     deleted > 0 &&
       `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
     idTaken > 0 &&
       `${stay(idTaken)}: a unique job with the same id is unfinished. To run such a job too, redrive again when that is finished`,
     unusable > 0 &&
-      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes. To drop them: dmq queue purge ${shellWord(queue)} --dead`,
-  ]
-    .filter(Boolean)
-    .join('\n')
+      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes. To drop them: dmq queue purge ${shellWord(queue)} --state dead`,
+  ].filter(line => line !== false)
 }

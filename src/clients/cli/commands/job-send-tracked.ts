@@ -33,7 +33,7 @@ export function trackOptions(command: Command): Command {
       '--track',
       'with --value: give the job a status, with its progress and result; the next three imply it',
     )
-    .option('--job-name <name>', 'says what kind of job it is', wholeText)
+    .option('--name, --job-name <name>', 'says what kind of job it is', wholeText)
     .option('--priority <n>', '1 is the most urgent; jobs without a priority go first', wholeNumber)
     .option('--attempts <n>', "maximum attempts of this job, in the place of the queue's", wholeNumber)
 }
@@ -75,6 +75,6 @@ export async function sendTracked(session: Session, command: Command, groupId: s
   session.print({ written: isDuplicate ? 0 : 1, id, isDuplicate }, () =>
     isDuplicate
       ? `nothing was sent: the id ${printable(id)} is taken`
-      : `1 job sent to ${groupId}, with the id ${printable(id)}`,
+      : `1 job sent to ${printable(command.args[0]!)}, with the id ${printable(id)}`,
   )
 }

@@ -32,10 +32,25 @@ type RepeatFlags = {
   readonly overlap?: 'skip' | 'allow'
 }
 
-export function repeatCommands(group: Command): void {
+type Verb = 'set' | 'list' | 'run' | 'pause' | 'resume' | 'delete'
+
+export function cron(program: Command): void {
+  const group = program.command('cron').description('repeating jobs: set, list, run, pause and delete them')
+  cronCommands(group, verb => verb)
+}
+
+export function cronCommands(group: Command, nameOf: (verb: Verb) => string): void {
+  setCommand(group, nameOf('set'))
+  listCommand(group, nameOf('list'))
+  runCommand(group, nameOf('run'))
+  pauseCommands(group, nameOf)
+  deleteCommand(group, nameOf('delete'))
+}
+
+function setCommand(group: Command, word: string): void {
   queueCommand(
     group,
-    'repeat',
+    word,
     'define a repeating job (a cron job), or change it',
     `reports daily --cron '30 2 * * *' --zone Europe/Berlin --value '{"kind":"sales"}'`,
     'reports poll --every 5m',
@@ -75,16 +90,18 @@ export function repeatCommands(group: Command): void {
             client.call(routes.defineRepeat, { params: { topic }, body: { ...body, version } }),
           )
         })
-        const head = `the repeating job ${printable(name!)} is ${defined.isChanged ? 'defined' : 'unchanged'}. ${defined.isPaused ? 'It is paused. After dmq queue resume-repeating, its' : 'Its'} next runs:`
+        const head = `the repeating job ${printable(name!)} is ${defined.isChanged ? 'defined' : 'unchanged'}. ${defined.isPaused ? 'It is paused. After dmq cron resume, its' : 'Its'} next runs:`
         session.print(defined, () =>
           [head, ...defined.nextRuns.map(time => `  ${timeText(time)}`)].join('\n'),
         )
       }),
     )
+}
 
+function listCommand(group: Command, word: string): void {
   queueCommand(
     group,
-    'repeats',
+    word,
     'list the repeating jobs, with their next and skipped runs, and how the last one has ended',
     'reports',
   ).action(
@@ -104,8 +121,10 @@ export function repeatCommands(group: Command): void {
       session.print(shown, () => repeatsText(shown))
     }),
   )
+}
 
-  queueCommand(group, 'run-now', 'run a repeating job now, beside its usual times', 'reports daily')
+function runCommand(group: Command, word: string): void {
+  queueCommand(group, word, 'run a repeating job now, beside its usual times', 'reports daily')
     .argument('<name>')
     .action(
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
@@ -117,13 +136,10 @@ export function repeatCommands(group: Command): void {
         session.print({ due: name }, () => `a run of ${printable(name!)} is due now`)
       }),
     )
+}
 
-  queueCommand(
-    group,
-    'stop-repeating',
-    'delete a repeating job; its runs that are in the queue stay',
-    'reports daily',
-  )
+function deleteCommand(group: Command, word: string): void {
+  queueCommand(group, word, 'delete a repeating job; its runs that are in the queue stay', 'reports daily')
     .argument('<name>')
     .action(
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
@@ -144,7 +160,9 @@ export function repeatCommands(group: Command): void {
         session.print({ stopped: name }, () => `${printable(name!)} repeats no more`)
       }),
     )
+}
 
+function pauseCommands(group: Command, nameOf: (verb: Verb) => string): void {
   for (const [verb, route, description] of [
     [
       'pause',
@@ -153,7 +171,7 @@ export function repeatCommands(group: Command): void {
     ],
     ['resume', routes.resumeRepeat, 'let a paused repeating job run again, from its next time on'],
   ] as const)
-    queueCommand(group, `${verb}-repeating`, description, 'reports daily')
+    queueCommand(group, nameOf(verb), description, 'reports daily')
       .argument('<name>')
       .action(
         onQueue(async (session, queue, _flags, { args: [, name] }) => {

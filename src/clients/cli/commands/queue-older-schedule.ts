@@ -1,8 +1,9 @@
+// The commands of release 0.6 for the schedule of a queue.
+
 import type { Command } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
-import { moveJob } from '../../../shared/protocol/rest/move-job.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import type { ScheduleView } from '../../../shared/protocol/rest/routes.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -10,11 +11,10 @@ import { wholeNumber } from '../arguments.ts'
 import { inSchedule, onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
 import { cell } from '../queues/queue-texts.ts'
 import { RecordSender } from '../records/record-sender.ts'
-import { type ScheduleFlags, timeOptions } from '../records/scheduled-lines.ts'
 import type { Session } from '../session.ts'
 import { table } from '../table.ts'
 
-export function scheduleCommands(group: Command): void {
+export function olderScheduleCommands(group: Command): void {
   queueCommand(
     group,
     'scheduled',
@@ -47,23 +47,6 @@ export function scheduleCommands(group: Command): void {
         })
         if (waited === false) throw unknownJob(queue, id!)
         session.print({ cancelled: id }, () => `no job with the id ${printable(id!)} is scheduled any more`)
-      }),
-    )
-
-  timeOptions(
-    queueCommand(group, 'reschedule', 'change the time of a delayed job', 'emails remind-ada --delay 1h'),
-  )
-    .argument('<id>')
-    .action(
-      onQueue<ScheduleFlags>(async (session, queue, { at, delay }, command) => {
-        if ((at ?? delay) === undefined) command.error('error: --delay or --at says when the job is due')
-        const client = await storageClient(session)
-        const deliverAt = at === undefined ? undefined : new Date(at).toISOString()
-        const body = { id: command.args[1]!, deliverAt, delayMs: delay }
-        const answer = await inSchedule(session, queue, topic =>
-          moveJob(request => client.exchange(request), topic, body),
-        )
-        session.print(answer, () => `job ${printable(body.id)} is due at ${timeText(answer.dueAt)}`)
       }),
     )
 }

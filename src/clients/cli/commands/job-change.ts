@@ -1,0 +1,133 @@
+// Retries and removes one job, or all that match.
+
+import type { Command } from 'commander'
+import { counted } from '../../../shared/base/counted.ts'
+import { printable } from '../../../shared/base/printable.ts'
+import {
+  PHASES_OF,
+  type Phase,
+  phaseOf,
+  STATE_FILTERS,
+  type StateFilter,
+} from '../../../shared/protocol/rest/job-phases.ts'
+import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { DeadFilter } from '../../../shared/protocol/rest/queue-schemas.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { type Action, changeMatches, countMatches, type Matches } from '../queues/change-matches.ts'
+import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
+import { onQueue } from '../queues/queue-access.ts'
+import { stayingDeadLines, UNCHANGED } from '../queues/queue-texts.ts'
+import type { Session } from '../session.ts'
+import { jobCommand, whichOf } from './job-show.ts'
+
+type Flags = DeadFilter & { readonly state?: StateFilter; readonly dryRun?: boolean; readonly yes?: boolean }
+
+/**
+ * The phases that each action takes, in the order in which it does. A job that moves meanwhile goes to a later one: the removal of a
+ * retrying job makes the blocked ones with its key available. A dead job that is retried would be in time for a second retry.
+ */
+const ORDER: Readonly<Record<Action, readonly Phase[]>> = {
+  retry: ['scheduled', 'retrying', 'dead'],
+  remove: ['scheduled', 'blocked', 'retrying', 'available', 'running', 'completed', 'dead'],
+}
+
+export function retryCommand(group: Command): void {
+  const description = 'run a job now that is dead, retrying or scheduled; or all such jobs that match'
+  const examples = ['emails --state retrying', "emails --state dead --reason 'timed out' --dry-run"]
+  matchOptions(jobCommand(group, 'retry', description, '[job]', ...examples))
+    .option('--dry-run', 'count the jobs that match, and change nothing')
+    .action(
+      onQueue<Flags>((session, groupId, flags, command) => change('retry', session, groupId, flags, command)),
+    )
+}
+
+export function removeCommand(group: Command): void {
+  const description = 'delete a job, whatever its state; or all jobs that match, with --yes'
+  matchOptions(
+    jobCommand(group, 'remove', description, '[job]', 'emails --state scheduled --name reminder --yes'),
+  )
+    .option('--yes', 'remove the jobs that match; without it they are only counted')
+    .action(
+      onQueue<Flags>((session, groupId, flags, command) =>
+        change('remove', session, groupId, flags, command),
+      ),
+    )
+}
+
+function matchOptions(command: Command): Command {
+  const option = stateOption(`in the place of a job: all jobs in this state; ${STATE_WORDS}`, STATE_FILTERS)
+  return filterOptions(command.addOption(option), 'jobs')
+}
+
+async function change(
+  action: Action,
+  session: Session,
+  groupId: string,
+  flags: Flags,
+  command: Command,
+): Promise<void> {
+  const { state, dryRun, yes } = flags
+  const filter = filterIn(flags)
+  const isOfMany = (state ?? filter) !== undefined
+  if (isOfMany === (command.args[1] !== undefined))
+    command.error(
+      'error: give either one job, or --state, --name, --search, --reason or --where for all that match',
+    )
+  if (!isOfMany && dryRun)
+    command.error('error: --dry-run counts the jobs that match. For one job, dmq job show tells its state')
+  if (!isOfMany) return changeOne(action, session, groupId, command)
+  const meant: readonly Phase[] = PHASES_OF[state ?? 'all']
+  const phases = ORDER[action].filter(phase => meant.includes(phase))
+  if (phases.length === 0)
+    command.error(`error: only scheduled, retrying and dead jobs can be retried; the state is ${state}`)
+  await changeMany(session, { groupId, action, phases, filter }, action === 'retry' ? !dryRun : yes === true)
+}
+
+async function changeMany(session: Session, matches: Matches, isMeant: boolean): Promise<void> {
+  const { action, groupId } = matches
+  const done = await (isMeant ? changeMatches : countMatches)(session, matches)
+  const { changed, spared, redriven } = done
+  const lines = [
+    `${counted(changed, 'job')} ${isMeant ? '' : 'would be '}${action === 'retry' ? 'retried' : 'removed'}`,
+    ...(spared === 0
+      ? []
+      : [
+          `not removed: ${counted(spared, 'next job')} of job schedulers. dmq cron delete removes a scheduler`,
+        ]),
+    ...(redriven === undefined ? [] : stayingDeadLines(groupId, redriven)),
+    ...(isMeant
+      ? []
+      : ['', action === 'retry' ? 'nothing was changed; without --dry-run they are retried' : UNCHANGED]),
+  ]
+  const staysDead =
+    redriven === undefined ? 0 : redriven.deleted + redriven.unusable + (redriven.idTaken ?? 0)
+  session.print({ changed, spared, staysDead, isDone: isMeant }, () => lines.join('\n'))
+}
+
+async function changeOne(
+  action: Action,
+  { client, print }: Session,
+  groupId: string,
+  command: Command,
+): Promise<void> {
+  const [route, textOf] =
+    action === 'retry' ? [routes.retryJob, retriedText] : [routes.removeJob, removedText]
+  const changed = await client.call(route, { params: { groupId }, body: whichOf(command) })
+  const { job, isChanged } = changed
+  const what = isChanged ? textOf(job) : `is ${phaseOf(job)}, so there is nothing to ${action}`
+  print(changed, () => `job ${printable(command.args[1]!)} ${what}`)
+}
+
+function retriedText({ state }: FoundJob): string {
+  if (state === 'dead') return 'was dead, and is available again with all its attempts'
+  return state === 'scheduled'
+    ? 'was scheduled, and is due now'
+    : 'was in a retry delay, and is available now'
+}
+
+function removedText(job: FoundJob): string {
+  if (job.state === 'done') return 'had completed, and is removed with its result'
+  return job.state === 'running'
+    ? 'is removed. It is running: its signal aborts at the next renewal of its lock, and it gets no further attempt'
+    : `was ${phaseOf(job)}, and is removed`
+}

@@ -1,0 +1,84 @@
+import type { Command } from 'commander'
+import { printable } from '../../../shared/base/printable.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { eventText } from '../queues/event-text.ts'
+import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
+import type { Session } from '../session.ts'
+
+/** How long one request waits for events. */
+export const WAIT_MS = 5_000
+
+export function logCommand(group: Command): void {
+  queueCommand(group, 'log', 'print the lines that a tracked job has logged', 'reports may')
+    .argument('<id>')
+    .action(
+      onQueue(async (session, queue, _flags, { args: [, id] }) => {
+        const { log } = await statusOf(session, queue, id!, true)
+        session.print(log, () => log!.map(line => printable(line)).join('\n'))
+      }),
+    )
+}
+
+export function eventsCommand(group: Command): void {
+  queueCommand(
+    group,
+    'events',
+    'follow what happens to the tracked jobs of a queue',
+    'reports',
+    'reports --after 0 --no-follow',
+  )
+    .option('--after <cursor>', 'begin behind this event; 0: with all that are kept (default: from now on)')
+    .option('--no-follow', 'end when all events so far are printed')
+    .action(onQueue<{ readonly after?: string; readonly follow: boolean }>(followEvents))
+}
+
+export async function statusOf(
+  { client }: Session,
+  groupId: string,
+  id: string,
+  withLog = false,
+): Promise<{ readonly status: JobStatus; readonly log: string[] | undefined }> {
+  const { jobs, log } = await client.call(routes.readTrackedJobs, {
+    params: { groupId },
+    body: { ids: [id], ...(withLog && { log: { id } }) },
+  })
+  if (jobs[0] == null)
+    throw new RequestFailed(
+      'UNKNOWN_JOB',
+      `the queue ${groupId} has no tracked job ${JSON.stringify(id)}: it was sent without tracking, or is no longer kept`,
+    )
+  // An operator gets statuses without what is in them.
+  if (withLog && log === undefined)
+    throw new RequestFailed(
+      'TOPIC_AUTHORIZATION_FAILED',
+      `to read logs needs READ on the topic ${scheduleNameOf(groupId)}, which --manage ${groupId} grants`,
+    )
+  return { status: jobs[0], log }
+}
+
+async function followEvents(
+  session: Session,
+  groupId: string,
+  flags: { readonly after?: string; readonly follow: boolean },
+): Promise<void> {
+  let storage = await storageClient(session, WAIT_MS)
+  for (let { after } = flags, count = 1; flags.follow || count > 0; ) {
+    const ask = () =>
+      storage.call(routes.readJobEvents, {
+        params: { groupId },
+        body: { after, waitMs: flags.follow ? WAIT_MS : 0 },
+      })
+    const { events, next, hasGap } = await ask().catch(async error => {
+      if (!(error instanceof RequestFailed && error.mayRetry)) throw error
+      storage = await storageClient(session, WAIT_MS)
+      return ask()
+    })
+    if (hasGap) session.note('EVENTS_MISSED', 'events before the next one are no longer kept')
+    for (const event of events) session.printLine(event, () => eventText(event))
+    after = next
+    count = events.length
+  }
+}

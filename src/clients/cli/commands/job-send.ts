@@ -1,0 +1,83 @@
+import { randomUUID } from 'node:crypto'
+import type { Command } from 'commander'
+import { printable } from '../../../shared/base/printable.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { inSchedule, storageClient, withTopic } from '../queues/queue-access.ts'
+import { queueNamed } from '../queues/queue-name.ts'
+import { type Header, isJson } from '../records/line-records.ts'
+import type { ScheduleFlags } from '../records/scheduled-lines.ts'
+import type { SchemaFlags } from '../schemas/encoding-lines.ts'
+import type { Session } from '../session.ts'
+import { inSession } from '../session.ts'
+import { isTracked, sendTracked, trackOptions } from './job-send-tracked.ts'
+import { recordOptions, writeRecords } from './produce.ts'
+
+const SEND_EXAMPLES = `
+Each line is one job, as JSON. Blank lines are skipped, and sending stops at a line that is not valid JSON.
+
+Examples:
+  dmq job send emails --value '{"to":"ada@example.com"}'
+  dmq job send emails --value '{"to":"ada@example.com"}' --delay 3d --id remind-ada
+  dmq job send emails --value '{"order":17}' --id receipt-17 --unique 24h
+  dmq job send reports --value '{"month":5}' --priority 1 --job-name monthly
+  cat jobs.ndjson | dmq job send emails`
+
+export function sendCommand(group: Command): void {
+  trackOptions(recordOptions(group.command('send <queue>')))
+    .description('send jobs: the lines of the standard input, or one value')
+    .option('--text', 'jobs may be any text or bytes, and a blank line is one too')
+    .option(
+      '--unique <time|untilDone>',
+      'with --id and --value: send nothing if the id is taken, and take it for this long',
+    )
+    .addHelpText('after', SEND_EXAMPLES)
+    .action((typed: string, { unique }: { readonly unique?: string }, command: Command) =>
+      inSession(command, async session => {
+        const queue = await queueNamed(session.client, typed)
+        if (isTracked(command)) return sendTracked(session, command, queue)
+        if (unique !== undefined) return sendUnique(session, command, queue, unique)
+        return withTopic(session, queue, topic => writeRecords(session, command, topic, 'job'))
+      }),
+    )
+}
+
+type UniqueFlags = ScheduleFlags &
+  SchemaFlags & { readonly value?: string; readonly key?: string; readonly header: readonly Header[] }
+
+async function sendUnique(session: Session, command: Command, queue: string, unique: string): Promise<void> {
+  const {
+    id,
+    value,
+    key,
+    header: headers,
+    delay: delayMs,
+    at: deliverAt,
+    schema,
+    keySchema,
+  } = command.opts<UniqueFlags>()
+  if (id === undefined || value === undefined || (schema ?? keySchema) !== undefined)
+    return command.error(
+      'error: --unique sends one job, as it is given: it needs --id and --value, and takes no schema',
+    )
+  if (!isJson(value))
+    session.note('DOUBTFUL_LINE', 'the value is not valid JSON, and workers of dmq-queue reject it')
+  const client = await storageClient(session)
+  const jobs = [{ id, value, key, headers, unique, delayMs, deliverAt, sendId: randomUUID() }]
+  const {
+    results: [result],
+  } = await inSchedule(session, queue, topic =>
+    client.call(routes.sendUniqueJobs, {
+      params: { topic },
+      body: { jobs, queue: topic === scheduleNameOf(queue) ? undefined : queue },
+    }),
+  )
+  if ('error' in result!) throw new RequestFailed(result.error.code, result.error.message)
+  const { isDuplicate } = result!
+  session.print({ written: isDuplicate ? 0 : 1, id, isDuplicate }, () =>
+    isDuplicate
+      ? `nothing was sent: the id ${printable(id)} is taken`
+      : `1 job sent to ${queue}, with the id ${printable(id)}`,
+  )
+}

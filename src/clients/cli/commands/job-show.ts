@@ -1,0 +1,66 @@
+import type { Command } from 'commander'
+import { timeText } from '../../../shared/base/time-text.ts'
+import type { FoundJobs, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { typedName } from '../arguments.ts'
+import { foundText } from '../queues/job-texts.ts'
+import { onQueue, queueCommand } from '../queues/queue-access.ts'
+import type { Session } from '../session.ts'
+
+/** Adds a command about one job. {@link whichOf} returns that. */
+export function jobCommand(
+  group: Command,
+  name: string,
+  description: string,
+  argument: '<job>' | '[job]',
+  ...examples: string[]
+): Command {
+  return queueCommand(
+    group,
+    name,
+    description,
+    'emails 5172395a-2c3e-4c0e-9f0b-7d1c3a8e4b52',
+    'emails 0:250',
+    ...examples,
+  )
+    .argument(argument, 'its id, or its partition and offset such as 0:250')
+    .option('--id', 'it is an id, though it looks like a partition and an offset')
+}
+
+export function whichOf(command: Command): WhichJob {
+  const job = command.args[1]!
+  const [, partition, offset] = /^(\d{1,7}):(\d{1,15})$/.exec(job) ?? []
+  return offset === undefined || command.opts().id === true
+    ? { id: job }
+    : { partition: Number(partition), offset: Number(offset) }
+}
+
+export function showCommand(group: Command, name: string): void {
+  jobCommand(group, name, 'find a job, and show its state, attempts, failures and result', '<job>').action(
+    onQueue(async (session, groupId, _flags, command) => {
+      const found = await findJobs(session, groupId, whichOf(command), command)
+      session.print(found, () => foundText(found, Date.now()))
+    }),
+  )
+}
+
+/** Throws if there is none. */
+export async function findJobs(
+  { client }: Session,
+  groupId: string,
+  query: WhichJob,
+  command: Command,
+): Promise<FoundJobs> {
+  const found = await client.call(routes.findJob, { params: { groupId }, query })
+  if (found.jobs.length > 0) return found
+  const how =
+    found.searchedBackTo === null
+      ? ''
+      : ` since ${timeText(found.searchedBackTo)}. Older records were not searched`
+  const taken = found.isIdTaken ? '. A unique job has taken that id, and its record is gone' : ''
+  throw new RequestFailed(
+    found.mayHaveMissed ? 'SEARCH_INCOMPLETE' : 'UNKNOWN_JOB',
+    `the queue ${typedName(command)} has no job ${JSON.stringify(command.args[1])}${how}${taken}`,
+  )
+}

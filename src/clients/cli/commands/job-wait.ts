@@ -1,0 +1,114 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import { printable } from '../../../shared/base/printable.ts'
+import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
+import type { WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { duration } from '../arguments.ts'
+import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
+import type { Session } from '../session.ts'
+import { statusOf, WAIT_MS } from './job-reports.ts'
+import { findJobs, jobCommand, whichOf } from './job-show.ts'
+
+/** A job that is not tracked has no events. */
+const POLL_MS = 500
+
+type WaitFlags = { readonly wait?: number }
+
+export function waitCommand(group: Command): void {
+  jobCommand(
+    group,
+    'wait',
+    'wait until a job has finished, and print its result; fails if the job is dead',
+    '<job>',
+    'reports may --wait 10m',
+  )
+    .option(
+      '--wait <duration>',
+      'fail if the job is unfinished after this time (default: no limit)',
+      duration,
+    )
+    .action(
+      onQueue<WaitFlags>((session, groupId, { wait = Number.POSITIVE_INFINITY }, command) =>
+        waitForJob(session, groupId, command, Date.now() + wait),
+      ),
+    )
+}
+
+async function waitForJob(session: Session, groupId: string, command: Command, end: number): Promise<void> {
+  let watch: Watch | undefined
+  for (let which: WhichJob = whichOf(command); ; ) {
+    const job = (await findJobs(session, groupId, which, command)).jobs[0]!
+    const { status, partition, offset } = job
+    const phase = phaseOf(job)
+    if (status !== undefined && watch === undefined) {
+      // The job may have ended before its events are followed, so it is looked up once more.
+      watch = await watchEvents(session, groupId)
+      which = { id: status.id }
+      continue
+    }
+    if (phase === 'done')
+      return session.print(
+        job,
+        () => 'the job is done. It is not tracked, so it may have been removed, and has no result',
+      )
+    if (phase === 'completed') return session.print(job, () => resultText(status!.result))
+    if (phase === 'dead') throw failed(job.reason)
+    if (Date.now() >= end)
+      throw new RequestFailed('JOB_UNFINISHED', `the job is ${phase}. A longer --wait waits for it`)
+    // A lookup by position needs no search.
+    if (status === undefined && offset !== null) which = { partition: partition!, offset }
+    await (status === undefined ? sleep(Math.min(POLL_MS, end - Date.now())) : watch!(status.id, end))
+  }
+}
+
+/** It prints the status, and does not wait unless it is told to. */
+export function olderResultCommand(group: Command): void {
+  queueCommand(
+    group,
+    'result',
+    'print the result of a tracked job; fails if the job has failed or is unfinished',
+    'reports may --wait 10m',
+  )
+    .argument('<id>')
+    .option('--wait <duration>', 'how long to wait for the job to finish', duration, 0)
+    .action(
+      onQueue<Required<WaitFlags>>(async (session, groupId, { wait }, { args: [, id] }) => {
+        const end = Date.now() + wait
+        for (const watch = await watchEvents(session, groupId); ; await watch(id!, end)) {
+          const { status } = await statusOf(session, groupId, id!)
+          if (status.state === 'completed') return session.print(status, () => resultText(status.result))
+          if (status.state === 'failed') throw failed(status.failures.at(-1)?.reason)
+          if (Date.now() >= end)
+            throw new RequestFailed('JOB_UNFINISHED', `the job is ${status.state}. --wait waits for it`)
+        }
+      }),
+    )
+}
+
+function resultText(result: string | null): string {
+  return printable(result ?? 'the job has completed without a result')
+}
+
+function failed(reason: string | null | undefined): RequestFailed {
+  return new RequestFailed('JOB_FAILED', `the job has failed${reason == null ? '' : `: ${reason}`}`)
+}
+
+/** Resolves at the next event of a job, or after some seconds: a purge has no events. */
+type Watch = (id: string, end: number) => Promise<void>
+
+async function watchEvents(session: Session, groupId: string): Promise<Watch> {
+  const storage = await storageClient(session, WAIT_MS)
+  // Only those who may read results may read events.
+  let { next: after } = await storage.call(routes.readJobEvents, { params: { groupId }, body: {} })
+  return async (id, end) => {
+    const recheckAt = Math.min(end, Date.now() + WAIT_MS)
+    for (let isMeant = false; !isMeant && Date.now() < recheckAt; ) {
+      const body = { after, waitMs: Math.max(0, recheckAt - Date.now()) }
+      const { events, next } = await storage.call(routes.readJobEvents, { params: { groupId }, body })
+      isMeant = events.some(event => event.id === id)
+      after = next
+    }
+  }
+}

@@ -1,0 +1,28 @@
+// The options that choose jobs.
+
+import { type Command, Option } from 'commander'
+import type { DeadFilter } from '../../../shared/protocol/rest/queue-schemas.ts'
+
+export const STATE_WORDS = 'delayed: scheduled and retrying; active: running; failed: dead'
+
+/** `jobs`: what the options choose from. */
+export function filterOptions(command: Command, jobs: 'jobs' | 'dead jobs'): Command {
+  return command
+    .option('--name, --job-name <name>', `only ${jobs} with this name`)
+    .option('--search <text>', `only ${jobs} with this text in their id, name, key, value, headers or reason`)
+    .option('--reason <text>', `only ${jobs} with this text in the reason of their last failure`)
+    .option('--where <condition>', `only ${jobs} whose value matches, such as 'customer = "c-7"'`)
+}
+
+/** Undefined: it takes all. */
+export function filterIn({ jobName, reason, search, where }: DeadFilter): DeadFilter | undefined {
+  const given = Object.entries({ jobName, reason, search, where }).filter(([, text]) => text !== undefined)
+  return given.length === 0 ? undefined : Object.fromEntries(given)
+}
+
+/** The older words are taken, and not shown. */
+export function stateOption(description: string, words: readonly string[], ...older: string[]): Option {
+  const option = new Option('--state <state>', description).choices(words)
+  const check = option.parseArg!
+  return option.argParser(word => (older.includes(word) ? word : check(word, word)))
+}

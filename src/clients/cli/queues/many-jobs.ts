@@ -1,0 +1,67 @@
+// Calls that take many requests, since one covers only some of a queue's jobs.
+
+import { counted } from '../../../shared/base/counted.ts'
+import type { StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
+import type { JobPage } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { countAllReasons, redriveAll } from '../../../shared/protocol/rest/queue-counts.ts'
+import type { DeadFilter, Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { Session } from '../session.ts'
+
+export type Search = DeadFilter & {
+  readonly state: StateFilter
+  readonly after?: string | undefined
+  readonly limit: number
+}
+
+/** A node ends its search after some seconds. Here a page is short only if it is the last. */
+export async function searchPage({ client }: Session, groupId: string, search: Search): Promise<JobPage> {
+  const all: JobPage = { jobs: [], next: search.after ?? null, isComplete: true }
+  do {
+    const query = { ...search, after: all.next ?? undefined, limit: search.limit - all.jobs.length }
+    const page = await client.call(routes.searchJobs, { params: { groupId }, query }).catch(needsNewerNodes)
+    all.jobs.push(...page.jobs)
+    all.next = page.next
+    all.isComplete &&= page.isComplete
+  } while (all.next !== null && all.jobs.length < search.limit)
+  return all
+}
+
+export function needsNewerNodes(error: unknown): never {
+  if (!(error instanceof RequestFailed && error.code === 'NOT_FOUND')) throw error
+  throw error.reworded({
+    message:
+      'to search jobs needs nodes of a release after 0.6: upgrade the cluster. Until then, dmq queue jobs lists jobs',
+  })
+}
+
+export function countDead(
+  { client }: Session,
+  groupId: string,
+  filter: DeadFilter | undefined,
+): ReturnType<typeof countAllReasons> {
+  return countAllReasons(before =>
+    client.call(routes.countReasons, { params: { groupId }, query: { ...filter, before } }),
+  )
+}
+
+export async function takeDead(
+  { client }: Session,
+  groupId: string,
+  body: {
+    readonly filter: DeadFilter | undefined
+    readonly append?: boolean | undefined
+    readonly drop?: true
+  },
+): Promise<Redriven> {
+  const sums = await redriveAll(next =>
+    client.call(routes.redriveQueue, { params: { groupId }, body: { ...body, next: next ?? undefined } }),
+  )
+  const { stalled, next: _, ...counts } = sums
+  if (stalled === null) return sums
+  const done = body.drop
+    ? `${counted(sums.dropped ?? 0, 'job')} dropped`
+    : `${counted(sums.reopened + sums.appended, 'job')} redriven`
+  throw new RequestFailed('OVERLOADED', `${done}, but ${stalled}. Run it again later`, counts)
+}
