@@ -74,7 +74,8 @@ export class Census {
 
   standingOf(offset: number): Standing {
     const standing = this.#alone(offset, this.#state.jobs.get(offset)!)
-    return standing !== 'running' && this.#blocked.has(offset) ? 'blocked' : standing
+    // A job in a backoff stays in that state behind another with its key, since a purge and a retry take it as that.
+    return standing === 'available' && this.#blocked.has(offset) ? 'blocked' : standing
   }
 
   /** Returns what keeps workers from the available jobs, if that is intended. Null: no limit does. */

@@ -133,7 +133,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   /** Only the queue knows of the other jobs with its key. */
   async #isBlocked({ state, partition, offset }: FoundJob): Promise<boolean> {
     const { runningPerKey } = shareRulesOf(this.#access.node.image.cluster, this.#topics.queue)
-    if (runningPerKey === 0 || offset === null || (state !== 'available' && state !== 'waiting')) return false
+    if (runningPerKey === 0 || offset === null || state !== 'available') return false
     return (await this.#others.topic.stateAt(partition!, offset)) === 'blocked'
   }
 

@@ -42,6 +42,11 @@ test('census: a running job heads its key, also before an earlier one that was r
   assert.deepEqual(standingsOf(jobs, 'key'), ['blocked', 'running', 'blocked'])
 })
 
+test('census: a job in a backoff is not blocked, also behind an earlier one with its key', () => {
+  const jobs: Partial<Job>[] = [{}, { deliveryCount: 1, dueAt: NOW + 1 }, {}]
+  assert.deepEqual(standingsOf(jobs, 'key'), ['available', 'waiting', 'blocked'])
+})
+
 test('census: dead and deleted jobs block no other', () => {
   assert.deepEqual(standingsOf([{}, { state: 'dead' }, {}, {}], 'key', 1), [
     'deleted',
