@@ -69,6 +69,7 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
     })
     claims.delete(id, claim)
     if (error === undefined) return at!
+    if (error.code === 'UNKNOWN_JOB' && claim !== undefined) await claims.giveBack(claim)
     throw error.code === 'UNKNOWN_JOB'
       ? missingJob(id, command)
       : state === 'active'
