@@ -310,7 +310,7 @@ test('a job that goes back to the queue waits behind more urgent ones, and first
   const givenBack = await next()
   await queue.add('more urgent', {}, { priority: 1 })
   await until('the more urgent job is the next in the topic', async () => {
-    const [first] = await library(name).jobs({ state: 'available' })
+    const [first] = (await asRoot('GET', `/queues/${name}/jobs?state=available`)).body.jobs
     return first?.id === '3'
   })
   await givenBack.moveToWait('token')

@@ -42,7 +42,7 @@ describe('dmq queue', () => {
     )
     await until(
       'it is listed',
-      async () => /mails +active +0 +0 +0 +0 +1 /.exec(await queue('list')) ?? undefined,
+      async () => /mails +active( +0){6} +1 /.exec(await queue('list')) ?? undefined,
     )
     assert.equal(await queue('redrive', 'mails'), '1 job redriven\n')
 

@@ -67,9 +67,11 @@ describe('one job', () => {
     assert.deepEqual(await queue.counts(), {
       available: 1,
       running: 1,
+      retrying: 1,
       waiting: 1,
       blocked: 0,
       scheduled: 1,
+      completed: 0,
       dead: 1,
       isComplete: true,
       isPaused: false,

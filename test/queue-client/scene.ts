@@ -6,6 +6,8 @@ import {
   type Connection,
   type ConnectOptions,
   connect,
+  type JobInfo,
+  type Queue,
   type QueueError,
 } from '../../src/clients/queue-library/index.ts'
 import {
@@ -143,6 +145,11 @@ export class Relay {
     this.#server.close()
     this.#server.closeAllConnections()
   }
+}
+
+/** Resolves with the available jobs that have a record. A tracked job may wait for its turn in the schedule. */
+export async function jobsInTopic<Value>(queue: Queue<Value>): Promise<JobInfo<Value>[]> {
+  return (await queue.jobs({ state: 'available' })).filter(({ offset }) => offset !== null)
 }
 
 export function failureOf(promise: Promise<unknown>): Promise<QueueError> {

@@ -11,7 +11,7 @@ import {
 } from '../../src/clients/queue-library/index.ts'
 import { TrackedCalls } from '../../src/clients/queue-library/tracked/tracked-calls.ts'
 import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
-import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
+import { failureOf, HOUR_MS, jobsInTopic, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
 let scene: Scene
 before(async () => {
@@ -82,8 +82,9 @@ test('jobs run by priority, those without one first; an urgent job passes a back
   assert.equal((await queue.counts()).available, priorities.length)
   await until(
     'no job in the topic is ahead of a more urgent one',
-    async () => (await queue.jobs({ state: 'available' })).length === 2,
+    async () => (await jobsInTopic(queue)).length === 2,
   )
+  assert.equal((await queue.jobs({ state: 'available' })).length, priorities.length)
   const sorted = priorities.map((priority, i) => [priority, i]).sort((a, b) => a[0]! - b[0]!)
   assert.deepEqual(
     (await queue.statuses({ state: 'prioritized' })).map(({ value }) => value),
@@ -95,7 +96,7 @@ test('jobs run by priority, those without one first; an urgent job passes a back
 test('jobs that are in the topic still run when their schedule is deleted', async () => {
   const queue = await newQueue()
   await queue.send('orphan')
-  await until('it is in the topic', async () => (await queue.jobs({ state: 'available' })).length === 1)
+  await until('it is in the topic', async () => (await jobsInTopic(queue)).length === 1)
   const deleted = await ask(
     'DELETE',
     `${scene.cluster.restUrl}/api/v1/metadata/topics/${queue.name}.scheduled`,
@@ -383,7 +384,7 @@ test('a worker with free slots finds as many prioritized jobs at its next reques
       })
     ).body.records
   assert.equal((await receive()).length, 1)
-  await until('40 are in the topic', async () => (await queue.jobs({ state: 'available' })).length === 40)
+  await until('40 are in the topic', async () => (await jobsInTopic(queue)).length === 40)
   assert.equal((await receive()).length, 40)
 })
 

@@ -92,10 +92,13 @@ test('a purge without a state takes all but the dead jobs; bad options name the 
   await fill(queue)
   assert.deepEqual([await queue.purge(), await statesIn(queue)], [4, ['dead']])
   assert.match(
-    (await failureOf(queue.purge({ state: 'running' as never }))).message,
-    /expected one of available, waiting/,
+    (await failureOf(queue.purge({ state: 'done' as never }))).message,
+    /expected one of scheduled, available, running, retrying/,
   )
-  assert.match((await failureOf(queue.jobs({} as never))).message, /jobs needs a state/)
+  assert.match(
+    (await failureOf(queue.jobs({ state: 'done' as never }))).message,
+    /expected one of scheduled, /,
+  )
 })
 
 test('a paused queue takes jobs, and hands them out when it is resumed', async () => {

@@ -17,7 +17,7 @@ import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses
 import { LeaderClient } from '../../src/storage-node/kafka-api/leader-client.ts'
 import { DEATHS_MAX } from '../../src/storage-node/queues/recent-deaths.ts'
 import { Application } from '../bullmq/application.ts'
-import { failureOf, HOUR_MS, PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
+import { failureOf, HOUR_MS, jobsInTopic, PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
 import { DeliveryScene } from './delivery-scene.ts'
 
 async function start(level?: number) {
@@ -45,10 +45,7 @@ async function start(level?: number) {
 
 const jobsOf = (...ids: string[]) => ids.map(id => ({ id, value: id }))
 const inTopic = (queue: Queue<any>, count: number) =>
-  until(
-    `${count} jobs are in the topic`,
-    async () => (await queue.jobs({ state: 'available' })).length === count,
-  )
+  until(`${count} jobs are in the topic`, async () => (await jobsInTopic(queue)).length === count)
 const positionOf = async (it: Awaited<ReturnType<typeof start>>, id: string) =>
   (await it.trackedOf('mails').read({ ids: [id] })).jobs[0]?.position
 const deadOf = async (queue: Queue<any>) =>

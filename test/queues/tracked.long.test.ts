@@ -15,7 +15,7 @@ import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
 import { TRACKED_PREFIX } from '../../src/shared/protocol/kafka/scheduled-record.ts'
 import { Application } from '../bullmq/application.ts'
-import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
+import { failureOf, HOUR_MS, jobsInTopic, PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
 import { DeliveryScene } from './delivery-scene.ts'
 import { QueueScene } from './queue-scene.ts'
 
@@ -104,7 +104,7 @@ test('a share consumer gets tracked jobs by priority, and no removed one; their 
   await queue.remove('removed')
   await until(
     'the most urgent job is in the topic',
-    async () => (await queue.jobs({ state: 'available' })).map(({ id }) => id).join() === 'first',
+    async () => (await jobsInTopic(queue)).map(({ id }) => id).join() === 'first',
   )
 
   const [got, stop] = [[] as string[], new AbortController()]
@@ -263,10 +263,10 @@ test('a removed job does not run, also if its partition can remember no more rem
   await using connection = connectTo(cluster)
   const queue = await connection.createQueue<string>('mails', { track: true })
   await queue.sendMany(['removed', 'kept'].map(id => ({ value: id, id })))
-  await until('both are in the topic', async () => (await queue.jobs({ state: 'available' })).length === 2)
+  await until('both are in the topic', async () => (await jobsInTopic(queue)).length === 2)
   t.mock.method(cluster.nodes.running[0]!.jobs.leaders, 'change', async () => ['tooMany'])
   await queue.remove('removed')
-  assert.equal((await queue.jobs({ state: 'available' })).length, 2)
+  assert.equal((await jobsInTopic(queue)).length, 2)
   const ran: string[] = []
   queue.work(({ value }) => void ran.push(value))
   await queue.result('kept')

@@ -1,0 +1,106 @@
+// `test/queue-client/one-view.long.test.ts` runs the commands on jobs of each kind in each state.
+
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import type { Command } from 'commander'
+import { runDmq } from '../../harness/cli.ts'
+import { InnerCluster } from '../../harness/inner-cluster.ts'
+import { createProgram } from '../../src/program.ts'
+
+let cluster: InnerCluster
+before(async () => {
+  cluster = await InnerCluster.start()
+})
+after(() => cluster?.[Symbol.asyncDispose]())
+
+const run = (line: string) => runDmq(cluster.url, '', [...line.split(' '), '--timeout', '120s'])
+async function dmq(line: string): Promise<string> {
+  const { code, out, err } = await run(line)
+  assert.equal(code, 0, err)
+  return out
+}
+
+const withInner = (command: Command): Command[] => [command, ...command.commands.flatMap(withInner)]
+
+test('help: dmq queue lists only what concerns a queue, and the connection comes last in every command', () => {
+  const commands = withInner(createProgram())
+  const listed = commands.find(one => one.name() === 'queue')!.helpInformation()
+  assert.equal(
+    listed
+      .split('Commands:')[1]!
+      .match(/(?<=^ {2})[a-z-]+/gm)!
+      .join(' '),
+    'create list describe pause resume limit redrive purge receive delete help',
+  )
+  for (const command of commands.filter(({ options }) =>
+    options.some(({ long }) => long === '--bootstrap'),
+  )) {
+    const [, connection] = command.helpInformation().split('Connection options:')
+    const flags = connection!.match(/(?<=^ {2}(-\w, )?)--[a-z-]+/gm)
+    assert.deepEqual(
+      flags,
+      ['--ca-file', '--tls-dir', '--bootstrap', '--services', '--timeout'],
+      command.name(),
+    )
+  }
+})
+
+test('a queue of BullMQ is found by its own name, unless a queue has that name', async () => {
+  await dmq('queue create mails_x2escheduled --track --attempts 100')
+  await dmq('job send mails.scheduled --value 1 --name welcome')
+  assert.match(await dmq('job list mails.scheduled'), / welcome +available /)
+  await dmq('explain queue mails.scheduled')
+
+  await dmq('queue create a-_x2db --track --attempts 100')
+  assert.match(await dmq('queue describe a--b'), /^queue +a--b\nkind +BullMQ/)
+  await cluster.write('POST', '/queues', { name: 'a--b' })
+  assert.match(await dmq('queue describe a--b'), /^queue +a--b\nstate /)
+  assert.match((await run('job list {none}')).err, /there is no queue "\{none\}"/)
+})
+
+test('job list has pages, and shows text as text', async () => {
+  await dmq('queue create pages')
+  for (const n of [1, 2]) await dmq(`job send pages --value ${n} --name a\x1b[2J --id job-${n} --delay ${n}h`)
+  const { out, err } = await run('job list pages -n 1')
+  assert.match(out, /\njob-1 +a\\u001b\[2J +scheduled .*\n$/)
+  assert.match(await dmq(`job list pages ${/--after \S+/.exec(err)![0]}`), /^ID.*\njob-2 .*\n$/)
+})
+
+test('job remove changes many jobs only with --yes, and takes either a job or a filter', async () => {
+  await dmq('queue create many')
+  await dmq('job send many --value 1')
+  await dmq('job send many --value 2 --delay 1h')
+  assert.match(await dmq('job remove many --state all'), /^2 jobs would be removed\n\nnothing was changed/)
+  for (const line of [
+    'job remove many --yes',
+    'job remove many 0:0 --state all',
+    'job retry many --state running',
+  ])
+    assert.equal((await run(line)).code, 2, line)
+  assert.equal(await dmq('job remove many --state all --yes'), '2 jobs removed\n')
+  assert.equal(await dmq('job list many'), 'none\n')
+})
+
+test('job wait ends with its job, whether that is tracked or not', async () => {
+  await dmq('queue create waits')
+  await dmq('job send waits --value 1')
+  await dmq('job send waits --value 2 --id report --track')
+  const waits = [run('job wait waits 0:0'), run('job wait waits report')]
+  await dmq('queue receive waits --wait 60s --accept')
+  await dmq('queue receive waits --wait 60s --reject late')
+  const [plain, tracked] = await Promise.all(waits)
+  assert.match(plain!.out, /^the job is done/)
+  assert.deepEqual([tracked!.code, tracked!.err], [1, 'dmq: JOB_FAILED: the job has failed: late\n'])
+})
+
+test('dmq cron sets, lists, runs, pauses, resumes and deletes a repeating job', async () => {
+  await dmq('queue create reports')
+  await dmq('cron set reports yearly --cron @yearly --value 7')
+  await dmq('cron pause reports yearly')
+  assert.match(await dmq('cron list reports'), /\nyearly .* paused /)
+  await dmq('cron resume reports yearly')
+  await dmq('cron run reports yearly')
+  assert.match(await dmq('queue receive reports --wait 60s'), / 7\n$/)
+  await dmq('cron delete reports yearly')
+  assert.equal(await dmq('cron list reports'), 'there are no repeating jobs\n')
+})

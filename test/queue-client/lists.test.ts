@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { after, afterEach, before, test } from 'node:test'
+import { until } from '../../harness/until.ts'
+import { type JobInfo, type Queue, type QueueError, Reject } from '../../src/clients/queue-library/index.ts'
+import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
+
+let scene: Scene
+before(async () => {
+  scene = await Scene.start()
+})
+afterEach(() => scene.clear())
+after(() => scene?.[Symbol.asyncDispose]())
+
+const newQueue = async (): Promise<Queue<number>> => scene.connect().queue(await scene.newQueue())
+const valuesOf = (jobs: readonly JobInfo<number>[]) => jobs.map(({ value }) => value)
+const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i)
+
+test('jobs(): a page is a plain array that names the next one, and an iteration goes through all', async () => {
+  const queue = await newQueue()
+  const later = (value: number) => ({ delay: `${value}h`, track: value % 2 === 0 })
+  await queue.sendMany(upTo(130).map(value => ({ value, ...(value >= 60 && later(value)) })))
+  const first = await queue.jobs()
+  const second = await queue.jobs({ after: first.next })
+  assert.deepEqual([first.length, valuesOf([...first, ...second]), second.next], [100, upTo(130), null])
+  assert.deepEqual(first, [...first])
+  assert.deepEqual(valuesOf(await Array.fromAsync(queue.jobs())), upTo(130))
+  assert.deepEqual(valuesOf(await Array.fromAsync(queue.jobs({ limit: 3 }))), upTo(3))
+})
+
+test('jobs(): a bad filter fails the page and the iteration', async () => {
+  const queue = await newQueue()
+  assert.match((await failureOf(queue.jobs({ limit: 0 }))).message, /limit is 0/)
+  assert.match(
+    (await failureOf(Array.fromAsync(queue.jobs({ after: 'x' })))).message,
+    /after is not the `next`/,
+  )
+})
+
+test('jobs(): a node without the search serves the lists of its release, and other lists fail with the cause', async () => {
+  const queue = await newQueue()
+  await queue.sendMany(upTo(3).map(value => ({ value })))
+  const worker = queue.work(() => Promise.reject(new Reject('no')), QUIETLY)
+  await scene.cluster.drained(queue.name, PATIENTLY)
+  await worker.stop()
+  await queue.sendMany([{ value: 3 }, { value: 4, delay: '1h' }])
+
+  const target = scene.cluster.urls[0]!
+  await using server = createServer((asked, reply) => {
+    const { method, headers, url } = asked
+    const path = url!.replace(/\/search(?=\?)/, '/unknown')
+    const passed = request(`${target}${path}`, { method, headers, agent: false }, answer =>
+      answer.pipe(reply.writeHead(answer.statusCode!, answer.headers)),
+    )
+    asked.pipe(passed)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const urls = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  await using connection = scene.connect({ urls, stream: false })
+  const older = connection.queue<number>(queue.name)
+
+  assert.deepEqual(valuesOf(await older.jobs({ state: 'available' })), [3])
+  assert.deepEqual((await older.jobs({ state: 'scheduled' }))[0]!.phase, 'scheduled')
+  assert.deepEqual(valuesOf(await Array.fromAsync(older.deadJobs({ reason: 'no' }))), [2, 1, 0])
+  const { next } = await older.jobs({ state: 'dead', limit: 2 })
+  assert.deepEqual(valuesOf(await queue.jobs({ state: 'dead', after: next })), [0])
+  assert.match((await failureOf(older.jobs({ state: 'all' }))).message, /needs nodes of a release after 0.6/)
+})
+
+test('progress of a plain job: fails if it is awaited, and else only tells onError, once', async () => {
+  const queue = await newQueue()
+  await queue.sendMany([{ value: 0 }, { value: 1 }])
+  const codes: string[] = []
+  queue.work(
+    async job => {
+      if (job.value === 1) return codes.push(`awaited ${(await failureOf(job.progress(1))).code}`)
+      void job.progress(50)
+      void job.log('half')
+      void job.update(2)
+      return null
+    },
+    { onError: (error, job) => codes.push(`${job!.value} ${(error as QueueError).code}`) },
+  )
+  await until('both have run', async () => codes.includes('awaited NOT_TRACKED'))
+  assert.deepEqual(codes, ['0 NOT_TRACKED', '1 NOT_TRACKED', 'awaited NOT_TRACKED'])
+})

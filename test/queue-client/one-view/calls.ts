@@ -1,0 +1,122 @@
+// The rows of the table for the calls of dmq-queue.
+
+import assert from 'node:assert/strict'
+import type { JobFilter } from '../../../src/clients/queue-library/index.ts'
+import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
+import { failureOf } from '../scene.ts'
+import { DELAY_MS, JOB_NAME, PROGRESS, REASON, RESULT } from './kinds.ts'
+import { becomes, type Cell, isGone, OTHER_WORDS, RETRIED, type Rows, VALUE } from './table.ts'
+
+const OLDER_STATES: Record<string, string> = { retrying: 'waiting', completed: 'done' }
+
+export function hasFailed({ phase }: Cell): boolean {
+  return phase === 'retrying' || phase === 'dead'
+}
+
+async function timesListed({ queue, id }: Cell, filter: JobFilter): Promise<number> {
+  return (await queue.jobs(filter)).filter(job => job.id === id).length
+}
+
+export const LOOKING_CALLS: Rows['looking'] = {
+  async 'job() tells its phase, and what tracking remembers'(cell) {
+    const { queue, id, kind, phase, shown } = cell
+    const job = (await queue.job(id))!
+    assert.deepEqual(
+      [job.id, job.phase, job.state, job.value, job.reason],
+      [id, shown, OLDER_STATES[phase] ?? phase, VALUE, hasFailed(cell) ? REASON : null],
+    )
+    const hasRun = hasFailed(cell) || phase === 'running' || phase === 'completed'
+    const remembered = [
+      JOB_NAME,
+      0,
+      hasRun ? PROGRESS : null,
+      phase === 'completed' ? RESULT : null,
+      hasFailed(cell) ? [REASON] : [],
+    ]
+    assert.deepEqual(
+      [job.name, job.priority, job.progress, job.result, job.failures?.map(({ reason }) => reason) ?? null],
+      kind === 'plain' ? remembered.map(() => null) : remembered,
+    )
+  },
+
+  async 'jobs() has it in its state and in no other, as job() tells it'(cell) {
+    const { queue, id, phase, count } = cell
+    assert.deepEqual(await queue.jobs({ state: phase }), count === 0 ? [] : [await queue.job(id)])
+    for (const state of ['delayed', 'active', 'failed'] as const)
+      assert.equal(await timesListed(cell, { state }), Number(OTHER_WORDS[phase] === state), state)
+    assert.equal(await timesListed(cell, { state: 'waiting' }), Number(phase === 'retrying'))
+    assert.equal(await timesListed(cell, {}), Number(phase !== 'completed' && phase !== 'dead'))
+  },
+
+  async 'jobs() finds it by its id, value, name and reason'(cell) {
+    const { id, phase, count, kind } = cell
+    const cases: [JobFilter, number][] = [
+      [{ search: id }, count],
+      [{ search: 'intro' }, count],
+      [{ search: 'outro' }, 0],
+      [{ where: 'file = "intro.mp4"' }, count],
+      [{ name: JOB_NAME }, Number(kind !== 'plain')],
+      [{ reason: 'crashed' }, Number(hasFailed(cell))],
+    ]
+    for (const [filter, times] of cases)
+      assert.equal(await timesListed(cell, { state: phase, ...filter }), times, JSON.stringify(filter))
+  },
+
+  async 'counts() has it once'({ queue, phase, count }) {
+    const counts = await queue.counts()
+    const expected: Record<string, number> = { [phase]: count, ...(phase === 'blocked' && { running: 1 }) }
+    assert.deepEqual(
+      PHASES.map(one => counts[one]),
+      PHASES.map(one => expected[one] ?? 0),
+    )
+    assert.equal(counts.waiting, counts.retrying)
+  },
+
+  async 'the older calls tell the same'({ queue, id, kind, phase }) {
+    assert.deepEqual(
+      (await Array.fromAsync(queue.deadJobs())).map(job => job.id),
+      phase === 'dead' ? [id] : [],
+    )
+    const status = await queue.status(id)
+    if (kind === 'plain') return assert.equal(status, null)
+    assert.equal(status!.state, OTHER_WORDS[phase] ?? (phase === 'completed' ? phase : 'waiting'))
+    assert.deepEqual((await queue.statuses({ state: status!.state })).at(-1), status)
+  },
+
+  async 'result() tells how a tracked job has ended'({ queue, id, kind, phase }) {
+    if (kind === 'plain') assert.equal((await failureOf(queue.result(id))).code, 'UNKNOWN_JOB')
+    else if (phase === 'completed') assert.deepEqual(await queue.result(id), RESULT)
+    else if (phase === 'dead') assert.equal((await failureOf(queue.result(id))).code, 'JOB_FAILED')
+  },
+}
+
+export const CHANGING_CALLS: Rows['changing'] = {
+  async 'retry() makes it available if it is scheduled, retrying or dead'(cell) {
+    const isRetried = RETRIED.includes(cell.phase)
+    assert.equal(await cell.queue.retry(cell.id), isRetried)
+    await becomes(cell, isRetried ? 'available' : cell.shown)
+  },
+
+  async 'remove() takes it out of all lists and counts'(cell) {
+    assert.equal(await cell.queue.remove(cell.id), cell.count === 1)
+    await isGone(cell)
+  },
+
+  async 'purge() of its state drops it, and purges of the others do not'(cell) {
+    const { queue, phase, count, shown } = cell
+    const isSpared = (state: string): boolean =>
+      state !== phase && !(phase === 'blocked' && (state === 'available' || state === 'running'))
+    for (const state of PHASES.filter(isSpared)) assert.equal(await queue.purge({ state }), 0, state)
+    await becomes(cell, shown)
+    assert.equal(await queue.purge({ state: phase }), count)
+    await isGone(cell)
+  },
+
+  async 'reschedule() and cancel() find it only while it is scheduled'(cell) {
+    const { queue, id, phase, shown } = cell
+    const dueAt = await queue.reschedule(id, { delayMs: 2 * DELAY_MS })
+    assert.equal(dueAt?.getTime() ?? null, phase === 'scheduled' ? (await queue.job(id))!.dueAt : null)
+    await queue.cancel(id)
+    await (phase === 'scheduled' ? isGone(cell) : becomes(cell, shown))
+  },
+}

@@ -1,0 +1,148 @@
+// Runs checks on a job of each kind in each state.
+
+import { after, before, describe, test } from 'node:test'
+import { until } from '../../../harness/until.ts'
+import type { JobPhase, Queue } from '../../../src/clients/queue-library/index.ts'
+import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
+import { Scene } from '../scene.ts'
+import {
+  DELAY_MS,
+  type Driver,
+  driverOf,
+  type End,
+  endRemoved,
+  KINDS,
+  type Kind,
+  type Value,
+} from './kinds.ts'
+
+export const VALUE: Value = { file: 'intro.mp4' }
+
+/** One job in one state. It is alone in its queue, but for the running job that a blocked one waits for. */
+export type Cell = {
+  readonly kind: Kind
+  readonly phase: JobPhase
+  /** What a lookup tells. Nobody remembers how a plain job has ended. */
+  readonly shown: JobPhase | 'done'
+  /** How many jobs are counted and listed in its phase. */
+  readonly count: 0 | 1
+  readonly id: string
+  /** Of a running job. */
+  readonly end?: End
+  readonly queue: Queue<Value>
+  readonly displayName: string
+  readonly restUrl: string
+}
+
+export type Row = (cell: Cell) => Promise<void>
+/** Those that look share a job. Each that changes gets a new one. */
+export type Rows = { readonly looking: Record<string, Row>; readonly changing: Record<string, Row> }
+
+export const RETRIED: readonly JobPhase[] = ['scheduled', 'retrying', 'dead']
+
+/** BullMQ's words. */
+export const OTHER_WORDS: Partial<Record<JobPhase, 'delayed' | 'active' | 'failed'>> = {
+  scheduled: 'delayed',
+  retrying: 'delayed',
+  running: 'active',
+  dead: 'failed',
+}
+
+export function testTable({ looking, changing }: Rows): void {
+  let scene: Scene
+  before(async () => {
+    scene = await Scene.start()
+  })
+  after(() => scene?.[Symbol.asyncDispose]())
+
+  for (const kind of KINDS)
+    describe(`a ${kind} job`, () => {
+      const drivers = new Map<'key' | 'none', Driver>()
+      after(async () => {
+        for (const driver of drivers.values()) await driver[Symbol.asyncDispose]()
+      })
+      const cellIn = async (phase: JobPhase): Promise<Cell> => {
+        const order = phase === 'blocked' ? 'key' : 'none'
+        const driver = drivers.get(order) ?? (await driverOf(scene, kind, { order }))
+        drivers.set(order, driver)
+        const isForgotten = kind === 'plain' && phase === 'completed'
+        const { queue, displayName } = driver
+        const job = await put(driver, phase)
+        const shown = isForgotten ? 'done' : phase
+        const cell = {
+          kind,
+          phase,
+          shown,
+          count: isForgotten ? 0 : 1,
+          ...job,
+          queue,
+          displayName,
+          restUrl: scene.cluster.restUrl,
+        } as const
+        await becomes(cell, shown)
+        return cell
+      }
+
+      // BullMQ has no keys.
+      for (const phase of PHASES.filter(one => one !== 'blocked' || kind !== 'BullMQ'))
+        describe(`that is ${phase}`, () => {
+          let shared: Cell
+          before(async () => {
+            shared = await cellIn(phase)
+          })
+          for (const [name, row] of Object.entries(looking)) test(name, () => row(shared))
+          for (const [name, row] of Object.entries(changing)) test(name, async () => row(await cellIn(phase)))
+        })
+    })
+}
+
+async function put(
+  { queue, send, take, askInVain }: Driver,
+  phase: JobPhase,
+): Promise<Pick<Cell, 'id' | 'end'>> {
+  const { dead, completed } = await queue.counts()
+  await queue.purge()
+  if (dead !== 0) await queue.purge({ state: 'dead' })
+  if (completed !== 0) await queue.purge({ state: 'completed' })
+  if (phase === 'scheduled') return { id: await send(VALUE, { delayMs: DELAY_MS }) }
+  if (phase === 'blocked') {
+    await send({ file: 'first.mp4' }, { key: 'a' })
+    await take()
+    const id = await send(VALUE, { key: 'a' })
+    await until('it is blocked', () => askInVain!().then(async () => (await queue.counts()).blocked === 1))
+    return { id }
+  }
+  const id = await send(VALUE)
+  if (phase === 'available') return { id }
+  const { end } = await take()
+  if (phase === 'running') return { id, end }
+  await end(phase)
+  return { id }
+}
+
+/** Waits until the job is found in this phase, and is in no other. A job that moves is in two places for a moment. */
+export async function becomes({ queue, id }: Cell, phase: JobPhase | 'done'): Promise<void> {
+  let seen = ''
+  await until(
+    () => `the job is ${phase}; it is found and listed as: ${seen}`,
+    async () => {
+      const [job, all] = [await queue.job(id), await queue.jobs({ state: 'all' })]
+      const listed = all.filter(one => one.id === id)
+      seen = `${job?.phase} [${listed.map(one => one.phase)}]`
+      const isDying = listed.some(({ state }) => state === 'dying')
+      if (isDying || seen !== `${phase} [${phase === 'done' ? '' : phase}]`) return false
+      const counts = await queue.counts()
+      return PHASES.every(one => counts[one] === all.filter(job => job.phase === one).length)
+    },
+  )
+}
+
+/** Waits until no list has the job, and no count. */
+export async function isGone({ queue, id, phase, end }: Cell): Promise<void> {
+  if (end !== undefined) await endRemoved(end)
+  await until('the job is gone', async () => {
+    const found = (await queue.job(id))?.phase ?? 'done'
+    const isListed = (await queue.jobs({ state: 'all' })).some(job => job.id === id)
+    return found === 'done' && !isListed && (await queue.counts())[phase] === 0
+  })
+}
