@@ -1,7 +1,12 @@
 // The lists of release 0.6, with their options and their JSON.
 
 import { type Command, Option } from 'commander'
-import { PHASES_OF, type Phase, STATE_FILTERS, type StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
+import {
+  PHASES_OF,
+  type Phase,
+  STATE_FILTERS,
+  type StateFilter,
+} from '../../../shared/protocol/rest/job-phases.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { type DeadFilter, JOB_STATES, type JobState } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'

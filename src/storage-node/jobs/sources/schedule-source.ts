@@ -1,6 +1,7 @@
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { MOVE_RESULTS, ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
+import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
