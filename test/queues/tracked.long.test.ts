@@ -233,7 +233,7 @@ test('the command line sends a tracked job, and shows its status, log, result an
     await dmq('events reports --after 0 --no-follow'),
     /added +may +monthly.*active +may.*completed +may/s,
   )
-  assert.match(await dmq('describe reports'), /tracked .*1 completed.*tracks +all jobs/s)
+  assert.match(await dmq('describe reports'), /\ncompleted +1\n.*tracks +all jobs/s)
   assert.match(await dmq('remove reports may'), /had completed, and is removed/)
 })
 
