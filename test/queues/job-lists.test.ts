@@ -206,6 +206,16 @@ describe('the list of all jobs', () => {
     assert.match(told[1].what, /^the oldest unfinished job is "encode" with the id "7": it is available/)
   })
 
+  test('dmq explain counts the attempts of a tracked job through its records', async () => {
+    const { add } = await newQueue('again', { backoff: 'off' })
+    await add({ id: 'a' })
+    const [first] = await shared.scene.take('again', 1)
+    await shared.scene.acknowledge('again', { release: [{ receipt: first!.receipt, reason: 'busy' }] })
+    await shared.scene.take('again', 1)
+    const { findings } = await shared.scene.write('GET', '/explain/group/again')
+    assert.match(findings.at(-1).what, /w runs it, as attempt 2, .* Its last failure: busy$/)
+  })
+
   test('a cursor that is not from a list is refused', async () => {
     await newQueue('cursor')
     const forged = Buffer.from(JSON.stringify({ phase: 0, after: ['x', null, null, null] })).toString(

@@ -106,12 +106,10 @@ function nameOf({ topic, partition }: Pick<QueuePartition, 'topic' | 'partition'
 }
 
 function stateText({ state, worker, until, deliveryCount, failure }: JobView, queue: QueueView): string {
-  const attempts = queue.settings?.attempts
-  // Each attempt at a tracked job has a record of its own, which knows of no other.
+  // A tracked job may have attempts of its own.
+  const attempts = queue.tracked === undefined ? queue.settings?.attempts : undefined
   const attempt = (count: number): string =>
-    queue.tracked !== undefined
-      ? 'an attempt'
-      : `attempt ${count}${attempts === undefined ? '' : ` of ${attempts}`}`
+    `attempt ${count}${attempts === undefined ? '' : ` of ${attempts}`}`
   const text = {
     running: `${worker} runs it, as ${attempt(deliveryCount)}, and its lock ends at ${timeText(until)}`,
     waiting: `${attempt(deliveryCount + 1)} comes at ${timeText(until)}`,

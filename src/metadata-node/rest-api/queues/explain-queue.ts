@@ -3,6 +3,7 @@ import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { JobView, QueuePartition } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { explainPartition } from '../../insight/explain/explain-partition.ts'
 import { BLOCKED_MIN, explainQueue } from '../../insight/explain/explain-queue.ts'
@@ -33,7 +34,8 @@ export async function findingsOfQueue(context: Context, groupId: string, caller:
         unread = error.message
       }
     })
-    return found
+    const hasStatuses = queue.tracked !== undefined && queue.schedule?.count != null
+    return hasStatuses ? withAttempts(context, groupId, found, caller) : found
   }
   const behind = queue.partitions
     .filter(({ lag, end }) => lag > 0 && end !== null)
@@ -56,4 +58,27 @@ export async function findingsOfQueue(context: Context, groupId: string, caller:
         ? []
         : explainPartition(image, history, knownPartition(context, { topic, id })),
   )
+}
+
+/** Each attempt at a tracked job has a record of its own, which knows of no other. A caller who may not read statuses is told of that record. */
+async function withAttempts(
+  context: Context,
+  groupId: string,
+  jobs: JobView[],
+  caller: Caller,
+): Promise<JobView[]> {
+  const ids = jobs.flatMap(({ id }) => (id && id.length <= TRACKED_LIMITS.idLength ? id : []))
+  if (ids.length === 0) return jobs
+  const request = requestOf(routes.readTrackedJobsAtStorage, { params: { groupId }, body: { ids } })
+  const read = await askAbout(context, groupId, request, caller).catch(error =>
+    error instanceof DmqError ? null : Promise.reject(error),
+  )
+  return jobs.map(job => {
+    const status = read?.jobs.find(
+      one => one?.position?.partition === job.partition && one.position.offset === job.offset,
+    )
+    if (status == null) return job
+    const deliveryCount = status.attempts + Number(job.state === 'running')
+    return { ...job, deliveryCount, failure: status.failures.at(-1)?.reason || job.failure }
+  })
 }
