@@ -48,7 +48,11 @@ export function checkCopy({
       const isTrimmed = offset < sourceStart && (skipsLost || first < 0 || offset < first)
       // A tombstone may be removed before it is read. The copy can only warn of that.
       const isWarnedOf = original.value === '' && mayLackTombstones
-      const isSuperseded = isCompacted && (newerKeys.has(original.key) || isWarnedOf)
+      // A copy that began after compaction has removed both has nothing that the tombstone would delete.
+      const deletesNothing =
+        original.value === '' &&
+        !copy.some((one, at) => at < offset && one !== DELETED && one.key === original.key)
+      const isSuperseded = isCompacted && (newerKeys.has(original.key) || isWarnedOf || deletesNothing)
       if (!isTrimmed && !isSuperseded)
         violated('C1', `${name} lacks ${show(original)} at ${offset}, and has no newer record of its key`)
     }
