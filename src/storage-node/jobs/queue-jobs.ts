@@ -133,9 +133,22 @@ export class QueueJobs {
     const lookup = newLookup()
     // A status answers at once. Only a job without one is searched for.
     const tracked = await this.#statuses.find(which, lookup)
-    if (tracked.length > 0) return { ...lookup, all: tracked }
+    if (tracked.length > 0) {
+      // It fills in the lookup.
+      const all = await this.#withDelayed(tracked[0]!, which, lookup)
+      return { ...lookup, all }
+    }
     const all = await this.#statuses.inPlaceOf(await this.#findRecords(which, lookup), which, lookup)
     return { ...lookup, all }
+  }
+
+  /** The schedule says whether the id is taken. A plain job may wait there with the id of a tracked one that has run. */
+  async #withDelayed(tracked: Found, which: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    const delayed = await this.#schedule.find(which, lookup)
+    const { state } = tracked.job
+    // The schedule also shows a tracked job that waits for its first run.
+    if (delayed.length === 0 || state === 'scheduled') return [tracked]
+    return state === 'done' ? delayed : [...delayed, tracked]
   }
 
   #check({ id, partition, offset }: FindJobQuery): void {

@@ -117,7 +117,7 @@ const Add = object('adds a job, unless one with its id is still known', {
   reserves: optional(
     Type.Union([Type.Integer({ minimum: 0, maximum: DELAY_MS_MAX }), Type.Enum(['untilDone', 'no'])], {
       description:
-        'milliseconds: the id is reserved for that long from when the job is due. With that or untilDone, nothing is added while the id is reserved. no: the job frees its id',
+        'milliseconds: the id is reserved for that long from when the job is due. With that or untilDone, nothing is added while a job of either kind has reserved the id. no: the job frees its id, and replaces a delayed plain job',
     }),
   ),
   keepCompleted: optional(Keep),

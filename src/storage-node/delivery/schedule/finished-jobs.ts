@@ -3,10 +3,9 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import type { StatusTable } from '../../queues/tracked/status-table.ts'
 import { askFinished, type FinishedResult } from '../workers/leaders.ts'
-import { idHash } from './id-hash.ts'
+import { unfinishedRowOf } from './id-holders.ts'
 import type { Delivered } from './own-records.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
-import { keyOf } from './tracked-keys.ts'
 
 /** `id`: that of its jobs. */
 type Holder = { readonly id: Buffer; readonly queue?: string | undefined }
@@ -37,10 +36,7 @@ export async function checkFinished<Item extends Holder>(
 /** The retry of a tracked job is another record, so the queue's word on the first one is not enough. */
 function hasUnfinishedStatus(table: StatusTable, job: Delivered & Holder): boolean {
   const id = job.id.toString()
-  return [id, idBeside(id, job)].some(one => {
-    const list = table.size === 0 ? undefined : table.get(idHash(keyOf('status', one)))?.list
-    return list !== undefined && list !== 'completed' && list !== 'failed'
-  })
+  return [id, idBeside(id, job)].some(one => unfinishedRowOf(table, one) !== undefined)
 }
 
 async function checkEach<Job extends Delivered & Holder>(

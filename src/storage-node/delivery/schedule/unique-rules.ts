@@ -1,6 +1,7 @@
 /** When the id of a unique job is taken. Times are epoch milliseconds. */
 
 import { assert } from '../../../shared/base/assert.ts'
+import { isFinished, type Status, wasSentPlain } from '../../queues/tracked/status.ts'
 import type { FinishedResult } from '../workers/leaders.ts'
 import type { Delivered, MarkerState, OwnState, UniqueState } from './own-records.ts'
 
@@ -14,6 +15,30 @@ const RESERVED_PART = 0.1
 
 /** Never a guess: a job whose leader does not answer may be finished or not. */
 export type IdVerdict = 'free' | 'duplicate' | 'unknown'
+
+/** All that can hold one id. */
+export type IdHolders = {
+  /** What the plain job that waits with it says, or its marker. */
+  readonly plain: IdVerdict
+  readonly status: Status | undefined
+  /** When the reservation of a tracked job ends. */
+  readonly reservedUntil: number
+}
+
+/**
+ * Says whether a unique job may take an id, be it plain or tracked. `runId`: of a dead job that is retried, which its own status
+ * does not keep out.
+ */
+export function verdictOnId(
+  { plain, status, reservedUntil }: IdHolders,
+  now: number,
+  runId?: string,
+): IdVerdict {
+  if (reservedUntil > now) return 'duplicate'
+  // The marker speaks for a job that was sent plain. Else its id would be taken for longer only because a worker has begun it.
+  if (status === undefined || isFinished(status) || wasSentPlain(status)) return plain
+  return runId !== undefined && status.runId === runId ? plain : 'duplicate'
+}
 
 export function markerAfter(state: UniqueState, position: Delivered, now: number): MarkerState {
   return { ...state, ...position, kind: 'marker', until: now + (state.forMs ?? CHECK_MS) }

@@ -44,12 +44,18 @@ export class Scheduler {
     { broker, target, renew, isRoomShort, room, followUp }: SchedulerParts,
   ) {
     this.#newTracked = () =>
-      new TrackedJobs(schedule, { broker, writer: new TargetWriter(broker, target), room, followUp })
+      new TrackedJobs(schedule, {
+        broker,
+        writer: new TargetWriter(broker, target),
+        markers: this.markers,
+        room,
+        followUp,
+      })
     this.#renew = renew
     this.schedule = schedule
     this.#broker = broker
     this.markers = new Markers(broker, schedule, isRoomShort)
-    this.unique = new UniqueJobs(schedule, this.markers)
+    this.unique = new UniqueJobs(schedule, this.markers, row => this.tracked.store.statusAt(row))
     this.repeating = new RepeatingJobs(schedule, () => this.#roundEnd)
     const writer = new TargetWriter(broker, target)
     this.rounds = new Rounds({ broker, schedule, writer, repeating: this.repeating })

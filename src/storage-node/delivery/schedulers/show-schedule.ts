@@ -6,7 +6,6 @@ import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-mess
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import { unlessNotNow } from '../schedule/not-now.ts'
-import { stateOfKind } from '../schedule/own-records.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import { shownRecord } from '../shares/shown-record.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -78,7 +77,7 @@ export async function show(
     tracked: JSON.stringify(
       tracked === undefined ? null : { ...tracked.counts, ofStatuses: tracked.ofStatuses },
     ),
-    takenUntil: id === null ? -1 : await takenUntil(schedule, id),
+    takenUntil: id === null ? -1 : await scheduler.unique.takenUntil(id),
   }
 }
 
@@ -131,11 +130,4 @@ export async function listScheduled(
     bytes += Math.min(valueBytes, contentBytes(stored))
   }
   return { jobs, next: wanted.length === limit ? cursor : null }
-}
-
-async function takenUntil(schedule: ScheduleLeader, id: Buffer): Promise<number> {
-  const [record] = (await schedule.recordsOf([schedule.find(idHash(id)) ?? []].flat())).values()
-  const marker = record === undefined ? null : stateOfKind('marker', record)
-  if (marker?.forMs === null) return 0
-  return marker === null || marker.until <= schedule.now ? -1 : marker.until
 }

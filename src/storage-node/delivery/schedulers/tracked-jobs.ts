@@ -15,9 +15,12 @@ import type {
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { isScheduled, type Status, stateOf } from '../../queues/tracked/status.ts'
+import type { Row } from '../../queues/tracked/status-table.ts'
 import { begin } from '../runs/attempts.ts'
 import { Dispatcher } from '../runs/dispatcher.ts'
 import { Reconciler } from '../runs/reconciler.ts'
+import { reservationOf } from '../schedule/id-holders.ts'
+import type { Markers } from '../schedule/markers.ts'
 import { NotNow, unlessNotNow } from '../schedule/not-now.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
@@ -26,8 +29,9 @@ import { keyOf } from '../schedule/tracked-keys.ts'
 import { apply, remove } from '../tracked/changes.ts'
 import { end } from '../tracked/end-attempt.ts'
 import { listStatuses, statusCountsOf } from '../tracked/phases.ts'
+import { IdsChanged, judgeMarkers, type MarkerVerdicts, NO_VERDICTS } from '../tracked/plain-ids.ts'
 import { fullUntil } from '../tracked/rate-window.ts'
-import { freeId, reservationOf } from '../tracked/reservations.ts'
+import { freeId } from '../tracked/reservations.ts'
 import { carryOut, dueAtOf, type RoomCheck, refusal } from '../tracked/steps.ts'
 import { Store } from '../tracked/store.ts'
 import type { Transaction, Trim } from '../tracked/transaction.ts'
@@ -43,11 +47,14 @@ const RECONCILE_MS = { min: 20, max: 2_000 }
 /** What the stored response takes for each change. */
 const RESULT_BYTES = 200
 const SUCCESSOR_CHANGES = 4
+/** How often a request begins at once if plain jobs take its ids meanwhile. After that its sender repeats it. */
+const TRIES = 4
 const EVICTIONS_SHOWN_MS = 3_600_000
 
 export type TrackedParts = {
   readonly broker: Broker
   readonly writer: TargetWriter
+  readonly markers: Markers
   /** For how many more rows the node has room. */
   readonly room: () => number
   /** Tells the queue what no request waits for. */
@@ -101,8 +108,23 @@ export class TrackedJobs {
 
   // Requests.
 
-  change({ changes, client, ifNotes, ifJobs }: ChangesBody): Promise<Changed> {
+  async change(body: ChangesBody): Promise<Changed> {
+    const { schedule } = this.store
+    for (let tries = 1; ; tries++)
+      try {
+        const verdicts =
+          schedule.markers === 0
+            ? NO_VERDICTS
+            : await judgeMarkers(schedule, this.#parts.markers, body.changes)
+        return await this.#change(body, verdicts)
+      } catch (error) {
+        if (!(error instanceof IdsChanged) || tries === TRIES) throw error
+      }
+  }
+
+  #change({ changes, client, ifNotes, ifJobs }: ChangesBody, verdicts: MarkerVerdicts): Promise<Changed> {
     return this.#serve(async transaction => {
+      transaction.markerVerdicts = verdicts
       // The turn of its row is the number of its last request, so only a repeat reads that.
       const row = client && this.store.rowOf('client', client.id)
       const last =
@@ -264,23 +286,27 @@ export class TrackedJobs {
   }
 
   /**
-   * Frees these ids, and removes those of their jobs that wait for their first run. It is committed with the caller's next append.
-   * Resolves with false if it is not done.
+   * To be called when plain jobs or cancels with these ids were appended at `offset`. It frees the ids, and removes those of their
+   * jobs that wait for their first run. What was written later stays, so a batch that is sent again does no harm.
+   * Resolves with whether all that is committed. Null: there is nothing to do.
    */
-  cancel(ids: readonly string[]): Promise<boolean> {
+  giveUpIds(ids: Iterable<string>, offset: number): Promise<boolean> | null {
     const { store } = this
-    const cancelling = store.writeEach(
-      ids.filter(
-        id => store.rowOf('status', id)?.list === 'delayed' || store.rowOf('note', reservationOf(id)),
-      ),
-      async (transaction, id) => {
-        const status = await transaction.status(id)
-        if (status !== undefined && isOfSenders(status)) await remove(transaction, status, { id })
-        await freeId(transaction, id)
-      },
-    )
+    const isOlder = (row: Row | undefined): row is Row => row !== undefined && row.offset < offset
+    const isDelayed = (id: string): boolean => {
+      const row = store.table.count('delayed') === 0 ? undefined : store.rowOf('status', id)
+      return isOlder(row) && row.list === 'delayed'
+    }
+    const isReserved = (id: string): boolean => isOlder(store.rowOf('note', reservationOf(id)))
+    const held = [...ids].filter(id => isDelayed(id) || isReserved(id))
+    if (held.length === 0) return null
+    const writing = store.writeEach(held, async (transaction, id) => {
+      const status = isDelayed(id) ? await transaction.status(id) : undefined
+      if (status !== undefined && isOfSenders(status)) await remove(transaction, status, { id })
+      if (isReserved(id)) await freeId(transaction, id)
+    })
     return unlessNotNow(
-      cancelling.then(() => true),
+      writing.then(() => store.confirmed(offset)).then(() => true),
       false,
     )
   }

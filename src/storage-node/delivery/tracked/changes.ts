@@ -14,10 +14,16 @@ import {
   type Status,
   stateOf,
 } from '../../queues/tracked/status.ts'
+import { idHash } from '../schedule/id-hash.ts'
+import { reservationOf } from '../schedule/id-holders.ts'
+import { NotNow } from '../schedule/not-now.ts'
+import { runIdOf } from '../schedule/run-id.ts'
+import { verdictOnId } from '../schedule/unique-rules.ts'
 import { end } from './end-attempt.ts'
 import { note, publish, removeNotes } from './notes.ts'
 import { isOwnHeader, RUN_BYTES } from './own-headers.ts'
-import { freeId, freeIds, reservationOf } from './reservations.ts'
+import { plainVerdictOf } from './plain-ids.ts'
+import { freeId, freeIds } from './reservations.ts'
 import {
   carryOut,
   dataRecord,
@@ -32,7 +38,7 @@ import {
   withFields,
   wrongState,
 } from './steps.ts'
-import { offsetAt, type Transaction } from './transaction.ts'
+import { offsetAt, type StoredNote, type Transaction } from './transaction.ts'
 import { pageOf, type StoredLine } from './views.ts'
 
 /** One request looks at no more jobs to find those that it means. */
@@ -152,21 +158,12 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
   if (job.id === undefined)
     while ((await transaction.status(id)) !== undefined) id = `${transaction.count('lastId')}`
   const known = job.id === undefined ? undefined : await transaction.status(id)
-  if (known !== undefined && !isReplaced(known, job)) {
-    transaction.emit({ event: 'duplicated', id })
-    return { id, duplicateOf: 'id' }
-  }
-  const heeded = reserves === undefined || reserves === 'no' ? job.unless?.note : reservationOf(id)
+  if (known !== undefined && !isReplaced(known, job)) return duplicate(transaction, id, job)
+  const isUnique = reserves !== undefined && reserves !== 'no'
+  const heeded = isUnique ? reservationOf(id) : job.unless?.note
   const holder = heeded === undefined ? undefined : await transaction.note(heeded)
-  if (holder !== undefined) {
-    transaction.emit({
-      event: 'duplicated',
-      id: holder.value,
-      duplicateOf: holder.name,
-      fields: { ...job.eventFields, id },
-    })
-    return { id: holder.value, duplicateOf: 'note' }
-  }
+  if (isUnique ? isTaken(transaction, id, holder) : holder !== undefined)
+    return duplicate(transaction, id, job, holder)
 
   const data = dataRecord(id, job)
   const {
@@ -190,6 +187,11 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
       dataAt: 0,
       revision: 0,
       run: '',
+      // Its dead letter then says that a retry must take the id again.
+      runId:
+        reserves === 'untilDone'
+          ? runIdOf({ timestamp: transaction.now, offset: number }, idHash(Buffer.from(id))[0], {})
+          : undefined,
       isNew: true,
       attempts: job.past?.attempts ?? 0,
       starts: job.past?.starts ?? 0,
@@ -209,6 +211,7 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
   if (refused !== null) return refused
 
   if (known !== undefined) await carryOut(transaction, known, SILENT_REMOVAL)
+  if (reserves !== undefined) transaction.takeId({ id, isUnique })
   if (reserves === 'no') await freeId(transaction, id)
   if (unless !== undefined) {
     const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
@@ -225,6 +228,39 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     reason === undefined ? { type: 'add', dueAt } : { type: 'fail', reason },
   )
   return { id }
+}
+
+/** For a unique job that may replace the status with its id, if there is one. */
+function isTaken(
+  { store, markerVerdicts, now }: Transaction,
+  id: string,
+  reservation: StoredNote | undefined,
+): boolean {
+  const plain = plainVerdictOf(store.schedule, markerVerdicts, id)
+  const reservedUntil = reservation === undefined ? 0 : (reservation.expiresAt ?? Number.POSITIVE_INFINITY)
+  const verdict = verdictOnId({ plain, status: undefined, reservedUntil }, now)
+  if (verdict === 'unknown') throw new NotNow()
+  return verdict === 'duplicate'
+}
+
+/** `holder`: the note that keeps the job out. Left out: another job does. */
+function duplicate(
+  transaction: Transaction,
+  id: string,
+  { eventFields }: ChangeOf<'add'>,
+  holder?: StoredNote,
+): ChangeResult {
+  if (holder === undefined) {
+    transaction.emit({ event: 'duplicated', id })
+    return { id, duplicateOf: 'id' }
+  }
+  transaction.emit({
+    event: 'duplicated',
+    id: holder.value,
+    duplicateOf: holder.name,
+    fields: { ...eventFields, id },
+  })
+  return { id: holder.value, duplicateOf: 'note' }
 }
 
 /** Clock skew under 2 s is taken for network delay. To correct it would change the order of jobs that are due at one time. */

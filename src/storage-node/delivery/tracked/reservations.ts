@@ -3,12 +3,8 @@
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Status } from '../../queues/tracked/status.ts'
+import { reservationOf } from '../schedule/id-holders.ts'
 import type { StoredNote, Transaction } from './transaction.ts'
-
-/** Returns the name of the note that reserves this id. */
-export function reservationOf(id: string): string {
-  return `unique ${id}`
-}
 
 /**
  * Reserves the id of a job that gets a run, and returns its status. The time begins with the first run that is due. Until then

@@ -11,6 +11,7 @@ import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
 import { keyOf, type Placing, rowRecord, tombstone } from '../schedule/tracked-keys.ts'
 import { type Counters, runOf } from './counters.ts'
+import { type MarkerVerdicts, NO_VERDICTS, type TakenId, tombstonesFor } from './plain-ids.ts'
 import type { Store } from './store.ts'
 
 /** The events of so many transactions are kept. Each takes the key of the one that many before it. */
@@ -54,6 +55,9 @@ export class Transaction {
   begins = 0
   readonly trims: Trim[] = []
   readonly events: NewEvent[] = []
+  /** What was found out about the markers of plain jobs before it began. */
+  markerVerdicts: MarkerVerdicts = NO_VERDICTS
+  readonly #takenIds: TakenId[] = []
   readonly #before: Counters
   readonly #records: NewRecord[] = []
   /** In the order of the changes. Null: it is removed. */
@@ -94,6 +98,7 @@ export class Transaction {
       this.#records,
       this.#statuses,
       this.#notes,
+      this.#takenIds,
       this.events,
       this.followUps,
       this.withdrawn,
@@ -153,6 +158,12 @@ export class Transaction {
     this.#statuses.push([id, status, json])
     this.#latest.set(id, status)
     this.#bytes += ROW_OVERHEAD + 3 * id.length + Buffer.byteLength(json)
+  }
+
+  /** Takes an id from the plain job that has it when this is appended. */
+  takeId(taken: TakenId): void {
+    this.#takenIds.push(taken)
+    this.#bytes += RECORD_OVERHEAD + 16 + 3 * taken.id.length
   }
 
   // All else.
@@ -218,12 +229,14 @@ export class Transaction {
     if (left === 0) this.emit({ event: 'drained' })
   }
 
-  /** Returns false if this node leads no more. */
+  /** Returns false if this node leads no more. Throws `IdsChanged`. */
   append(): boolean {
     const { store, now, events } = this
     this.#emitIfDrained()
     const base = store.schedule.held.end
     const records = this.#records.map(record => (typeof record === 'function' ? record(base) : record))
+    if (this.#takenIds.length > 0)
+      records.push(...tombstonesFor(store.schedule, this.markerVerdicts, this.#takenIds))
     const remembered: (readonly [number, Status, number])[] = []
     for (const [id, changed, text] of this.#statuses) {
       if (this.#latest.get(id) !== changed) continue

@@ -16,8 +16,8 @@ export type Admitted = {
   readonly records: Buffer
   readonly header: BatchHeader
   readonly logAppendTimeMs: number
-  /** To be called in the turn in which the batch is appended. */
-  readonly onAppend?: (baseOffset: number) => void
+  /** To be called in the turn in which the batch is appended. If more must be stored, it resolves with whether all is committed. */
+  readonly onAppend?: (baseOffset: number) => Promise<boolean> | null
 }
 
 /** `turn`: shared by all batches of a request. */

@@ -28,14 +28,27 @@ export class Outcomes {
   of(held: LocalPartition, behind: number): Outcome {
     if (this.#acks === 0) return { errorCode: KAFKA_ERRORS.NONE }
     const outcome: Outcome = { errorCode: KAFKA_ERRORS.REQUEST_TIMED_OUT }
-    const done = (isReached: boolean): void => {
-      outcome.errorCode = isReached ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
-      if (--this.#open === 0) this.#onKnown?.()
-    }
-    this.#open += 1
+    const done = this.#opened(outcome)
     if (this.#acks === ALL) held.whenCommitted(behind, done)
     else held.whenSynced(behind, done)
     return outcome
+  }
+
+  /** For a batch that counts only together with records that follow it. `committing` resolves with whether all are committed. */
+  after(committing: Promise<boolean>): Outcome {
+    if (this.#acks === 0) return { errorCode: KAFKA_ERRORS.NONE }
+    const outcome: Outcome = { errorCode: KAFKA_ERRORS.REQUEST_TIMED_OUT }
+    void committing.then(this.#opened(outcome))
+    return outcome
+  }
+
+  /** Returns the function that makes an outcome known. */
+  #opened(outcome: Outcome): (isReached: boolean) => void {
+    this.#open += 1
+    return isReached => {
+      outcome.errorCode = isReached ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
+      if (--this.#open === 0) this.#onKnown?.()
+    }
   }
 
   /** Resolves when all outcomes are known, or the time is over. No batch may follow. */

@@ -95,7 +95,7 @@ export async function withJobs(
     return tooLarge(`the batch has ${header.count} jobs; a schedule takes ${BATCH_JOBS_MAX} in one`)
   const scheduler = await schedules.loaded(held)
   if (scheduler === null) return IS_LOADING
-  const { schedule, trackedIfAny: tracked } = scheduler
+  const { schedule } = scheduler
   const batch = await decompressed(records).catch(messageOf)
   if (typeof batch === 'string') return tooLarge(`the jobs of the batch cannot be read: ${batch}`)
 
@@ -109,11 +109,9 @@ export async function withJobs(
     )
 
   const entries: Entry[] = []
-  const cancelled: string[] = []
   const faults: (BatchFault & { readonly batchIndex: number })[] = []
   for (const record of recordsOneByOne(batch)) {
     const due = judge(record, record.timestamp)
-    if (due === null && tracked !== null) cancelled.push(record.key!.toString())
     if (due === null || typeof due === 'number') entries.push({ id: idHash(record.key!), due })
     else if (faults.push({ ...due, batchIndex: entries.length + faults.length }) === NAMED_MAX) break
   }
@@ -133,8 +131,16 @@ export async function withJobs(
       errorCode: KAFKA_ERRORS.POLICY_VIOLATION,
       message: `the schedules at this storage node have no room for more than ${schedules.jobsMax} jobs. Jobs can still be replaced and cancelled. Raise --memory for more`,
     }
-  if (cancelled.length > 0 && !(await tracked!.cancel(cancelled))) return IS_LOADING
-  return { ...admitted, onAppend: baseOffset => schedule.appended(baseOffset, entries) }
+  const onAppend = (baseOffset: number): Promise<boolean> | null => {
+    schedule.appended(baseOffset, entries)
+    // Not earlier: a batch that is refused replaces nothing, and a tracked job that is added until now must not be missed.
+    return scheduler.trackedIfAny?.giveUpIds(idsIn(batch), baseOffset) ?? null
+  }
+  return { ...admitted, onAppend }
+}
+
+function* idsIn(batch: Buffer): Generator<string> {
+  for (const { key } of recordsOneByOne(batch)) yield key!.toString()
 }
 
 function tooLarge(message: string): BatchFault {

@@ -141,10 +141,17 @@ export function append(
       followsRefused,
     })
     if (result.kind === 'appended') {
-      batch.onAppend?.(result.baseOffset)
+      const sequel = batch.onAppend?.(result.baseOffset)
       // A schedule that has begun since the batch was judged has not seen it, and reads its log again.
       if (scheduleTargetOf(led.topic) !== null) schedules.of(led.held)
-      return written(led.held, result, batch, request.outcomes)
+      // A repeat is answered on the same condition as the first one.
+      const { outcomes } = request
+      return written(
+        led.held,
+        result,
+        batch,
+        sequel ? outcomes.after(sequel) : outcomes.of(led.held, result.endOffset),
+      )
     }
     if (result.kind === 'mayLeaveGap') return refused({ index }, earlier!)
     if (result.kind !== 'unverified')
@@ -175,7 +182,7 @@ function written(
   held: LocalPartition,
   result: Extract<AppendResult, { kind: 'appended' }>,
   { logAppendTimeMs }: Admitted,
-  outcomes: Outcomes,
+  outcome: Outcome,
 ): Taken {
   const answer = {
     index: held.id,
@@ -187,8 +194,7 @@ function written(
     errorMessage: null,
     currentLeader: produced.currentLeader,
   }
-  // A repeat is answered on the same condition as the first one.
-  return { answer, outcome: outcomes.of(held, result.endOffset) }
+  return { answer, outcome }
 }
 
 function faultOf(

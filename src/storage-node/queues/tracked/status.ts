@@ -34,7 +34,7 @@ export type JobFacts = {
   readonly firstDueAt?: number | undefined
   /** Since when its present run is due, unless that is `addedAt`. */
   readonly availableAt?: number | undefined
-  /** The idempotency key that its first record had, if that was sent without a status. */
+  /** The idempotency key of its records, if it was sent without a status or takes its id until it is done. */
   readonly runId?: string | undefined
   /** The offset of its data, and how often that has changed. */
   readonly dataAt: number
@@ -173,6 +173,11 @@ export function isInBackoff({ starts, dueAt = 0 }: Status, now: number): boolean
 /** True if it waits for the time with which it was sent. */
 export function isScheduled({ list, starts }: Status): boolean {
   return list === 'delayed' && starts === 0
+}
+
+/** True if it has got its status only when a worker took it. Such a run is named by its position. */
+export function wasSentPlain({ origin }: Status): boolean {
+  return origin?.startsWith('@') === true
 }
 
 /** Returns the id for the job of a record whose own id belongs to another unfinished job. */

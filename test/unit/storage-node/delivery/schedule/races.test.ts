@@ -11,6 +11,9 @@ import { ScheduleLeader } from '../../../../../src/storage-node/delivery/schedul
 import { UniqueJobs } from '../../../../../src/storage-node/delivery/schedule/unique-jobs.ts'
 import { Scheduler } from '../../../../../src/storage-node/delivery/schedulers/scheduler.ts'
 import { BatchCache } from '../../../../../src/storage-node/delivery/shares/batch-cache.ts'
+import { apply } from '../../../../../src/storage-node/delivery/tracked/changes.ts'
+import { IdsChanged } from '../../../../../src/storage-node/delivery/tracked/plain-ids.ts'
+import { Store } from '../../../../../src/storage-node/delivery/tracked/store.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
 import { Brokers, until } from '../../broker/brokers.ts'
 
@@ -33,11 +36,9 @@ async function start(t: TestContext) {
   for (const id of [1, 2]) await brokers.start(id)
   const schedule = new ScheduleLeader(brokers.broker(1), brokers.held(1), new BatchCache(nodeClock, 2 ** 20))
   await schedule.loading
-  return {
-    brokers,
-    schedule,
-    unique: new UniqueJobs(schedule, new Markers(brokers.broker(1), schedule, () => false)),
-  }
+  const store = new Store(brokers.broker(1), schedule, () => {})
+  const markers = new Markers(brokers.broker(1), schedule, () => false)
+  return { brokers, schedule, store, unique: new UniqueJobs(schedule, markers, row => store.statusAt(row)) }
 }
 
 test('of two unique sends that both have found their id free, one wins', async t => {
@@ -45,6 +46,45 @@ test('of two unique sends that both have found their id free, one wins', async t
   const results = await Promise.all(['a', 'b'].map(sendId => unique.put([job(sendId)], roomOf)))
   assert.deepEqual(results.flat(), ['stored', UNKNOWN])
   assert.deepEqual(await unique.put([job('b')], roomOf), ['duplicate'])
+})
+
+/** Adds a tracked job with the id of {@link job}, and lets `meanwhile` happen between its judgement and its append. */
+function addTracked(
+  store: Store,
+  reserves: 'untilDone' | 'no',
+  meanwhile: () => Promise<unknown>,
+): Promise<unknown> {
+  const add = { id: job('').record.key.toString(), value: '1', reserves }
+  return store.write(transaction => apply(transaction, { add }, () => null).then(meanwhile))
+}
+
+test('a tracked unique job is not stored if a plain one has taken its id during its transaction', async t => {
+  const { schedule, store, unique } = await start(t)
+  await assert.rejects(
+    addTracked(store, 'untilDone', () => unique.put([job('a')], roomOf)),
+    IdsChanged,
+  )
+  assert.deepEqual([schedule.jobs.size, store.table.size], [1, 0])
+})
+
+test('a tracked job replaces a delayed plain one that was stored during its transaction', async t => {
+  const { schedule, store, unique } = await start(t)
+  const { record, state } = job('a')
+  const headers = [{ name: SCHEDULE_HEADERS.delay, value: Buffer.from('3600000') }]
+  await addTracked(store, 'no', () => unique.put([{ record: { ...record, headers }, state }], roomOf))
+  assert.deepEqual([schedule.jobs.size, store.table.count('ready')], [0, 1])
+})
+
+test('a plain unique job is not stored if a tracked one has taken its id while it was judged', async t => {
+  const { brokers, schedule, store } = await start(t)
+  const markers = new Markers(brokers.broker(1), schedule, () => false)
+  await store.write(transaction => apply(transaction, { add: { id: 'other', value: '1' } }, () => null))
+  const unique = new UniqueJobs(schedule, markers, async row => {
+    await addTracked(store, 'untilDone', async () => {})
+    return store.statusAt(row)
+  })
+  const other = { ...job('b'), record: { ...job('b').record, key: Buffer.from('other') } }
+  assert.deepEqual(await unique.put([job('a'), other], roomOf), [UNKNOWN, 'duplicate'])
 })
 
 test('a leader that has been replaced, and has not heard of it, does not say that a job is a duplicate', async t => {
