@@ -1,25 +1,28 @@
 // BullMQ's job schedulers. Each is a sorted note, and has one delayed job. The worker that takes that job adds the next.
 
 import type { IQueueBackend, JobsOptions } from 'bullmq'
+import {
+  type JobScheduler,
+  releaseOf,
+  removalOf,
+  SCHEDULER_ID_LENGTH_MAX,
+  schedulerIdIn,
+  schedulerJobId,
+  schedulerNoteName,
+} from '../../shared/protocol/rest/bullmq-schedulers.ts'
 import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeResult, JobStatus } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../queue-library/errors.ts'
-import { addOf, type Fields, within } from './job-json.ts'
+import { addOf, within } from './job-json.ts'
 import type { Conditions, Link } from './link.ts'
 import { rangeOf } from './lookups.ts'
 import { Turns } from './turns.ts'
 
-const NOTE = 'scheduler '
 const SLOTS_TRIED = 32
 
-/** `fields`: those that BullMQ reads, such as `pattern`, `every` and `ic`, the count of its runs. */
-export type Scheduler = { readonly next: number; readonly fields: Fields }
-
-const jobIdOf = (id: string, at: number): string => `repeat:${id}:${at}`
-
-export function schedulerNote(id: string, scheduler: Scheduler): Change {
+export function schedulerNote(id: string, scheduler: JobScheduler): Change {
   const value = within('job scheduler', JSON.stringify(scheduler), TRACKED_LIMITS.noteLength)
-  return { note: { name: `${NOTE}${id}`, value, sortKey: scheduler.next } }
+  return { note: { name: schedulerNoteName(id), value, sortKey: scheduler.next } }
 }
 
 type Timing = { readonly every: number; readonly offset: number; readonly startDate: number }
@@ -32,8 +35,8 @@ function nextOf({ every, offset, startDate }: Timing, last: number | undefined, 
   return Math.floor(startDate > 0 ? Math.max(startDate, now) : offset > 0 ? aligned : now)
 }
 
-function runOf(id: string, { next, fields }: Scheduler, given: JobsOptions, now: number): Change {
-  const opts = { ...given, jobId: jobIdOf(id, next), delay: Math.max(0, next - now) }
+function runOf(id: string, { next, fields }: JobScheduler, given: JobsOptions, now: number): Change {
+  const opts = { ...given, jobId: schedulerJobId(id, next), delay: Math.max(0, next - now) }
   const { repeatJobKey: _, ...own } = opts as JobsOptions & { repeatJobKey?: string }
   const add = addOf(
     { name: fields.name!, data: fields.data ?? '{}', opts: own, timestamp: now, repeatJobKey: id },
@@ -43,17 +46,16 @@ function runOf(id: string, { next, fields }: Scheduler, given: JobsOptions, now:
 }
 
 export function schedulers(link: Link) {
-  async function find(
-    id: string,
-  ): Promise<{ readonly scheduler: Scheduler | null; readonly ifNotes: NonNullable<Conditions['ifNotes']> }> {
-    const name = `${NOTE}${within('id of the job scheduler', id, TRACKED_LIMITS.idLength - 30)}`
+  async function find(id: string): Promise<{
+    readonly scheduler: JobScheduler | null
+    readonly ifNotes: NonNullable<Conditions['ifNotes']>
+  }> {
+    const name = schedulerNoteName(within('id of the job scheduler', id, SCHEDULER_ID_LENGTH_MAX))
     const value = (await link.note(name))?.value ?? null
     return { scheduler: JSON.parse(value ?? 'null'), ifNotes: [{ name, value }] }
   }
 
   const asRead = (id: string, job: JobStatus | null) => ({ id, state: job?.state ?? null })
-  const released = (job: JobStatus | null): Change[] =>
-    job === null ? [] : [{ update: { id: job.id, fields: { [NEXT_RUN]: '' } } }]
 
   /** Resolves with the first time from this one on that no job has. `removed`: the job that the new one replaces. */
   async function freeTime(
@@ -65,7 +67,8 @@ export function schedulers(link: Link) {
     // A pattern's time is taken if its job was promoted. Redis then overwrites that job, even while it runs. Here both stay.
     const stepMs = every || (removed === undefined ? 0 : 1)
     for (let at = first, tried = 0; ; at += stepMs, tried++) {
-      if (jobIdOf(id, at) === removed || (await link.status(jobIdOf(id, at))) === null) return at
+      if (schedulerJobId(id, at) === removed || (await link.status(schedulerJobId(id, at))) === null)
+        return at
       if (stepMs === 0)
         throw new QueueError(
           'JOB_ID_TAKEN',
@@ -84,7 +87,7 @@ export function schedulers(link: Link) {
       for (;;) {
         const now = Date.now()
         const { scheduler: before, ifNotes } = await find(id)
-        const last = before && (await link.status(jobIdOf(id, before.next)))
+        const last = before && (await link.status(schedulerJobId(id, before.next)))
         const isReplaced = last !== null && ['delayed', 'prioritized', 'waiting'].includes(last.state)
         const every = Number(given.every ?? 0)
         const timing = { every, offset: Number(given.offset ?? 0), startDate: Number(given.startDate ?? 0) }
@@ -119,14 +122,14 @@ export function schedulers(link: Link) {
           next,
           fields: Object.fromEntries(fields.map(([key, value]) => [key, `${value}`])),
         }
-        const ifJobs = before === null ? [] : [asRead(jobIdOf(id, before.next), last)]
+        const ifJobs = before === null ? [] : [asRead(schedulerJobId(id, before.next), last)]
         const changes = [
-          ...(isReplaced ? [{ remove: { id: last.id, isSilent: true } }] : released(last)),
+          ...(isReplaced ? [{ remove: { id: last.id, isSilent: true } }] : releaseOf(last)),
           schedulerNote(id, scheduler),
           runOf(id, scheduler, opts, now),
         ]
         if ((await link.changeIf('manage', { ifNotes, ifJobs }, changes)) !== null)
-          return [jobIdOf(id, next), Math.max(0, next - now)]
+          return [schedulerJobId(id, next), Math.max(0, next - now)]
       }
     },
 
@@ -134,23 +137,26 @@ export function schedulers(link: Link) {
       for (;;) {
         const now = Date.now()
         const { scheduler: before, ifNotes } = await find(id)
-        if (before === null || producerId !== jobIdOf(id, before.next)) return null
+        if (before === null || producerId !== schedulerJobId(id, before.next)) return null
         const { every, offset = 0, startDate = 0, ic = 0 } = before.fields
         const next =
           every === undefined
             ? ofPattern
             : nextOf({ every: +every, offset: +offset, startDate: +startDate }, before.next, now)
         const scheduler = { next, fields: { ...before.fields, ic: `${+ic + 1}` } }
-        const [last, known] = await Promise.all([link.status(producerId), link.status(jobIdOf(id, next))])
+        const [last, known] = await Promise.all([
+          link.status(producerId),
+          link.status(schedulerJobId(id, next)),
+        ])
         const run = runOf(id, scheduler, opts, now)
         // Its add only tells of the duplicate.
-        const changes = known === null ? [...released(last), schedulerNote(id, scheduler), run] : [run]
+        const changes = known === null ? [...releaseOf(last), schedulerNote(id, scheduler), run] : [run]
         const results: ChangeResult[] | null = await link.changeIf(
           'manage',
-          { ifNotes, ifJobs: [asRead(producerId, last), asRead(jobIdOf(id, next), known)] },
+          { ifNotes, ifJobs: [asRead(producerId, last), asRead(schedulerJobId(id, next), known)] },
           changes,
         )
-        if (results !== null) return known === null ? jobIdOf(id, next) : null
+        if (results !== null) return known === null ? schedulerJobId(id, next) : null
       }
     },
 
@@ -158,12 +164,9 @@ export function schedulers(link: Link) {
       for (;;) {
         const { scheduler, ifNotes } = await find(id)
         if (scheduler === null) return 1
-        const jobId = jobIdOf(id, scheduler.next)
+        const jobId = schedulerJobId(id, scheduler.next)
         const last = await link.status(jobId)
-        const changes = [
-          ...(last?.state === 'delayed' ? [{ remove: { id: jobId } }] : released(last)),
-          { note: { name: ifNotes[0]!.name, value: null } },
-        ]
+        const changes = removalOf(id, last)
         if ((await link.changeIf('manage', { ifNotes, ifJobs: [asRead(jobId, last)] }, changes)) !== null)
           return 0
       }
@@ -187,7 +190,7 @@ export function schedulers(link: Link) {
         const { notes = [] } = await link.read({
           sortedNotes: { from, limit: Math.min(TRACKED_LIMITS.page, last - from), isReversed: !isAscending },
         })
-        for (const note of notes) if (note !== null) all.push(note.name.slice(NOTE.length), `${note.sortKey}`)
+        for (const note of notes) if (note !== null) all.push(schedulerIdIn(note.name), `${note.sortKey}`)
         count = notes.length
       }
       return all

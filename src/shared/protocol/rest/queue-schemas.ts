@@ -295,7 +295,7 @@ export const QueueRow = Type.Object({
         lateMs: count('for so long the first job has been due'),
         fault: Nullable(Type.String({ description: 'why due jobs are not delivered' })),
         refused: count('jobs that the topic of the queue refuses; 100 at most are counted'),
-        repeating: Type.Optional(count('repeating jobs')),
+        repeating: Type.Optional(count("repeating jobs, with BullMQ's job schedulers")),
         paused: Type.Optional(count('those of them that are paused')),
         nextRunAt: Type.Optional(Nullable(count('when the next of them is due'))),
         skipping: Type.Optional(

@@ -1,4 +1,5 @@
 import Type, { type Static } from 'typebox'
+import { SCHEDULER_ID_LENGTH_MAX } from './bullmq-schedulers.ts'
 import { closed, described, Nullable } from './fields.ts'
 import { UNIQUE_JOBS_MAX } from './job-limits.ts'
 import { recordContent } from './record-schemas.ts'
@@ -107,11 +108,29 @@ const Owner = Type.Optional(
   }),
 )
 
-export const StopRepeatBody = Type.Object({ ...named, queue: Owner }, closed)
+const KnownName = Type.String({
+  minLength: 1,
+  maxLength: SCHEDULER_ID_LENGTH_MAX,
+  description: 'of a repeating job, or the id of a job scheduler of BullMQ',
+})
+const known = { ...named, name: KnownName, queue: Owner }
+
+export const PauseRepeatBody = Type.Object(known, closed)
+export const StopRepeatBody = Type.Object(
+  {
+    ...known,
+    isBullmq: Type.Optional(
+      Type.Boolean({
+        description:
+          'whether a job scheduler of BullMQ is meant. Left out: only if no repeating job has this name',
+      }),
+    ),
+  },
+  closed,
+)
 export const RunRepeatBody = Type.Object(
   {
-    ...named,
-    queue: Owner,
+    ...known,
     requestId: Type.Optional(
       Type.String({
         minLength: 1,
@@ -131,8 +150,19 @@ const Run = Type.Object({
 
 export const RepeatView = Type.Object({
   name: Type.String({ description: 'the name of the repeating job' }),
+  isBullmq: Type.Optional(
+    Type.Literal(true, {
+      description:
+        'it is a job scheduler of BullMQ. That can only be deleted here, and its past runs are not known. Its one next run lies in the past while that job waits for a worker, and after its last run',
+    }),
+  ),
   cron: Nullable(Type.String({ description: 'its cron pattern; null: it has an interval' })),
-  zone: Nullable(Type.String({ description: 'the time zone of its cron pattern' })),
+  zone: Nullable(
+    Type.String({
+      description:
+        'the time zone of its cron pattern. A job scheduler of BullMQ without one goes by that of its workers',
+    }),
+  ),
   everyMs: Nullable(Type.Integer({ description: 'its interval; null: it has a cron pattern' })),
   overlap: Overlap,
   queue: Type.Optional(
@@ -151,7 +181,7 @@ export const RepeatView = Type.Object({
 export type RepeatView = Static<typeof RepeatView>
 
 export const RepeatList = Type.Object({
-  count: Type.Integer({ description: 'of all repeating jobs of the schedule' }),
+  count: Type.Integer({ description: "of all repeating jobs of the schedule, with BullMQ's job schedulers" }),
   repeats: Type.Array(RepeatView, { description: 'in no order that has a meaning' }),
   next: Nullable(Type.Integer({ description: 'pass as `after` for the next page' })),
   takesQueue: Type.Optional(
@@ -162,7 +192,7 @@ export type RepeatList = Static<typeof RepeatList>
 
 export const RepeatsQuery = Type.Object(
   {
-    name: Type.Optional(named.name),
+    name: Type.Optional(KnownName),
     queue: Owner,
     after: Type.Optional(
       Type.Integer({

@@ -1,30 +1,24 @@
 /** What any node asks the leader of a schedule for its clients. The node that asks has checked the rights. */
 
 import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
-import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
-import { deliveredForm, movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
-import { bytesOf, contentOf } from '../../../shared/protocol/rest/record-line.ts'
-import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
+import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { cancelAll } from '../schedule/cancel-all.ts'
 import { idHash } from '../schedule/id-hash.ts'
-import { isSharedRepeatKey, NO_VALUE, repeatKeyOf, repeatNameIn } from '../schedule/own-records.ts'
-import { nextUnlessPaused } from '../schedule/repeat-rules.ts'
-import type { Named, Repeat } from '../schedule/repeating-jobs.ts'
-import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
-import { runsFrom } from '../schedule/times/run-times.ts'
+import { NO_VALUE, repeatKeyOf } from '../schedule/own-records.ts'
+import type { Named } from '../schedule/repeating-jobs.ts'
 import type { PutResult, UniqueJob } from '../schedule/unique-jobs.ts'
 import { markerOfRetry } from '../schedule/unique-rules.ts'
+import { listRepeats } from './list-repeats.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
-import { LISTED_BYTES, listScheduled, show } from './show-schedule.ts'
-
-const RUNS_SHOWN = 3
+import { listScheduled, show } from './show-schedule.ts'
 
 export function serveSchedules(broker: Broker, schedules: Schedules): void {
   const schedulerOf = async (topicId: string): Promise<Scheduler | null> => {
@@ -133,49 +127,6 @@ function changeRepeat(
     headers: headers.map(({ name, value }) => ({ name, value: bytesOf(value) })),
   }
   return repeating.define(request.name, { timing, overlap, queue, record }, request.version, roomOf)
-}
-
-async function listRepeats(
-  { schedule, repeating }: Scheduler,
-  { name, owner, after, limit }: RequestIn<typeof messages.listRepeats>,
-): Promise<RepeatList | null> {
-  schedule.followStart()
-  const list: RepeatList = { count: schedule.repeats.size, repeats: [], next: null }
-  let bytes = 0
-  let lastHash = after
-  for await (const found of repeating.list({ name, queue: owner || undefined }, after)) {
-    if (found === null) return null
-    if (list.repeats.length === limit || bytes >= LISTED_BYTES) return { ...list, next: lastHash }
-    list.repeats.push(repeatView(found, schedule))
-    bytes += contentBytes(found.record)
-    lastHash = found.hash
-  }
-  return list
-}
-
-function repeatView({ record, state }: Repeat, schedule: ScheduleLeader): RepeatView {
-  const { timing, overlap, last, previous = [], skipped, skippedInARow, isPaused = false } = state
-  const { key, value, headers = [] } = deliveredForm(record)
-  return {
-    name: repeatNameIn(record.key!).toString(),
-    cron: null,
-    zone: null,
-    everyMs: null,
-    ...timing,
-    overlap,
-    nextRuns: runsFrom(timing, nextUnlessPaused(state, schedule.now), RUNS_SHOWN),
-    queue: isSharedRepeatKey(record.key!) ? (state.queue ?? schedule.targetName) : schedule.ownerOf(state),
-    isPaused,
-    lastRun: last ?? null,
-    lastRuns: last === undefined ? [] : [last, ...previous],
-    skipped,
-    skippedInARow,
-    job: {
-      key: contentOf(key),
-      value: contentOf(value),
-      headers: headers.slice(0, -1).map(({ name, value }) => ({ name, value: contentOf(value) })),
-    },
-  }
 }
 
 async function clear({ schedule: { held }, repeating }: Scheduler): Promise<true | null> {

@@ -22,11 +22,17 @@ export async function show(
   const { schedule } = scheduler
   schedule.followStart()
   const tracked = await scheduler.trackedIfAny?.summary()
+  // The lookup of one job is not to pay for them.
+  const counting = id === null ? scheduler.trackedIfAny?.jobSchedulers.summary() : undefined
+  const ofBullmq = counting && (await unlessNotNow(counting, undefined))
   const lateMs = Math.max(scheduler.lateMs, tracked?.lateMs ?? 0)
   const fault = scheduler.fault ?? tracked?.fault ?? null
   const { refused } = scheduler.rounds
   const { size: count, first } = schedule.jobs
-  const nextRunAt = schedule.repeats.first?.due ?? Number.POSITIVE_INFINITY
+  const nextRunAt = Math.min(
+    schedule.repeats.first?.due ?? Number.POSITIVE_INFINITY,
+    ofBullmq?.nextRunAt ?? Number.POSITIVE_INFINITY,
+  )
   const wanted =
     id === null ? [...schedule.jobs.inOrder().take(limit)] : [schedule.jobs.get(idHash(id)) ?? []].flat()
   if (wanted.some(({ offset }) => offset >= schedule.held.highWatermark) && !(await schedule.committed()))
@@ -65,7 +71,7 @@ export async function show(
     fault,
     refused,
     jobs: [...jobs, ...delayed].sort((a, b) => a.dueAt - b.dueAt).slice(0, id === null ? limit : undefined),
-    repeating: schedule.repeats.size,
+    repeating: schedule.repeats.size + (ofBullmq?.count ?? 0),
     nextRunAt: Number.isFinite(nextRunAt) ? nextRunAt : -1,
     paused:
       id === null

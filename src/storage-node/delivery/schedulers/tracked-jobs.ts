@@ -28,6 +28,7 @@ import type { TargetWriter } from '../schedule/target-writer.ts'
 import { keyOf } from '../schedule/tracked-keys.ts'
 import { apply, remove } from '../tracked/changes.ts'
 import { end } from '../tracked/end-attempt.ts'
+import { JobSchedulers } from '../tracked/job-schedulers.ts'
 import { listStatuses, statusCountsOf } from '../tracked/phases.ts'
 import { IdsChanged, judgeMarkers, type MarkerVerdicts, NO_VERDICTS } from '../tracked/plain-ids.ts'
 import { fullUntil } from '../tracked/rate-window.ts'
@@ -75,6 +76,7 @@ export class TrackedJobs {
   readonly store: Store
   readonly dispatcher: Dispatcher
   readonly reconciler: Reconciler
+  readonly jobSchedulers: JobSchedulers
   readonly #parts: TrackedParts
   readonly #upkeep: Routine
   readonly #reconciling: Routine
@@ -90,6 +92,7 @@ export class TrackedJobs {
     const { broker } = parts
     this.#parts = parts
     this.store = new Store(broker, schedule, transaction => this.#written(transaction))
+    this.jobSchedulers = new JobSchedulers(this.store)
     this.reconciler = new Reconciler(this.store)
     this.dispatcher = new Dispatcher(this.store, parts.writer, this.reconciler)
     this.#upkeep = new Routine(broker.expiryClock, () => this.#keepUp())

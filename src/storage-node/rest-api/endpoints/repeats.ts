@@ -2,10 +2,12 @@ import { delayIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import {
   CRON_NAMES_WEEKS,
+  JOBS_ARE_TRACKED,
   QUEUES_OWN_THEIR_REPEATS,
   SCHEDULES_KEEP_STATE,
   supports,
 } from '../../../shared/metadata/features.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -13,16 +15,20 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { RepeatBody, RepeatList } from '../../../shared/protocol/rest/schedule-schemas.ts'
+import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
-import { onTopic } from '../../../shared/security/acl.ts'
+import { refusal } from '../../../shared/rest/rights/judge.ts'
+import { type Need, onTopic } from '../../../shared/security/acl.ts'
 import { detailOf, resourceOf } from '../../../shared/security/audit-event.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { longStepIn } from '../../delivery/schedule/times/cron.ts'
 import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../delivery/schedule/times/run-times.ts'
+import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import { noRoom, scheduleNotServed } from '../../jobs/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireLevel } from '../queues/level.ts'
 import { otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
+import { removeJobScheduler } from '../queues/remove-job-scheduler.ts'
 import { scheduleOf } from './schedules.ts'
 
 const LIMIT = 1_000
@@ -63,6 +69,12 @@ export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (co
       record.code === 'MESSAGE_TOO_LARGE' ? 'BODY_TOO_LARGE' : 'INVALID_REQUEST',
       record.message,
     )
+  // A program declares its repeating jobs again at each start, so one that exists keeps its name.
+  if (await isSchedulerMeant(context, call, queue ?? ''))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `${JSON.stringify(name)} is the id of a job scheduler of BullMQ in ${schedule.name}. Choose another name, or delete that first`,
+    )
   const headers = record.headers.slice(0, -1).map(({ name, value }) => ({ name, value: contentOf(value) }))
   const definition = {
     timing,
@@ -78,21 +90,67 @@ export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (co
   return { ...view, job: null, isChanged: result === 'changed' }
 })
 
-export const handleStopRepeat = storageEndpoint(routes.stopRepeat, async (context, call) => ({
-  wasRepeating: (await change(context, call, { action: 'stop' })) !== 'missing',
-}))
+export const handleStopRepeat = storageEndpoint(routes.stopRepeat, async (context, call) => {
+  const schedule = scheduleOf(context, call.params.topic)
+  const { queue, isBullmq } = call.body
+  const owner = ownerIn(schedule, queue)
+  // It is asked first. Else a stop that is repeated after a lost response would go on to a scheduler with the same name.
+  if (isBullmq ?? (await isSchedulerMeant(context, call, owner)))
+    return { wasRepeating: !owner && (await stopScheduler(context, call, schedule)) }
+  requireRight(context, call, onTopic('WRITE', schedule.name))
+  return { wasRepeating: (await change(context, call, { action: 'stop' })) !== 'missing' }
+})
+
+async function stopScheduler(context: StorageContext, call: Named, schedule: Topic): Promise<boolean> {
+  const access = context.security.accessOf(call.caller)
+  const queue = scheduleTargetOf(schedule)!
+  for (const operation of ['READ', 'WRITE'] as const)
+    requireRight(context, call, onStatuses(access, operation, queue))
+  if (statusesOf(context.node.image, queue)?.id !== schedule.id) return false
+  const result = await removeJobScheduler(context, schedule, call.body.name)
+  if (result !== false) audit(context, call, { isBullmq: true }, result === UNKNOWN)
+  if (result === UNKNOWN) throw scheduleNotServed(schedule, 'COMMIT_TIMEOUT')
+  return result
+}
+
+function requireRight({ security }: StorageContext, { caller }: Named, need: Need): void {
+  if (caller.mechanism !== 'node' && !security.accessOf(caller).may(need)) throw refusal(caller, need)
+}
+
+/** Resolves with whether a job scheduler of BullMQ has the name in a request, and no repeating job. */
+async function isSchedulerMeant(
+  context: StorageContext,
+  { params, body: { name } }: Named,
+  owner: string | undefined,
+): Promise<boolean> {
+  const schedule = scheduleOf(context, params.topic)
+  if (owner || !supports(context.node.image.cluster, JOBS_ARE_TRACKED)) return false
+  const [first] = (await listOf(context, schedule, { name, owner, after: -1, limit: 1 })).repeats
+  return first?.isBullmq === true
+}
+
+/** Resolves with the error for a request that has found no repeating job. `what`: it cannot be done to a job scheduler. */
+async function missing(context: StorageContext, call: Named, what: string): Promise<DmqError> {
+  const { name, queue } = call.body
+  const schedule = scheduleOf(context, call.params.topic)
+  if (!(await isSchedulerMeant(context, call, ownerIn(schedule, queue)))) return unknownRepeat(name, schedule)
+  return new DmqError(
+    'INVALID_REQUEST',
+    `${JSON.stringify(name)} is a job scheduler of BullMQ, and cannot be ${what} here: its workers add each next job. It can be deleted, and its application can define it again with upsertJobScheduler`,
+  )
+}
 
 export const handleRunRepeat = storageEndpoint(routes.runRepeat, async (context, call) => {
-  const { name, requestId = `${context.node.brokerId}.${context.clock.epoch()}` } = call.body
+  const { requestId = `${context.node.brokerId}.${context.clock.epoch()}` } = call.body
   if ((await change(context, call, { action: 'runNow', requestId })) !== 'missing') return {}
-  throw unknownRepeat(name, scheduleOf(context, call.params.topic))
+  throw await missing(context, call, 'run out of turn')
 })
 
 function pausing(route: typeof routes.pauseRepeat | typeof routes.resumeRepeat, action: 'pause' | 'resume') {
   return storageEndpoint(route, async (context, call) => {
     requireLevel(context, messages.pauseRepeat, `to ${action} a repeating job needs`)
     if ((await change(context, call, { action })) !== 'missing') return { isPaused: action === 'pause' }
-    throw unknownRepeat(call.body.name, scheduleOf(context, call.params.topic))
+    throw await missing(context, call, `${action}d`)
   })
 }
 
@@ -102,11 +160,12 @@ export const handleResumeRepeat = pausing(routes.resumeRepeat, 'resume')
 /** `told`: what the audit log says beside the name. */
 async function change(
   context: StorageContext,
-  { params, body: { name, queue, version }, caller, operation: action }: Named,
+  call: Named,
   change: Change,
   told: object = {},
 ): Promise<'changed' | 'unchanged' | 'missing'> {
-  const schedule = scheduleOf(context, params.topic)
+  const { name, queue, version } = call.body
+  const schedule = scheduleOf(context, call.params.topic)
   requireLevel(context, messages.changeRepeat, 'repeating jobs need')
   const response = await askToChange(
     context,
@@ -114,18 +173,7 @@ async function change(
     change,
   )
   const result = response === UNKNOWN ? UNKNOWN : response.result
-  if (result === 'changed' || result === UNKNOWN) {
-    const facts = {
-      action,
-      ...resourceOf(onTopic('WRITE', schedule.name)),
-      detail: detailOf({ name, ...told }),
-    }
-    if (context.security.audit.isOn)
-      context.security.audit.changed(caller, {
-        ...facts,
-        ...(result === UNKNOWN && { error: 'COMMIT_TIMEOUT' }),
-      })
-  }
+  if (result === 'changed' || result === UNKNOWN) audit(context, call, told, result === UNKNOWN)
   if (response === UNKNOWN || result === UNKNOWN) throw scheduleNotServed(schedule, 'COMMIT_TIMEOUT')
   if (result === 'noRoom') throw noRoom(schedule)
   if (result !== 'stale') return result
@@ -134,6 +182,16 @@ async function change(
     `the repeating job may have changed since version ${version} of ${schedule.name}, and nothing was done. Name version ${response.version}`,
     { version: response.version },
   )
+}
+
+function audit({ security }: StorageContext, call: Named, told: object, isInDoubt: boolean): void {
+  if (!security.audit.isOn) return
+  security.audit.changed(call.caller, {
+    action: call.operation,
+    ...resourceOf(onTopic('WRITE', call.params.topic)),
+    detail: detailOf({ name: call.body.name, ...told }),
+    ...(isInDoubt && { error: 'COMMIT_TIMEOUT' }),
+  })
 }
 
 function ownerIn(schedule: Topic, queue: string | undefined): string | undefined {

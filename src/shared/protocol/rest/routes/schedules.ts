@@ -7,6 +7,7 @@ import { Content, RecordsParams, recordContent } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
 import {
+  PauseRepeatBody,
   RepeatBody,
   RepeatList,
   RepeatsQuery,
@@ -183,7 +184,7 @@ export const defineRepeat = storageRoute({
   schema: {
     summary: 'Defines a repeating job, by a cron pattern or an interval.',
     description:
-      'An unchanged definition changes nothing. A new value keeps the next time, and a new pattern, zone or interval counts from now.',
+      'An unchanged definition changes nothing. A new value keeps the next time, and a new pattern, zone or interval counts from now. A new repeating job cannot have the id of a job scheduler of BullMQ as its name.',
     params: ScheduleParams,
     body: RepeatBody,
     response: {
@@ -197,11 +198,15 @@ export const defineRepeat = storageRoute({
 
 const STOP_REPEAT = {
   ...OF_REPEATS,
+  // What more it needs depends on what has this name, so its handler asks.
+  needs: rights(({ params }, access) => [toPause(access, textIn(params.topic))]),
   name: 'stopRepeat',
   method: 'POST',
   path: '/schedules/:topic/repeats/stop',
   schema: {
     summary: 'Deletes a repeating job. Its runs that are in the queue stay.',
+    description:
+      'It needs WRITE on the schedule. A job scheduler of BullMQ is deleted with its delayed job, whatever `version` says. That needs READ and WRITE on the schedule, or ALTER on the cluster.',
     params: ScheduleParams,
     body: StopRepeatBody,
     response: {
@@ -239,7 +244,7 @@ function pausing<const Verb extends string>(verb: Verb, summary: string) {
     schema: {
       summary,
       params: ScheduleParams,
-      body: StopRepeatBody,
+      body: PauseRepeatBody,
       response: {
         200: Type.Object({
           isPaused: Type.Boolean({ description: 'whether the repeating job is paused now' }),

@@ -1,0 +1,49 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import {
+  removalOf,
+  schedulerIn,
+  schedulerJobId,
+  schedulerNoteName,
+} from '../../../shared/protocol/rest/bullmq-schedulers.ts'
+import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import type { StorageContext } from '../context.ts'
+
+/**
+ * Removes a job scheduler of BullMQ with its next job, and resolves with whether there was one. It begins again if a worker has moved
+ * the scheduler on between the read and the change.
+ */
+export function removeJobScheduler(
+  { peers, jobs: { tracked } }: StorageContext,
+  schedule: Topic,
+  id: string,
+): Promise<boolean | Unknown> {
+  const name = schedulerNoteName(id)
+  let wasFound = false
+  return peers.retry(async () => {
+    const ofNote = await tracked.read(schedule, { notes: [name] })
+    if (ofNote === UNKNOWN) return UNKNOWN
+    const note = ofNote.notes?.[0] ?? null
+    const scheduler = note && schedulerIn(note)
+    if (scheduler === null) return wasFound
+    wasFound = true
+
+    const jobId = schedulerJobId(id, scheduler.next)
+    const ofJob = await tracked.read(schedule, { ids: [jobId] })
+    if (ofJob === UNKNOWN) return UNKNOWN
+    const job = ofJob.jobs[0] ?? null
+    const changed = await tracked.change(schedule, scheduleTargetOf(schedule)!, {
+      ifNotes: [{ name, value: note!.value }],
+      ifJobs: [{ id: jobId, state: job?.state ?? null }],
+      changes: removalOf(id, job),
+    })
+    if (changed === UNKNOWN || changed.results.length === 0) return UNKNOWN
+    const { error } = changed.results[0]!
+    if (error === undefined) return true
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the job scheduler ${JSON.stringify(id)} is not removed: ${error.message}`,
+    )
+  })
+}
