@@ -1,0 +1,42 @@
+// Queues whose jobs are all in one state.
+
+import { until } from '../../../harness/until.ts'
+import { request } from '../servers.ts'
+import type { DmqQueue, DmqQueues } from './dmq.ts'
+import { inBulks, MONTH_MS } from './own-rows.ts'
+
+export const FILLED_PHASES = ['available', 'scheduled', 'retrying', 'dead'] as const
+export type FilledPhase = (typeof FILLED_PHASES)[number]
+
+const DAY_MS = 86_400_000
+const FILL_MS = 3_600_000
+
+/** Resolves with the URL of a new queue that has so many jobs in this state. */
+export async function queueIn(
+  dmq: DmqQueues,
+  phase: FilledPhase,
+  track: boolean,
+  count: number,
+): Promise<string> {
+  const own: DmqQueue = await dmq.newQueue(phase, {
+    attempts: phase === 'dead' ? 1 : 2,
+    backoff: 'fixed',
+    backoffMs: DAY_MS,
+    ...(track && { track, historyMax: count }),
+  })
+  const { queue } = own
+  const url = `${dmq.storage[0]!.url}/api/v1/storage/queues/${queue.name}`
+  const fails = phase === 'retrying' || phase === 'dead'
+  const worker = fails
+    ? queue.work(() => Promise.reject('it fails'), { concurrency: 1_000, onError() {} })
+    : null
+  const options = phase === 'scheduled' ? { delayMs: MONTH_MS } : {}
+  await inBulks(count, values => queue.sendMany(values.map(value => ({ value, ...options }))))
+  await until(
+    `${count} ${phase} jobs`,
+    async () => (await request('GET', url)).body.phases?.[phase] === count,
+    FILL_MS,
+  )
+  await worker?.stop()
+  return url
+}
