@@ -3,6 +3,9 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
+import { produce } from '../../harness/kafka/apis.ts'
+import { RawClient } from '../../harness/kafka/raw-client.ts'
+import { batch, produceRequest, record } from '../../harness/kafka/requests.ts'
 import { until } from '../../harness/until.ts'
 import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
 import type { QueueOptions } from '../../src/testing/index.ts'
@@ -223,6 +226,31 @@ test('a plain send without unique adds a job beside a tracked one that is due', 
   await isStored(tracked, {}, 'first')
   await isStored(plain, {}, 'second')
   assert.deepEqual((await runAfter(plain, 0)).sort(), ['first', 'second'])
+})
+
+test("a batch of Kafka's Produce replaces a delayed tracked job, and its repeat does not replace a newer one", async t => {
+  const [tracked] = await newSenders([true, true])
+  const client = await RawClient.connect(Number(scene.cluster.brokers[0]!.split(':').at(-1)))
+  t.after(() => client.socket.destroy())
+  const headers = [{ name: 'dmq-delay-ms', value: Buffer.from(`${HOUR_MS}`) }]
+  const records = batch([{ ...record('"second"', 'a', Date.now()), headers }], {
+    producer: { producerId: 7, producerEpoch: 0 },
+  })
+  async function write(): Promise<void> {
+    const { topics } = await client.ask(
+      produce,
+      9,
+      produceRequest({ name: `${tracked.name}.scheduled`, topicId: '' }, records),
+    )
+    assert.equal(topics[0]!.partitions[0]!.errorCode, 0)
+  }
+
+  await isStored(tracked, { delay: '1h' }, 'first')
+  await write()
+  assert.equal(await tracked.status('a'), null)
+  await isStored(tracked, { delay: '1h' }, 'third')
+  await write()
+  assert.deepEqual(await runAfter(tracked, 2), ['third'])
 })
 
 test('an add that says nothing of reservations, as that of BullMQ, heeds only statuses', async () => {
