@@ -45,6 +45,15 @@ const ROWS: Readonly<Record<string, Row>> = {
     writes: { partitions: 48, producers: 3, ...FULL },
   },
   job: { title: 'a job of 1 KB, one at a time', nodes: 1, units: 10, ms: 20, warm: 400, steps: 160 },
+  tracked: {
+    title: 'a tracked job of 1 KB, one at a time',
+    nodes: 1,
+    units: 10,
+    ms: 20,
+    warm: 400,
+    steps: 160,
+    isTracked: true,
+  },
 }
 /** Times are compared within each of this many parts of a measurement, and the median counts. */
 const WINDOWS = 16
@@ -53,7 +62,10 @@ const SLOW_SHARE = 1 / 4
 
 const values = benchOptions('cost', 'What does a record or a job cost a storage node?', {
   only: [Object.keys(ROWS).join(), 'the rows to measure, with commas'],
-  beside: ['', 'commits or folders of DMQ to compare with, with commas; from 0.4 on'],
+  beside: [
+    '',
+    'commits or folders of DMQ to compare with, with commas; from 0.4 on, and for tracked from 0.6 on',
+  ],
   count: ['time', 'time, or instructions: that needs valgrind, and some minutes for each row'],
   limit: [
     0,

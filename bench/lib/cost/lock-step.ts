@@ -36,6 +36,8 @@ export type Row = {
   readonly steps: number
   /** Left out: the load is jobs. */
   readonly writes?: Writes
+  /** True: its jobs have statuses. */
+  readonly isTracked?: boolean
 }
 
 export type LockStep = {
@@ -97,7 +99,12 @@ export async function startLockStep(
   if (writes === undefined) {
     await create('queues', { name: 'cost', partitions: 1 })
     const client = new Probed(
-      [join(import.meta.dirname, 'job-client.ts'), checkout, `http://${HOST}:${ports[0]}`],
+      [
+        join(import.meta.dirname, 'job-client.ts'),
+        checkout,
+        `http://${HOST}:${ports[0]}`,
+        row.isTracked ? 'tracked' : 'plain',
+      ],
       env,
     )
     await patiently('the client', () => client.ask('isLoaded').then(Boolean))
