@@ -1,36 +1,43 @@
 // The statuses of the jobs that dead letters name. A job that has one is retried or dropped there, and its dead letter only follows.
 
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { runHeaderIn } from '../../delivery/runs/run-record.ts'
-import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import { isAt } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import { statusesNotServed } from '../faults.ts'
 import { jobIdOf } from '../job-id.ts'
-import type { RecordAccess } from '../record-access.ts'
+import type { JobAccess } from '../record-access.ts'
+import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { DeadJob } from './dead-ids.ts'
 
 /** `failed`: with the ids of their statuses. `outdated`: their jobs have been retried since. The others have no status. */
 export type JudgedLetters<Job> = { readonly failed: Map<Job, string>; readonly outdated: Set<Job> }
 
 export class LetterStatuses {
-  readonly #records: RecordAccess
+  readonly #records: JobAccess
   readonly #queue: string
 
-  constructor(records: RecordAccess, queue: string) {
+  constructor(records: JobAccess, queue: string) {
     this.#records = records
     this.#queue = queue
   }
 
   async judge<Job extends DeadJob>(all: readonly Job[]): Promise<JudgedLetters<Job>> {
     const judged: JudgedLetters<Job> = { failed: new Map(), outdated: new Set() }
+    const own = all.filter(({ letter }) => letter.topic === this.#queue)
     const { image } = this.#records.broker.clusterView
-    const schedule = statusesOf(image, this.#queue)
-    let open = all
-      .filter(({ letter }) => letter.topic === this.#queue)
-      .flatMap(job => idsOf(job).map(id => ({ job, id })))
+    // This node may not have heard of the schedule yet, and must not take tracked jobs for plain ones.
+    const hasRuns = !areStatusesCopied(image, this.#queue) && own.some(job => runHeaderOf(job) !== undefined)
+    const schedule = hasRuns
+      ? await statusesOfRuns(this.#records, this.#queue)
+      : statusesOf(image, this.#queue)
+    if (schedule === UNKNOWN)
+      throw statusesNotServed({ name: scheduleNameOf(this.#queue) }, 'COORDINATOR_NOT_AVAILABLE')
+    let open = own.flatMap(job => idsOf(job).map(id => ({ job, id })))
     // A response ends early when its statuses are large.
     while (schedule !== null && open.length > 0) {
       const ids = open.slice(0, TRACKED_LIMITS.page).map(({ id }) => id)

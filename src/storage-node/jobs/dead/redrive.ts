@@ -15,7 +15,7 @@ import { asRedriven } from '../../delivery/runs/run-record.ts'
 import type { Delivered } from '../../delivery/schedule/own-records.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { jobTestOf } from '../job-filter.ts'
-import type { RecordAccess } from '../record-access.ts'
+import type { JobAccess } from '../record-access.ts'
 import { DeadIds } from './dead-ids.ts'
 import type { LetterTest } from './letter.ts'
 import { type Letter, letterIn, letterTestOf } from './letter.ts'
@@ -32,7 +32,7 @@ type Taken = DeliveredJob & { readonly letter: Letter }
  * that stay dead or do not match, and those that are newer than the redrive, stay locked until its end: so none is met twice, and it ends.
  */
 export class Redrive {
-  readonly #records: RecordAccess
+  readonly #records: JobAccess
   readonly #queue: string
   readonly #group: string
   readonly #asked: CoordinatedRedriveBody
@@ -40,7 +40,7 @@ export class Redrive {
   readonly #statuses: LetterStatuses
   readonly #done: Redriven = { ...NOTHING_REDRIVEN }
 
-  constructor(records: RecordAccess, queue: string, asked: CoordinatedRedriveBody) {
+  constructor(records: JobAccess, queue: string, asked: CoordinatedRedriveBody) {
     this.#records = records
     this.#queue = queue
     this.#group = redriveGroupOf(queue)
