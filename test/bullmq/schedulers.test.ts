@@ -145,7 +145,7 @@ test('a stop removes a scheduler with its delayed job, and leaves a job that is 
   await until('its job is due', async () => (await queue.getWaitingCount()) === 1)
   for (const name of ['yearly', long])
     for (const wasRepeating of [true, false])
-      assert.deepEqual((await change('stop', { name })).body, { wasRepeating })
+      assert.deepEqual((await change('stop', { name, isBullmq: true })).body, { wasRepeating })
   assert.deepEqual(await queue.getJobSchedulers(), [])
   assert.deepEqual(await queue.getJobCounts('delayed', 'waiting'), { delayed: 0, waiting: 1 })
 
@@ -182,17 +182,19 @@ test('if a scheduler gets the name of a repeating job, the name still means that
   assert.deepEqual(await kinds(), [false])
   await upsert()
   await change('stop', { name: 'both' })
-  assert.deepEqual((await change('stop', { name: 'both', isBullmq: false })).body, { wasRepeating: false })
+  assert.deepEqual((await change('stop', { name: 'both' })).body, { wasRepeating: false })
   assert.deepEqual(await kinds(), [true])
 })
 
 test('its data needs READ, and its removal READ and WRITE or an operator', async () => {
   const { queue, list, change, define } = await newQueue('guarded')
   for (const user of ['sender', 'operator']) assert.equal((await list('', user)).repeats[0].job, null)
-  assert.equal((await change('stop', { name: 'yearly' }, 'sender')).status, 403)
+  assert.equal((await change('stop', { name: 'yearly', isBullmq: true }, 'sender')).status, 403)
   for (const user of ['manager', 'operator']) {
     await queue.upsertJobScheduler('yearly', { pattern: '0 0 1 1 *' })
-    assert.deepEqual((await change('stop', { name: 'yearly' }, user)).body, { wasRepeating: true })
+    assert.deepEqual((await change('stop', { name: 'yearly', isBullmq: true }, user)).body, {
+      wasRepeating: true,
+    })
   }
 
   await define('ours')

@@ -2,10 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import * as bullmq from 'bullmq'
 import type { Command } from 'commander'
 import { runDmq } from '../../harness/cli.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
+import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { createProgram } from '../../src/program.ts'
+import { Application } from '../bullmq/application.ts'
 
 let cluster: InnerCluster
 before(async () => {
@@ -91,6 +94,16 @@ test('job wait ends with its job, whether that is tracked or not', async () => {
   const [plain, tracked] = await Promise.all(waits)
   assert.match(plain!.out, /^the job is done/)
   assert.deepEqual([tracked!.code, tracked!.err], [1, 'dmq: JOB_FAILED: the job has failed: late\n'])
+})
+
+test('dmq cron lists and deletes a job scheduler of BullMQ, by the name of its queue', async t => {
+  const app = new Application(bullmq, dmqBackend({ urls: cluster.storage[0]!.url, timeoutMs: 150_000 }))
+  t.after(() => app.close())
+  const queue = app.queue('{video}') as bullmq.Queue
+  await queue.upsertJobScheduler('yearly', { pattern: '0 0 1 1 *' })
+  assert.match(await dmq('cron list {video}'), /\nyearly /)
+  await dmq('cron delete {video} yearly')
+  assert.deepEqual(await queue.getJobSchedulers(), [])
 })
 
 test('dmq cron sets, lists, runs, pauses, resumes and deletes a repeating job', async () => {

@@ -148,10 +148,10 @@ function deleteCommand(group: Command, word: string): void {
           session,
           client,
           { queue, name: name! },
-          async (topic, which) => {
+          async (topic, which, isBullmq) => {
             const answer = await client.call(routes.stopRepeat, {
               params: { topic },
-              body: which,
+              body: { ...which, ...(isBullmq && { isBullmq }) },
             })
             return answer.wasRepeating || which.version > 0
           },
@@ -189,7 +189,11 @@ function changeRepeat<T>(
   session: Session,
   client: RestClient,
   { queue, name }: { readonly queue: string; readonly name: string },
-  change: (schedule: string, which: { name: string; queue?: string; version: number }) => Promise<T>,
+  change: (
+    schedule: string,
+    which: { name: string; queue?: string; version: number },
+    isBullmq: boolean,
+  ) => Promise<T>,
 ): Promise<T> {
   return inSchedule(session, queue, async topic => {
     const listed = await client
@@ -199,7 +203,8 @@ function changeRepeat<T>(
     if (listed instanceof RequestFailed && listed.code !== 'TOPIC_AUTHORIZATION_FAILED') throw listed
     const owner = listed instanceof RequestFailed ? {} : ownerFieldOf(queue, listed)
     if (owner === null) throw unknownRepeat(queue, name)
-    return atPresentVersion(version => change(topic, { name, ...owner, version }))
+    const isBullmq = !(listed instanceof RequestFailed) && listed.repeats[0]?.isBullmq === true
+    return atPresentVersion(version => change(topic, { name, ...owner, version }, isBullmq))
   })
 }
 

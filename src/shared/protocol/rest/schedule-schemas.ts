@@ -121,8 +121,7 @@ export const StopRepeatBody = Type.Object(
     ...known,
     isBullmq: Type.Optional(
       Type.Boolean({
-        description:
-          'whether a job scheduler of BullMQ is meant. Left out: only if no repeating job has this name',
+        description: 'true: the job scheduler of BullMQ with this name is meant',
       }),
     ),
   },

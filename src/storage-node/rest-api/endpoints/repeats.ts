@@ -94,9 +94,8 @@ export const handleStopRepeat = storageEndpoint(routes.stopRepeat, async (contex
   const schedule = scheduleOf(context, call.params.topic)
   const { queue, isBullmq } = call.body
   const owner = ownerIn(schedule, queue)
-  // It is asked first. Else a stop that is repeated after a lost response would go on to a scheduler with the same name.
-  if (isBullmq ?? (await isSchedulerMeant(context, call, owner)))
-    return { wasRepeating: !owner && (await stopScheduler(context, call, schedule)) }
+  // Never by its name alone: a program of 0.6 may stop all repeating jobs that it does not know.
+  if (isBullmq === true) return { wasRepeating: !owner && (await stopScheduler(context, call, schedule)) }
   requireRight(context, call, onTopic('WRITE', schedule.name))
   return { wasRepeating: (await change(context, call, { action: 'stop' })) !== 'missing' }
 })
@@ -264,6 +263,6 @@ function timingOf({ cron, zone, every }: RepeatBody, now: number): Timing {
 function unknownRepeat(name: string, schedule: Topic): DmqError {
   return new DmqError(
     'UNKNOWN_JOB',
-    `${schedule.name} has no repeating job ${JSON.stringify(name)}. List them with: dmq queue repeats`,
+    `${schedule.name} has no repeating job ${JSON.stringify(name)}. List them with: dmq cron list`,
   )
 }
