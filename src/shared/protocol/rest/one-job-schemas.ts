@@ -66,6 +66,12 @@ export const FoundJob = Type.Object({
   dueAt: Time('when it is due, or its backoff ends'),
   diedAt: Time('when its last attempt has failed'),
   reason: Nullable(Type.String({ description: 'how its last attempt ended' })),
+  before: Type.Optional(
+    Type.String({
+      description:
+        'of a job with a dead letter: pass it on to find, retry or remove it without a long search',
+    }),
+  ),
   status: Type.Optional(Type.Object(JobStatus.properties, { description: 'only a tracked job has one' })),
   record: Nullable(
     Type.Object(ShownRecord.properties, {

@@ -81,7 +81,7 @@ export function visibleJob(
   { security }: StorageContext,
   caller: Caller,
   { queue }: QueueTopics,
-  { job: whole, source }: Found,
+  { job: whole, source, letters: [letter] }: Found,
 ): FoundJob {
   const access = security.accessOf(caller)
   const { status, record, state } = whole
@@ -90,6 +90,7 @@ export function visibleJob(
     ...whole,
     ...(!seesStatus && { status: bareStatus(status) }),
     phase: phaseOf(whole),
+    ...(letter !== undefined && { before: `${letter.partition}:${letter.offset + 1}` }),
     // The record of a dead job is its dead letter, which has the time of its death.
     sentAt: status?.addedAt ?? (state === 'dead' ? null : (record?.timestamp ?? null)),
   }
