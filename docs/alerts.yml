@@ -325,7 +325,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A job of the queue {{ $labels.queue }} has run for over 15 minutes, and others wait or are skipped.
-          runbook: dmq queue jobs {{ $labels.queue }} --state running names its worker. If the job hangs, restart that, and give the handler a timeout.
+          runbook: dmq job list {{ $labels.queue }} --state running names its worker. If the job hangs, restart that, and give the handler a timeout.
       - alert: DmqQueueKeyBlocked
         expr: max by (queue) (dmq_queue_oldest_blocked_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or dmq_queue_limited == 1)
         for: 5m
@@ -339,14 +339,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The schedule {{ $labels.topic }} has been skipping runs of repeating jobs for two hours.
-          runbook: dmq queue repeats, with the name of its queue, counts them. A run is skipped while the one before is unfinished.
+          runbook: dmq cron list, with the name of its queue, counts them. A run is skipped while the one before is unfinished.
       - alert: DmqQueueJobsDead
         expr: max by (queue) (dmq_queue_jobs{state="dead"}) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: The queue {{ $labels.queue }} has {{ $value }} dead jobs.
-          runbook: dmq queue jobs {{ $labels.queue }} --state dead shows why. Fix that, and run dmq queue redrive {{ $labels.queue }}.
+          runbook: dmq job list {{ $labels.queue }} --state dead shows why. Fix that, and run dmq queue redrive {{ $labels.queue }}.
       - alert: DmqQueueLettersUnwritten
         expr: max by (queue) (dmq_queue_jobs{state="dying"}) > 0
         for: 10m

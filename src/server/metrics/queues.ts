@@ -1,14 +1,40 @@
 import { isRedriveGroup } from '../../shared/metadata/share-config.ts'
+import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
+import { phaseCountsOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-schemas.ts'
 import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { Jobs } from '../../storage-node/delivery/jobs.ts'
 import type { Scheduler } from '../../storage-node/delivery/schedulers/scheduler.ts'
-import type { Schedules } from '../../storage-node/delivery/schedulers/schedules.ts'
-import type { Delivery } from '../../storage-node/delivery/shares/delivery.ts'
 import type { Exposition } from './exposition.ts'
 
 /** The state of all queues. It comes from the survey, since a queue without workers has no leader that has loaded it. */
 export function queueMetrics(exposition: Exposition, read: () => readonly QueueRow[]): void {
   const queues = exposition.once(read)
+  exposition.gauges(
+    {
+      name: 'dmq_queue_phase_jobs',
+      help: 'Jobs of a queue that are scheduled, available, running, retrying, blocked, completed or dead, whether they are tracked or not.',
+      labels: ['queue', 'phase'],
+    },
+    tell => {
+      for (const row of queues()) {
+        const counts = phaseCountsOf(row)
+        for (const phase of PHASES)
+          if (counts[phase] !== null) tell(counts[phase], { queue: row.name, phase })
+      }
+    },
+  )
+  exposition.gauges(
+    {
+      name: 'dmq_queue_info',
+      help: 'Always 1. It has the name that its application gave a queue, which may differ for one of BullMQ.',
+      labels: ['queue', 'display_name'],
+    },
+    tell => {
+      for (const { name: queue, displayName = queue } of queues())
+        tell(1, { queue, display_name: displayName })
+    },
+  )
   exposition.gauges(
     {
       name: 'dmq_queue_jobs',
@@ -89,7 +115,23 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
 }
 
 /** What happens to jobs at the node that leads their partitions or their schedule. */
-export function deliveryMetrics(exposition: Exposition, delivery: Delivery, schedules: Schedules): void {
+export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
+  const { delivery, schedules } = jobs
+  const times = exposition.once(() => jobs.timesByQueue())
+  const ofQueues = (name: string, help: string, kind: 'waits' | 'runs'): void =>
+    exposition.latencies({ name, help, labels: ['queue'] }, tell => {
+      for (const [queue, one] of times()) tell(one[kind], { queue })
+    })
+  ofQueues(
+    'dmq_queue_wait_seconds',
+    'Time from when a job is due, or its backoff ends, until a worker gets it.',
+    'waits',
+  )
+  ofQueues(
+    'dmq_queue_run_seconds',
+    'Time from when a worker gets a job until it reports a success or a failure.',
+    'runs',
+  )
   exposition.counters(
     {
       name: 'dmq_queue_outcomes_total',

@@ -21,6 +21,6 @@ export function roomMetrics(
   upkeepMetrics(scrape, { broker, records, health })
   coordinatorMetrics(scrape, coordinators)
   registryMetrics(scrape, registry)
-  deliveryMetrics(scrape, jobs.delivery, jobs.schedules)
+  deliveryMetrics(scrape, jobs)
   kafkaMetrics(scrape, kafka)
 }

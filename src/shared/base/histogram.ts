@@ -11,6 +11,10 @@ export class Histogram {
     this.counts = new Float64Array(bounds.length + 1)
   }
 
+  get count(): number {
+    return this.counts.reduce((all, count) => all + count)
+  }
+
   observe(value: number): void {
     const { bounds } = this
     let at = 0

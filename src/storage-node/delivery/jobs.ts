@@ -1,5 +1,7 @@
+import { isRedriveGroup } from '../../shared/metadata/share-config.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
+import { type JobTimes, TimesByQueue } from '../queues/job-times.ts'
 import { Queues } from './operators/queues.ts'
 import { serveTargets } from './schedule/target-side.ts'
 import { serveSchedules } from './schedulers/schedule-requests.ts'
@@ -30,12 +32,14 @@ export class Jobs {
   readonly receiver: Receiver
   readonly tracked: TrackedClient
   readonly queues: Queues
+  readonly #times = new TimesByQueue()
 
   constructor({ groups, send, newProducerId, onEviction, ...parts }: JobsParts) {
     const { broker, budgets } = parts
     this.delivery = new Delivery({
       ...parts,
       shareStore: groups.shareStore,
+      times: this.#times,
       async produce(topic, partition, batch) {
         const written = await send(topic, partition, batch)
         return 'message' in written ? written.message : null
@@ -47,6 +51,7 @@ export class Jobs {
       send,
       newProducerId,
       onEviction,
+      times: this.#times,
       followUp: (queue, all) => void this.tracked.followUp(queue, all),
     })
     serveSchedules(broker, this.schedules)
@@ -57,6 +62,14 @@ export class Jobs {
     this.receiver = new Receiver(broker, this.leaders, here)
     this.tracked = new TrackedClient(broker, this.schedules, this.leaders)
     this.queues = new Queues(this.delivery, groups, this.tracked)
+  }
+
+  /** Returns the times of the queues of which this node leads a partition or the schedule. */
+  timesByQueue(): ReadonlyMap<string, JobTimes> {
+    const scheduled = new Set(Array.from(this.schedules.all, ({ schedule }) => schedule.targetName))
+    return this.#times.keep(
+      queue => !isRedriveGroup(queue) && (this.delivery.counters.has(queue) || scheduled.has(queue)),
+    )
   }
 
   stop(): void {

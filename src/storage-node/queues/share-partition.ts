@@ -17,8 +17,10 @@ import {
   type LockOwner,
   NEW_JOB,
   REDRIVEN_JOB,
+  timeOf,
 } from './job.ts'
 import { JobTable, requestKey } from './job-table.ts'
+import { JobTimes } from './job-times.ts'
 import { afterDelivery, allowanceOf, nextAllowedAt, withinRate } from './rate-limit.ts'
 import type { Progress, ShareChange, ShareState } from './share-state.ts'
 import { type HeldSuspects, NO_SUSPECTS, roomFor, suspectLimitOf, together } from './suspects.ts'
@@ -81,6 +83,7 @@ export class Grant {
 export class SharePartition {
   #table: JobTable
   readonly #counters: JobCounters
+  readonly #times: JobTimes
   /** New records are met only while there are fewer jobs. It is lowered when memory is short. */
   unfinishedMax = UNFINISHED_MAX
   /** The first new offset and the first lock of this leader. */
@@ -94,9 +97,16 @@ export class SharePartition {
   #failures = 0
   #nextPassedOver = 0
 
-  constructor(state: ShareState, rules: ShareRules, now: number, counters = newJobCounters()) {
+  constructor(
+    state: ShareState,
+    rules: ShareRules,
+    now: number,
+    counters = newJobCounters(),
+    times = new JobTimes(),
+  ) {
     this.#table = new JobTable(state, rules, now)
     this.#counters = counters
+    this.#times = times
     this.applyClock(now)
   }
 
@@ -266,9 +276,9 @@ export class SharePartition {
 
   /**
    * Locks the record that {@link nextFor} has named. `key`: the hash of its key if the queue limits keys, else 0. `blocked`:
-   * the record has to wait for an earlier one with its key.
+   * the record has to wait for an earlier one with its key. `sentAt` 0: its wait is not counted here.
    */
-  acquire(offset: number, key: number, grant: Grant, now: number): AcquiredJob | 'blocked' {
+  acquire(offset: number, key: number, grant: Grant, now: number, sentAt = 0): AcquiredJob | 'blocked' {
     const from = this.#table.job(offset)
     assert(this.freeLocks > 0, 'a lock is free')
     if (from === undefined) {
@@ -286,6 +296,7 @@ export class SharePartition {
     const job = this.#locked(from ?? NEW_JOB, grant, now)
     this.#table.set(offset, job, from === undefined ? key : undefined)
     this.#counters.delivered += 1
+    if (sentAt > 0) this.#times.countWait(from === undefined || from.lock === 0 ? sentAt : timeOf(from), now)
     const { rate } = this.rules
     if (rate !== null) {
       this.#advance({ allowedAtUs: afterDelivery(rate, this.state.progress.allowedAtUs, now) })
@@ -379,6 +390,8 @@ export class SharePartition {
     const job = this.#table.job(offset)
     assert(job !== undefined && job.state !== 'dead', 'a job that is done or dead takes no acknowledgement')
     if (isFinal(job.cause) && type !== 'renew') return this.#table.set(offset, null)
+    if (job.state === 'acquired' && (type === 'accept' || type === 'release' || type === 'reject'))
+      this.#times.countRun(job.owner.since ?? 0, now)
     switch (type) {
       case 'gap':
         this.#table.set(offset, null)

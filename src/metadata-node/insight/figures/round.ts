@@ -2,6 +2,7 @@ import type {
   CoordinatedGroups,
   GroupFigures,
   LedTopics,
+  TimeSums,
 } from '../../../shared/protocol/rest/figure-schemas.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
 
@@ -40,6 +41,8 @@ export type Round = {
   readonly topics: ReadonlyMap<string, TopicSize>
   readonly groups: readonly GroupLag[]
   readonly queues: readonly QueueRow[]
+  /** By queue. They do not go back. */
+  readonly jobTimes: ReadonlyMap<string, TimeSums>
   readonly silent: readonly number[]
 }
 
@@ -50,5 +53,6 @@ export const NO_ROUND: Round = {
   topics: new Map(),
   groups: [],
   queues: [],
+  jobTimes: new Map(),
   silent: [],
 }

@@ -6,6 +6,7 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { GroupLags } from './group-lags.ts'
 import type { Round, StorageNodes } from './round.ts'
 import { NO_ROUND } from './round.ts'
+import { TimeTally } from './time-tally.ts'
 import { TopicTally } from './topic-tally.ts'
 import { POINT_MS, Trends } from './trends.ts'
 
@@ -27,6 +28,7 @@ export class Survey {
   readonly trends = new Trends()
   readonly #parts: SurveyParts
   readonly #topics = new TopicTally()
+  readonly #times = new TimeTally()
   readonly #lags: GroupLags
   #last: Round = NO_ROUND
   #running: Promise<Round> | null = null
@@ -114,7 +116,7 @@ export class Survey {
       .filter(({ led, coordinated }) => !led || !coordinated)
       .map(({ brokerId }) => brokerId)
     const queues = reports.flatMap(report => report.queues ?? [])
-    const round = { time, ...tallied, groups, queues, silent }
+    const round = { time, ...tallied, groups, queues, jobTimes: this.#times.add(reports), silent }
     await nextTurn(clock)
     this.trends.add(round)
     return round

@@ -5,16 +5,14 @@ import { NO_ROUND } from './round.ts'
 export const POINT_MS = 15_000
 const KEPT_MS = 3_600_000
 const POINTS = KEPT_MS / POINT_MS + 2
-/** Of topics, of groups, and of queues. Each takes 6 KB. */
+/** Of topics, of groups, and of queues. Each takes 6 KB, and that of a queue 14. */
 const TRACKS_MAX = 2_000
 /** The trend of a lag is taken over this time. */
 const SLOPE_MS = 120_000
 
-const COLUMNS = 3
-
 /** A {@link Row} for each point, in a ring. NaN: not known. */
-type Track = { readonly values: Float64Array; usedAt: number }
-/** Of a flow: `written`, `bytes` and `readBytes`. Of a group: `lag` and `lagMs`. Of a queue: `lag`, `finished` and `failed`. */
+type Track = { readonly values: Float64Array; readonly columns: number; usedAt: number }
+/** Of a flow: `written`, `bytes` and `readBytes`. Of a group: `lag` and `lagMs`. Of a queue: `lag`, `finished`, `failed`, and its sums of times. */
 type Row = readonly (number | null)[]
 type Tracks = Map<string | number, Track>
 
@@ -30,7 +28,7 @@ export class Trends {
   #last = NO_ROUND
 
   add(round: Round): void {
-    const { time, cluster, brokers, topics, groups, queues } = round
+    const { time, cluster, brokers, topics, groups, queues, jobTimes } = round
     const before = this.#times.at(-2)
     const last = this.#times.at(-1)
     if (before === undefined || last! - before >= POINT_MS || time! - last! >= POINT_MS) this.#nextPoint()
@@ -55,8 +53,11 @@ export class Trends {
     }
     for (const { name, lag, lagMs, members } of groups)
       this.#put(this.#groups, name, [lag, lagMs], members > 0 || (lag ?? 0) > 0)
-    for (const { name, lag, isComplete, finished = null, failed = null } of queues)
-      this.#put(this.#queues, name, [isComplete ? lag : null, finished, failed], true)
+    for (const { name, lag, isComplete, finished = null, failed = null } of queues) {
+      const { waits = 0, waitMs = 0, runs = 0, runMs = 0 } = jobTimes.get(name) ?? {}
+      const row = [isComplete ? lag : null, finished, failed, waits, waitMs, runs, runMs]
+      this.#put(this.#queues, name, row, true, [null, null, null, 0, 0, 0, 0])
+    }
     this.#last = round
   }
 
@@ -77,12 +78,14 @@ export class Trends {
 
   ofQueue(name: string): TrendsView {
     const track = this.#queues.get(name)
-    const [lag, finished, failed] = [0, 1, 2].map(column => this.#column(track, column))
+    const rates = (column: number): (number | null)[] => this.#rates(this.#column(track, column))
     return {
       times: [...this.#times],
-      lag: lag!,
-      finishedRate: this.#rates(finished!),
-      failedRate: this.#rates(failed!),
+      lag: this.#column(track, 0),
+      finishedRate: rates(1),
+      failedRate: rates(2),
+      waitMs: meansOf(rates(4), rates(3)),
+      runMs: meansOf(rates(6), rates(5)),
     }
   }
 
@@ -113,21 +116,23 @@ export class Trends {
 
   /** `past`: the values of a new track before this point. */
   #put(tracks: Tracks, key: string | number, row: Row, isUsed: boolean, past: Row = []): void {
-    if (isUsed && !tracks.has(key) && tracks.size < TRACKS_MAX) tracks.set(key, trackOf(past))
+    if (isUsed && !tracks.has(key) && tracks.size < TRACKS_MAX)
+      tracks.set(key, trackOf(row.map((_, i) => past[i] ?? null)))
     const track = tracks.get(key)
     if (track === undefined) return
     this.#set(track, row)
     if (isUsed) track.usedAt = this.#times.at(-1)!
   }
 
-  #set({ values }: Track, row: Row): void {
-    for (let column = 0; column < COLUMNS; column++)
-      values[COLUMNS * (this.#point % POINTS) + column] = row[column] ?? Number.NaN
+  #set({ values, columns }: Track, row: Row): void {
+    for (let column = 0; column < columns; column++)
+      values[columns * (this.#point % POINTS) + column] = row[column] ?? Number.NaN
   }
 
   /** `i`: a position in the times. */
   #at(track: Track | undefined, i: number, column: number): number | null {
-    const value = track?.values[COLUMNS * ((this.#point - (this.#times.length - 1 - i)) % POINTS) + column]
+    const value =
+      track?.values[track.columns * ((this.#point - (this.#times.length - 1 - i)) % POINTS) + column]
     return value === undefined || Number.isNaN(value) ? null : value
   }
 
@@ -156,13 +161,18 @@ export class Trends {
   }
 }
 
+function meansOf(sums: Row, counts: Row): (number | null)[] {
+  return sums.map((sum, i) => (sum === null || !counts[i] ? null : sum / counts[i]))
+}
+
 function rowOf({ written, bytes, readBytes }: Flow): Row {
   return [written, bytes, readBytes]
 }
 
 function trackOf(row: Row): Track {
   return {
-    values: new Float64Array(COLUMNS * POINTS).map((_, i) => row[i % COLUMNS] ?? Number.NaN),
+    values: new Float64Array(row.length * POINTS).map((_, i) => row[i % row.length] ?? Number.NaN),
+    columns: row.length,
     usedAt: 0,
   }
 }

@@ -7,6 +7,14 @@ const Count = Type.Integer()
 const Unknown = (description: string) =>
   Nullable(Type.Number({ description: `${description}; null: not known` }))
 
+const timeSums = {
+  waits: Type.Integer({ description: 'a counter of the jobs that workers have got' }),
+  waitMs: Type.Number({ description: 'the sum of their waits' }),
+  runs: Type.Integer({ description: 'a counter of the attempts that workers have ended' }),
+  runMs: Type.Number({ description: 'the sum of their durations' }),
+}
+export type TimeSums = Readonly<Record<keyof typeof timeSums, number>>
+
 export const LedTopicsQuery = Type.Object({ after: Type.Optional(Text(249)) }, closed)
 export const LedTopics = Type.Object({
   bytes: Type.Integer({ description: 'of all replicas on this node' }),
@@ -21,6 +29,11 @@ export const LedTopics = Type.Object({
         Type.Integer({ description: 'a counter of what clients have fetched from it' }),
       ),
       lastRecordAt: Nullable(Time),
+    }),
+  ),
+  jobTimes: Type.Optional(
+    Type.Array(Type.Object({ queue: Type.String(), ...timeSums }), {
+      description: 'on the last page: of the queues whose partitions or schedules this node leads',
     }),
   ),
   next: Type.Optional(Type.String({ description: 'pass as `after` for the next page' })),
@@ -127,5 +140,7 @@ export const TrendsView = Type.Object({
   lagMs: Series('milliseconds'),
   finishedRate: Series('jobs that were accepted, a second'),
   failedRate: Series('attempts that have failed, a second'),
+  waitMs: Series('the mean time for which jobs have waited for a worker; null: none has begun'),
+  runMs: Series('the mean duration of attempts; null: none has ended'),
 })
 export type TrendsView = Static<typeof TrendsView>

@@ -5,6 +5,7 @@ import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-me
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobTimes } from '../../queues/job-times.ts'
 import { tokenOf } from '../../queues/tracked/attempt.ts'
 import { beginRule, idBeside, isFinished, type Status, type Unsent } from '../../queues/tracked/status.ts'
 import { inQueue, stepTo, withdrawing, withNewRun } from '../../queues/tracked/step.ts'
@@ -19,6 +20,7 @@ import { RUN_ID_LENGTH_MAX, type RunHeader, runAt, runHeaderIn } from './run-rec
 export type Beginner = {
   readonly worker: string
   readonly window: RateWindow | undefined
+  readonly times: JobTimes
   readonly hasRoom: () => boolean
 }
 
@@ -47,7 +49,7 @@ async function beginRun(
   transaction: Transaction,
   status: Status,
   job: Beginning,
-  { worker, window }: Beginner,
+  { worker, window, times }: Beginner,
   revision: number,
 ): Promise<Begun> {
   const { partition, offset, stateEpoch, lock, deliveryCount } = job
@@ -63,8 +65,15 @@ async function beginRun(
   const active =
     rule === 'repeat' ? status : await carryOut(transaction, status, { type: 'begin', claim, worker })
   if (rule === 'begin') transaction.begins += 1
+  // The leader of its partition has counted the wait of a record that was sent without a status.
+  if (rule === 'begin' && job.run !== null) times.countWait(waitingSince(status), transaction.now)
   const view = viewOf(active, tokenOf(active.claim))
   return data === null ? { status: view } : { status: view, value: contentOf(data.value) }
+}
+
+/** Returns 0 if its record comes again at once, as after a lock has expired. Nobody has noted when that was. */
+function waitingSince({ claim, dueAt = 0, availableAt, addedAt }: Status): number {
+  return claim === undefined ? (availableAt ?? addedAt) : dueAt
 }
 
 type Stranger = {

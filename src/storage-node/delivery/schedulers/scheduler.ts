@@ -21,7 +21,7 @@ export type SchedulerParts = {
   /** Called when the table does not follow the log any more, as after the marker of a transaction. */
   readonly renew: () => void
   readonly isRoomShort: () => boolean
-} & Pick<TrackedParts, 'room' | 'followUp'>
+} & Pick<TrackedParts, 'room' | 'followUp' | 'times'>
 
 /** Runs one schedule: it begins a round whenever jobs are due. */
 export class Scheduler {
@@ -41,7 +41,7 @@ export class Scheduler {
 
   constructor(
     schedule: ScheduleLeader,
-    { broker, target, renew, isRoomShort, room, followUp }: SchedulerParts,
+    { broker, target, renew, isRoomShort, room, followUp, times }: SchedulerParts,
   ) {
     this.#newTracked = () =>
       new TrackedJobs(schedule, {
@@ -50,6 +50,7 @@ export class Scheduler {
         markers: this.markers,
         room,
         followUp,
+        times,
       })
     this.#renew = renew
     this.schedule = schedule

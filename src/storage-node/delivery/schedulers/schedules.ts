@@ -18,7 +18,7 @@ const MAKE_ROOM_MS = 2_000
 const QUICK_SEARCH_IDS = 1_000
 
 export type SchedulesParts = TargetParts &
-  Pick<TrackedParts, 'followUp'> & {
+  Pick<TrackedParts, 'followUp' | 'times'> & {
     readonly broker: Broker
     /** Called when finished jobs of a queue were dropped to make room. */
     readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
@@ -38,6 +38,7 @@ export class Schedules {
   readonly #recordsPerIndex: number | undefined
   readonly #target: TargetParts
   readonly #followUp: TrackedParts['followUp']
+  readonly #times: TrackedParts['times']
   readonly #onEviction: SchedulesParts['onEviction']
   /** By the id of the topic. */
   readonly #schedulers = new Map<string, Scheduler>()
@@ -46,9 +47,10 @@ export class Schedules {
   #freeing: Promise<boolean> | null = null
   #searchesAgainAt = Number.NEGATIVE_INFINITY
 
-  constructor({ broker, budgets, followUp, onEviction, ...target }: SchedulesParts) {
+  constructor({ broker, budgets, followUp, times, onEviction, ...target }: SchedulesParts) {
     this.#onEviction = onEviction
     this.#followUp = followUp
+    this.#times = times
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
     this.#recordsPerIndex = budgets.recordsPerIndex
@@ -115,6 +117,7 @@ export class Schedules {
       renew: () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
       room: () => this.roomOf(schedule),
       followUp: this.#followUp,
+      times: this.#times,
       isRoomShort: () => this.room < this.jobsMax / 2,
     })
     this.#schedulers.set(held.topicId, scheduler)

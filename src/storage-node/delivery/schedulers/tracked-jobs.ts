@@ -14,6 +14,7 @@ import type {
   TrackedSummary,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
+import type { TimesByQueue } from '../../queues/job-times.ts'
 import { isScheduled, type Status, stateOf } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import { begin } from '../runs/attempts.ts'
@@ -56,6 +57,7 @@ export type TrackedParts = {
   readonly broker: Broker
   readonly writer: TargetWriter
   readonly markers: Markers
+  readonly times: TimesByQueue
   /** For how many more rows the node has room. */
   readonly room: () => number
   /** Tells the queue what no request waits for. */
@@ -220,7 +222,8 @@ export class TrackedJobs {
 
   async begin({ worker, jobs, window, wanted }: RequestIn<typeof messages.beginRuns>): Promise<Begun[]> {
     const noRoom = this.#roomCheck()
-    const beginner = { worker, window, hasRoom: () => noRoom(true) === null }
+    const times = this.#parts.times.of(this.store.queue)
+    const beginner = { worker, window, times, hasRoom: () => noRoom(true) === null }
     // One that does not fit into a write has no status yet, and goes without.
     const results = jobs.map((): Begun => 'untracked')
     const since = this.store.schedule.held.end

@@ -1,7 +1,9 @@
 import { after, type Soon } from '../../../shared/base/soon.ts'
 import { crc32c } from '../../../shared/protocol/kafka/crc32c.ts'
 import { murmur2 } from '../../../shared/protocol/kafka/partitioner.ts'
+import { maxTimestampOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { contentBytes, detached, type ReadRecord } from '../../../shared/protocol/kafka/records.ts'
+import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { AcquiredJob, LockOwner } from '../../queues/job.ts'
 import { Grant } from '../../queues/share-partition.ts'
 import type { HeldSuspects } from '../../queues/suspects.ts'
@@ -186,6 +188,7 @@ class Acquirer {
       partition.rules.runningPerKey > 0 ? keyHash(record?.key) : 0,
       this.#grant,
       this.#now,
+      this.#sentAt(record, piece),
     )
     if (job === 'blocked') return
     if (form === 'records' && (record === null || size > RECORD_BYTES_MAX)) {
@@ -196,6 +199,14 @@ class Acquirer {
     this.#jobs.set(offset, { offset, job, batch: piece.batch!, record })
     this.#bytes += size
     this.#lockedPiece = piece
+  }
+
+  /** Returns 0 for a tracked job that goes to a worker over HTTP, since its status counts its wait. */
+  #sentAt(record: ReadRecord | null, piece: Piece): number {
+    // Share consumers get whole batches, which are not opened for this.
+    if (record === null) return maxTimestampOf(piece.batch!)
+    const hasStatus = this.#demand.form === 'records' && record.headers.some(isRunHeader)
+    return hasStatus && this.#share.key.group === this.#share.topicName ? 0 : record.timestamp
   }
 
   #finish(): Acquisition {
@@ -214,6 +225,10 @@ class Acquirer {
       isDamaged: this.#isDamaged,
     }
   }
+}
+
+function isRunHeader({ name }: { readonly name: string }): boolean {
+  return name === RUN_HEADER
 }
 
 const EMPTY = { key: null, value: null }

@@ -10,6 +10,7 @@ import { isUnreadable } from '../../broker/partition-reads.ts'
 import type { ShareStore } from '../../coordinators/groups/share/share-store.ts'
 import { changeIn } from '../../coordinators/groups/share/stored-shares.ts'
 import { JobMemory } from '../../queues/job-memory.ts'
+import type { TimesByQueue } from '../../queues/job-times.ts'
 import { type JobCounters, newJobCounters } from '../../queues/share-partition.ts'
 import { ShareState } from '../../queues/share-state.ts'
 import { BatchCache } from './batch-cache.ts'
@@ -22,6 +23,7 @@ const LOAD_MS_MAX = 500
 
 export type DeliveryParts = DeadLettersParts & {
   readonly shareStore: ShareStore
+  readonly times: TimesByQueue
   /** Memory for unfinished jobs, and for the batches that were read last. */
   readonly budgets: { readonly jobBytes: number; readonly jobBatchBytes: number }
 }
@@ -47,6 +49,7 @@ export class Delivery {
   >()
   /** A request asks for its share several times. */
   #last: SharePartitionLeader | undefined
+  readonly #times: TimesByQueue
   readonly #writer: StateWriter
   readonly #cache: BatchCache
   readonly #letters: DeadLetters
@@ -57,6 +60,7 @@ export class Delivery {
     const { broker } = parts
     this.broker = broker
     this.memory = new JobMemory(parts.budgets.jobBytes)
+    this.#times = parts.times
     this.#writer = new StateWriter(broker, parts.shareStore)
     this.#cache = new BatchCache(broker.clock, parts.budgets.jobBatchBytes)
     this.#letters = new DeadLetters(parts)
@@ -162,6 +166,7 @@ export class Delivery {
         writer: this.#writer,
         cache: this.#cache,
         counters,
+        times: this.#times.of(key.group),
         memory: this.memory,
         hasDead: one => void this.#letters.write(one),
         ended: () => {

@@ -10,6 +10,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { COMMIT_TIMEOUT_MS } from '../../broker/peer-client.ts'
 import type { JobMemory } from '../../queues/job-memory.ts'
+import type { JobTimes } from '../../queues/job-times.ts'
 import type { Offer } from '../../queues/share-partition.ts'
 import {
   availableIn,
@@ -41,6 +42,7 @@ export type SharePartitionLeaderParts = {
   readonly writer: StateWriter
   readonly cache: BatchCache
   readonly counters: JobCounters
+  readonly times: JobTimes
   readonly memory: JobMemory
   readonly hasDead: (share: SharePartitionLeader) => void
   readonly ended: (share: SharePartitionLeader) => void
@@ -98,7 +100,7 @@ export class SharePartitionLeader implements Writable {
     this.#coordinatorJobsMax = state.jobs.size + NEW_JOBS_PER_WRITE
     this.#groupRules = this.#rulesOfGroup()
     this.#isCopy = Boolean(parts.broker.clusterView.image.topicById(key.topicId)?.config[COPY_OF])
-    this.partition = new SharePartition(state, this.#rulesHere(), this.now, parts.counters)
+    this.partition = new SharePartition(state, this.#rulesHere(), this.now, parts.counters, parts.times)
     this.source = new JobSource(log, parts.cache, this.#groupRules.readsCommitted)
 
     const keptUpTo = Math.max(log.start, log.endOfEpoch(state.progress.nextEpoch)?.end ?? 0)

@@ -29,7 +29,14 @@ export const handleLedTopics = storageEndpoint(
         return { bytes, topics, next: topic }
     }
     context.figures.keep(id => image.topicById(id) !== undefined)
-    return { bytes, topics }
+    const jobTimes = Array.from(context.jobs.timesByQueue(), ([queue, { waits, runs }]) => ({
+      queue,
+      waits: waits.count,
+      waitMs: waits.sum,
+      runs: runs.count,
+      runMs: runs.sum,
+    }))
+    return { bytes, topics, ...(jobTimes.length > 0 && { jobTimes }) }
   },
 )
 

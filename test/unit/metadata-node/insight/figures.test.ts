@@ -4,6 +4,7 @@ import { diskUsedPercent } from '../../../../src/metadata-node/insight/figures/d
 import { GroupLags } from '../../../../src/metadata-node/insight/figures/group-lags.ts'
 import { sortedPage } from '../../../../src/metadata-node/insight/figures/listing.ts'
 import { type CommittedAt, NO_ROUND } from '../../../../src/metadata-node/insight/figures/round.ts'
+import { TimeTally } from '../../../../src/metadata-node/insight/figures/time-tally.ts'
 import { TopicTally } from '../../../../src/metadata-node/insight/figures/topic-tally.ts'
 import { Trends } from '../../../../src/metadata-node/insight/figures/trends.ts'
 import { spaceIn } from '../../../../src/shared/io/disk-space.ts'
@@ -192,4 +193,30 @@ test('disk use: leaves out reserved blocks and rounds up, as df does', () => {
   assert.equal(diskUsedPercent(spaceIn({ blocks: 1_000, bfree: 909, bavail: 280, bsize: 4_096 })), 25)
   assert.equal(diskUsedPercent({ diskBytesTotal: 100, diskBytesFree: 28 }), 72)
   assert.equal(diskUsedPercent({}), null)
+})
+
+test('the mean wait of a queue covers all brokers, and survives a silent one, a restart and the move of a leader', () => {
+  const [tally, trends] = [new TimeTally(), new Trends()]
+  const queues: any = [{ name: 'mails', lag: 0, isComplete: true }]
+  const led = (waits: number, waitMs: number) => ({
+    bytes: 0,
+    topics: [],
+    jobTimes: [{ queue: 'mails', waits, waitMs, runs: waits, runMs: 7 * waits }],
+  })
+  const rounds = [
+    [led(10, 9_000), led(10, 9_000)],
+    [led(11, 9_100), led(13, 9_900)],
+    [led(12, 9_140), null],
+    [led(12, 9_140), led(13, 9_900)],
+    [led(1, 30), led(14, 9_950)],
+    [{ bytes: 0, topics: [] }, led(16, 9_970)],
+  ]
+  for (const [i, reports] of rounds.entries()) {
+    const jobTimes = tally.add(reports.map((led, brokerId) => ({ brokerId, led })))
+    trends.add({ ...NO_ROUND, time: 20_000 * i, queues, jobTimes })
+  }
+  const rounded = (means: (number | null)[] = []) => means.map(ms => ms && Math.round(ms))
+  const { waitMs, runMs } = trends.ofQueue('mails')
+  assert.deepEqual(rounded(waitMs), [null, 250, 40, null, 40, 10])
+  assert.deepEqual(rounded(runMs), [null, 7, 7, null, 7, 7])
 })

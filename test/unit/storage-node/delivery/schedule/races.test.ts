@@ -14,6 +14,7 @@ import { BatchCache } from '../../../../../src/storage-node/delivery/shares/batc
 import { apply } from '../../../../../src/storage-node/delivery/tracked/changes.ts'
 import { IdsChanged } from '../../../../../src/storage-node/delivery/tracked/plain-ids.ts'
 import { Store } from '../../../../../src/storage-node/delivery/tracked/store.ts'
+import { TimesByQueue } from '../../../../../src/storage-node/queues/job-times.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
 import { Brokers, until } from '../../broker/brokers.ts'
 
@@ -144,6 +145,7 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     isRoomShort: () => false,
     room: () => 0,
     followUp() {},
+    times: new TimesByQueue(),
   })
   using _ = { [Symbol.dispose]: () => scheduler.stop() }
   const recordAt = schedule.recordAt.bind(schedule)
