@@ -83,5 +83,12 @@ describe('metrics of jobs, whatever their kind', () => {
     assert.equal(sampleOf(families, 'dmq_queue_jobs', { queue, state: 'dead' }), 1)
     assert.equal(sampleOf(families, 'dmq_queue_info', { queue, display_name: '{video}' }), 1)
     assert.deepEqual(await timesOf(queue), { waits: 1, longWaits: 1, runs: 1 })
+
+    // A rate takes two points, and the first may have come after that failure.
+    await until('a failure in the trends', async () => {
+      const { failedRate = [] } = await scene.write('GET', `/trends?queue=${queue}`)
+      await videos.add('encode', {})
+      return failedRate.some((rate: number | null) => rate !== null && rate > 0)
+    })
   })
 })

@@ -3,7 +3,7 @@ import type { TopicReport } from './topic-tally.ts'
 
 type ByQueue = ReadonlyMap<string, TimeSums>
 
-const NONE: TimeSums = { waits: 0, waitMs: 0, runs: 0, runMs: 0 }
+export const NO_TIMES: TimeSums = { waits: 0, waitMs: 0, runs: 0, runMs: 0, acceptedFailures: 0 }
 
 /** Adds up how long jobs have waited and run. The counters of a storage node end when it stops leading a queue, and these go on. */
 export class TimeTally {
@@ -21,7 +21,7 @@ export class TimeTally {
       for (const [queue, sums] of now)
         totals.set(
           queue,
-          grown(totals.get(queue) ?? this.#totals.get(queue) ?? NONE, sums, before.get(queue)),
+          grown(totals.get(queue) ?? this.#totals.get(queue) ?? NO_TIMES, sums, before.get(queue)),
         )
     }
     this.#totals = totals
@@ -29,8 +29,14 @@ export class TimeTally {
   }
 }
 
-function grown(total: TimeSums, now: TimeSums, before = NONE): TimeSums {
-  const from = now.waits < before.waits || now.runs < before.runs ? NONE : before
+function grown(total: TimeSums, now: TimeSums, before = NO_TIMES): TimeSums {
+  const from = now.waits < before.waits || now.runs < before.runs ? NO_TIMES : before
   const sum = (name: keyof TimeSums): number => total[name] + now[name] - from[name]
-  return { waits: sum('waits'), waitMs: sum('waitMs'), runs: sum('runs'), runMs: sum('runMs') }
+  return {
+    waits: sum('waits'),
+    waitMs: sum('waitMs'),
+    runs: sum('runs'),
+    runMs: sum('runMs'),
+    acceptedFailures: sum('acceptedFailures'),
+  }
 }

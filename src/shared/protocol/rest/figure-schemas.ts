@@ -12,6 +12,9 @@ const timeSums = {
   waitMs: Type.Number({ description: 'the sum of their waits' }),
   runs: Type.Integer({ description: 'a counter of the attempts that workers have ended' }),
   runMs: Type.Number({ description: 'the sum of their durations' }),
+  acceptedFailures: Type.Integer({
+    description: 'a counter of the failed attempts of tracked jobs whose records were accepted',
+  }),
 }
 export type TimeSums = Readonly<Record<keyof typeof timeSums, number>>
 
@@ -138,7 +141,7 @@ export const TrendsView = Type.Object({
   bytes: Series('of a topic: one replica; else all that is on the disks'),
   lag: Series('records; of a queue: its unfinished jobs'),
   lagMs: Series('milliseconds'),
-  finishedRate: Series('jobs that were accepted, a second'),
+  finishedRate: Series('jobs that have succeeded, a second'),
   failedRate: Series('attempts that have failed, a second'),
   waitMs: Series('the mean time for which jobs have waited for a worker; null: none has begun'),
   runMs: Series('the mean duration of attempts; null: none has ended'),
