@@ -74,6 +74,7 @@ import { handleDeleteQueue } from './queues/delete-queue.ts'
 import { handleLimitQueue } from './queues/limits.ts'
 import {
   handleChangeJobs,
+  handleChangeTrackedJobs,
   handlePauseQueue,
   handlePurgeQueue,
   handleRedriveQueue,
@@ -185,6 +186,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleRemoveJob,
   handleSearchJobs,
   handleChangeJobs,
+  handleChangeTrackedJobs,
   handleLimitQueue,
   handlePauseQueue,
   handleResumeQueue,

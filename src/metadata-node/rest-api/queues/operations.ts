@@ -85,6 +85,12 @@ export const handleChangeJobs = metadataEndpoint(
   },
 )
 
+export const handleChangeTrackedJobs = metadataEndpoint(
+  routes.relayedChangeTrackedJobs,
+  (context, { params, body, caller }) =>
+    askAbout(context, params.groupId, requestOf(routes.changeTrackedJobs, { params, body }), caller),
+)
+
 export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (context, call) => {
   const groupId = nameIn(call.params.groupId, call.query)
   const { state } = call.body

@@ -15,7 +15,7 @@ import {
 
 const BODY_BYTES_MAX = 16 * 1024 * 1024
 
-export const changeTrackedJobs = storageRoute({
+const CHANGE = {
   name: 'changeTrackedJobs',
   method: 'POST',
   path: '/queues/:groupId/tracked/change',
@@ -30,7 +30,10 @@ export const changeTrackedJobs = storageRoute({
     body: ChangesBody,
     response: { 200: ChangesAnswer },
   },
-})
+} as const
+export const changeTrackedJobs = storageRoute(CHANGE)
+/** The storage node tells the audit log. */
+export const relayedChangeTrackedJobs = metadataRoute({ ...CHANGE, audit: 'none' })
 
 const READ = {
   name: 'readTrackedJobs',
