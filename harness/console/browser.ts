@@ -102,14 +102,34 @@ export class Visit {
     return until(
       () => `${isReady} of ${label}: ${JSON.stringify(rows).slice(0, 2_000)}\n${this.#faults.join('\n')}`,
       async () => {
-        const lines = this.page.locator(`section.scroll[aria-label="${label}"] tbody tr`)
-        rows = await lines.evaluateAll(all =>
-          all.map((row: any) => [...row.cells].map(cell => cell.textContent.trim())),
-        )
+        rows = await this.#cells(label, 'tbody tr')
         return rows.length > 0 && isReady(rows) && rows
       },
       WAIT_MS,
     )
+  }
+
+  /** Like {@link rows}, with the cells by the titles of their columns: for a table whose columns depend on its rows. */
+  async records(
+    label: string,
+    isReady: (rows: Record<string, string>[]) => boolean,
+  ): Promise<Record<string, string>[]> {
+    let rows: Record<string, string>[] = []
+    return until(
+      () => `${isReady} of ${label}: ${JSON.stringify(rows).slice(0, 2_000)}\n${this.#faults.join('\n')}`,
+      async () => {
+        const [titles = [], ...cells] = await this.#cells(label, 'tr')
+        rows = cells.map(row => Object.fromEntries(row.map((text, i) => [titles[i], text])))
+        return rows.length > 0 && isReady(rows) && rows
+      },
+      WAIT_MS,
+    )
+  }
+
+  #cells(label: string, rows: string): Promise<string[][]> {
+    return this.page
+      .locator(`section.scroll[aria-label="${label}"] ${rows}`)
+      .evaluateAll(all => all.map((row: any) => [...row.cells].map(cell => cell.textContent.trim())))
   }
 
   async download(button: string): Promise<Buffer> {

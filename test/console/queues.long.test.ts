@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict'
+import { createRequire } from 'node:module'
 import { after, before, describe, test } from 'node:test'
 import type { Browser } from 'playwright-core'
 import { CHROMIUM, launch, Visit } from '../../harness/console/browser.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { unlessInstalled } from '../../harness/installed.ts'
+import { until } from '../../harness/until.ts'
+import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
+import { Application } from '../bullmq/application.ts'
 import { HOUR_MS, QueueScene } from '../queues/queue-scene.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
@@ -42,61 +46,95 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
       },
       { onError() {} },
     )
-    await using visit = await Visit.open(browser, cluster.url, 'queues/reports/tracked')
-    await visit.rows('Tracked jobs', ([row]) => row?.[1] === MARKUP && row[6]!.includes('20 %'))
+    await using visit = await Visit.open(browser, cluster.url, 'queues/reports?state=running')
+    await visit.records('Jobs', ([job]) => job!.Name === MARKUP && job!.Latest!.includes('20 %'))
     await visit.isAccessible()
     await visit.page.getByRole('link', { name: '0:7' }).click()
-    await visit.sees(/Progress.*20 %.*Failed attempts.*<img src=x.*Log.*<img src=x/s, 'dialog')
+    await visit.sees(/Progress.*20 %.*Failures.*<img src=x.*Data.*<img src=x.*Log.*<img src=x/s, '.job')
     half.resolve()
-    await visit.sees(/60 %/, 'dialog')
+    await visit.sees(/60 %/, '.job')
     done.resolve()
-    await visit.sees(/completed.*Result.*"html": "<img src=x/s, 'dialog')
+    await visit.sees(/completed.*Result.*"html": "<img src=x.*dmq job show reports 0:7 --id/s, '.job')
     await visit.isAccessible()
-    await visit.go('queues/reports/tracked?state=completed')
-    await visit.rows('Tracked jobs', ([row]) => row?.at(-1) === JSON.stringify({ html: MARKUP }))
+    await visit.go('queues/reports?state=completed')
+    await visit.records('Jobs', ([job]) => job!.Latest === JSON.stringify({ html: MARKUP }))
     await scene.write('DELETE', '/queues/reports')
   })
 
-  test('a queue shows its jobs by state, and a dead one with its reason; it is paused and redriven', async () => {
+  test('old links lead to their filter, or to the page of their job', async () => {
     await using visit = await Visit.open(browser, cluster.url, 'queues')
-    await visit.rows('Queues', ([row]) => row!.slice(0, 7).join() === 'mails,has dead jobs,1,1,1,2,1')
+    for (const [link, state, ids] of [
+      ['dead?search=address&before=0:9', 'dead', '0-0'],
+      ['jobs?state=waiting', 'retrying', '0-2'],
+      ['scheduled?id=remind-ada', 'scheduled', 'remind-ada'],
+      ['tracked', 'running', '0-1'],
+      ['jobs?state=dying', 'dead', '0-0'],
+      ['tracked?state=prioritized&skip=100', 'available', '0-3'],
+      ['tracked?state=failed', 'dead', '0-0'],
+      ['tracked?state=delayed', 'scheduled', 'remind-ada,remind-bob,0-2'],
+    ]) {
+      await visit.go(`queues/mails/${link}`)
+      await visit.sees(new RegExp(`^${state} `), '.states [aria-current]')
+      await visit.records('Jobs', jobs => jobs.map(({ Id }) => Id).join() === ids)
+    }
+    await visit.go('queues/mails/dead?job=0:0&letter=0:1')
+    await visit.sees(/dead.*Last failure\s+no address\n<img src=x/s, '.job')
+    await visit.go('queues/mails/scheduled?job=remind-bob')
+    await visit.sees(/scheduled.*remind-bob/s, '.job')
+  })
+
+  test('a queue shows its jobs by state, and a dead one with its reason; it is paused, and its dead job retried', async () => {
+    await using visit = await Visit.open(browser, cluster.url, 'queues')
+    await visit.rows('Queues', ([row]) => row!.slice(0, 9).join() === 'mails,has dead jobs,2,1,1,1,0,0,1')
     await visit.isAccessible()
 
     await visit.go('queues/mails')
-    const jobs = await visit.rows('Jobs', rows => rows.every(row => row[1] === row[7]) && rows.length === 3)
-    assert.deepEqual([jobs[0]![3], jobs[0]![5], jobs[1]![4], jobs[1]![8]], ['mailer-7', '', '', 'busy'])
-    assert.match(`${jobs[0]![4]}; ${jobs[1]![5]}`, /^\d.*; in \d/)
-    await visit.sees(/oldest unfinished job is offset 1 of mails-0/)
+    await visit.sees(/^Jobs\s+Repeating\s+Workers\s+Partitions$/, 'main .tabs')
+    await visit.sees(
+      /^all 6\s+scheduled 2\s+available 1\s+running 1\s+retrying 1\s+blocked 0\s+completed 0\s+dead 1$/,
+      '.states',
+    )
+    const jobs = await visit.records('Jobs', all => all.length === 6)
+    assert.deepEqual(
+      jobs.map(({ State, Data, Latest, When }) => [State, Data, Latest, When!.split(' ')[0]]),
+      [
+        ['running', 'running', 'mailer-7', 'began'],
+        ['available', 'available', '', 'sent'],
+        ['retrying', 'waiting', 'busy', 'due'],
+        ['scheduled', 'remind-ada', '', 'due'],
+        ['scheduled', 'remind-bob', '', 'due'],
+        ['dead', MARKUP, `no address\\n${MARKUP}`, 'died'],
+      ],
+    )
+    await visit.sees(/oldest unfinished job is/)
     await visit.isAccessible()
 
-    await visit.go('queues/mails/dead')
-    const [letter] = await visit.rows('Dead jobs')
-    assert.deepEqual([letter![3], letter![5]], [`no address\\n${MARKUP}`, MARKUP])
+    await visit.page.getByRole('link', { name: 'dead 1' }).click()
     await visit.press('Pause')
     await visit.sees(/dmq queue pause mails/)
     await visit.press('Pause')
     await visit.sees(/a queue is paused.*the button Resume/s)
 
-    await visit.press('Redrive')
-    await visit.sees(/dmq queue redrive mails/)
+    await visit.press('Retry all')
+    await visit.sees(/This takes 1 dead job\..*dmq job retry mails --state dead/s, 'dialog')
     await visit.isAccessible()
-    await visit.press('Redrive')
-    await visit.sees(/1 job redriven/)
-    await visit.press('Close')
+    await visit.press('Retry')
+    await visit.sees(/1 job retried/)
     await visit.sees(/No job is dead/)
     const { isPaused, available } = await scene.describe('mails')
     assert.deepEqual([isPaused, available], [true, 2])
   })
 
-  test('a scheduled job is found by its id, and cancelled', async () => {
-    await using visit = await Visit.open(browser, cluster.url, 'queues/mails/scheduled')
-    await visit.rows('Scheduled jobs', rows => rows.length === 2)
-    await visit.fill({ 'Find by id': 'remind-bob' })
-    await visit.rows('Scheduled jobs', rows => rows.length === 1)
-    await visit.press('Cancel remind-bob')
+  test('a scheduled job is found by its id, and removed', async () => {
+    await using visit = await Visit.open(browser, cluster.url, 'queues/mails?state=scheduled')
+    await visit.rows('Jobs', rows => rows.length === 2)
+    await visit.fill({ 'Search jobs': 'remind-bob' })
+    await visit.press('Search')
+    await visit.rows('Jobs', rows => rows.length === 1)
+    await visit.press('Remove remind-bob')
     await visit.isAccessible()
-    await visit.press('Cancel the job')
-    await visit.sees(/No job with exactly this id waits/)
+    await visit.press('Remove')
+    await visit.sees(/1 job removed.*No job matches/s)
     assert.equal((await scene.describe('mails')).schedule!.count, 1)
 
     await visit.go('groups/mails')
@@ -115,25 +153,29 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await scene.kill('hooks', 4_000, 'timed out')
     await scene.kill('hooks', 1_000, 'refused')
     await using visit = await Visit.open(browser, cluster.url, 'queues/hooks/dead')
-    await visit.rows('Dead jobs', ([first]) => first?.[0] === '0:4999')
+    await visit.records('Jobs', ([first]) => first!.Id === 'hook-4999')
     await visit.rows(
       'Reasons',
       rows => rows.map(row => row.slice(0, 2)).join() === '4,000,timed out,1,000,refused',
     )
-    await visit.sees(/Backlog.*Finished.*Failed/s)
+    await visit.sees(/Backlog.*Mean wait.*Mean run time.*Finished.*Failed/s)
     await visit.isAccessible()
-    await visit.page.getByRole('link', { name: 'Older' }).click()
-    await visit.rows('Dead jobs', ([first]) => first?.[0] === '0:4899')
+    await visit.page.getByRole('link', { name: 'Next page' }).click()
+    await visit.records('Jobs', ([first]) => first!.Id === 'hook-4899')
 
-    await visit.fill({ 'Search dead jobs': '"o-1234"' })
-    await visit.rows('Dead jobs', rows => rows.length === 1 && rows[0]![6] === 'hook-1234')
-    await visit.page.getByRole('link', { name: '0:1234' }).click()
-    await visit.sees(/timed out.*o-1234/s, 'dialog')
+    await visit.fill({ Where: 'order = "o-1234"' })
+    await visit.press('Search')
+    await visit.records('Jobs', jobs => jobs.length === 1)
+    await visit.page.getByRole('link', { name: 'hook-1234' }).click()
+    await visit.sees(/timed out.*o-1234/s, '.job')
+    assert.match(await visit.copied('Copy link'), /#\/queues\/hooks\?job=0:1234&letter=0:1235$/)
     await visit.isAccessible()
     await visit.press('Retry')
-    await visit.sees(/dmq queue retry hooks 0:1234/)
+    await visit.sees(/dmq job retry hooks 0:1234/)
     await visit.press('Retry')
-    await visit.sees(/No dead job matches/)
+    await visit.sees(/State\s+available/, '.job')
+    await visit.page.goBack()
+    await visit.sees(/No job matches/)
     assert.deepEqual(
       (await scene.take('hooks', 1)).map(({ offset }) => offset),
       [1_234],
@@ -144,20 +186,130 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     assert.deepEqual([lag.length > 0, failedRate.length], [true, lag.length])
   })
 
-  test('the record of a dead letter offers a retry, and dead jobs are purged by their reason', async () => {
+  test('the record of a dead letter offers a retry, and dead jobs are removed by their reason', async () => {
     await using visit = await Visit.open(browser, cluster.url, 'topics/dlq.hooks?record=0:7')
     await visit.press('Retry')
-    await visit.sees(/dmq queue retry hooks 0:7/)
+    await visit.sees(/dmq job retry hooks 0:7/)
     await visit.press('Retry')
     await visit.sees(/The job is available again/)
 
     await visit.go('queues/hooks/dead?reason=refused')
-    await visit.press('Purge these')
-    await visit.sees(/The dead jobs that match \(1,000\) are dropped/)
+    await visit.press('Remove all matches')
+    await visit.sees(/This takes 1,000 dead jobs, all that match/)
     await visit.fill({ 'Type hooks to confirm': 'hooks' })
-    await visit.press('Purge')
-    await visit.sees(/No dead job matches/)
+    await visit.press('Remove')
+    await visit.sees(/1,000 jobs removed.*No job matches/s)
     assert.equal((await scene.describe('hooks')).dead, 3_998)
+  })
+
+  test('a selection, all matches and a whole state are changed, and no other job', async () => {
+    await scene.create({ name: 'sms' })
+    for (const id of ['de-1', 'de-2', 'de-3', 'fr-1', 'fr-2', 'it-1'])
+      await scene.schedule('sms', id, HOUR_MS)
+    await scene.send('sms', [...Array.from({ length: 1_100 }, (_, n) => `spam ${n}`), 'de-4'])
+    await using visit = await Visit.open(browser, cluster.url, 'queues/sms?state=scheduled')
+    const hasCounts = (scheduled: string, available: string) =>
+      visit.sees(new RegExp(`scheduled ${scheduled}\\s+available ${available}\\s`), '.states')
+
+    for (const id of ['fr-1', 'it-1']) await visit.page.getByLabel(`Select ${id}`).check()
+    await visit.isAccessible()
+    await visit.press('Run 2 selected now')
+    await visit.press('Run now')
+    await visit.sees(/2 jobs made due/)
+    await hasCounts('4', '1,103')
+
+    await visit.go('queues/sms?search=spam')
+    await visit.press('Remove all matches')
+    await visit.sees(
+      /This takes 1,100 jobs, all that match.*dmq job remove sms --state all --search spam --yes/s,
+    )
+    await visit.fill({ 'Type sms to confirm': 'sms' })
+    await visit.press('Remove')
+    await visit.sees(/1,100 jobs removed/)
+    await hasCounts('4', '3')
+
+    await visit.go('queues/sms?search=de-')
+    await visit.press('Run all matches now')
+    await visit.sees(/This takes 3 scheduled or retrying jobs, all that match/)
+    await visit.press('Run now')
+    await hasCounts('1', '6')
+
+    await visit.go('queues/sms?state=available&search=de-')
+    await visit.rows('Jobs', rows => rows.length === 4)
+    await visit.page.getByLabel('Select this page').check()
+    await visit.press('Remove 4 selected')
+    await visit.press('Remove')
+    await hasCounts('1', '2')
+
+    await visit.go('queues/sms?state=available')
+    await visit.press('Remove all')
+    await visit.sees(/This takes 2 available or blocked jobs\./)
+    await visit.fill({ 'Type sms to confirm': 'sms' })
+    await visit.press('Remove')
+    await hasCounts('1', '0')
+  })
+
+  test('a failed job of BullMQ is found by its data and shows its stack; all with its reason are retried', async t => {
+    const backend = dmqBackend({ urls: cluster.storage[0]!.url })
+    const app = new Application(createRequire(import.meta.url)('bullmq'), backend)
+    t.after(() => app.close())
+    const videos = app.queue('{video}')
+    const clips = ['a.mov', 'b.mov', 'c.mov', MARKUP]
+    await videos.addBulk(
+      clips.map((clip, n) => ({ name: 'encode', data: { clip, n }, opts: { attempts: 2 } })),
+    )
+    let hasCodec = false
+    const encoded: string[] = []
+    app.worker('{video}', async function encodeClip({ data: { clip, n } }: any) {
+      if (clip === MARKUP) throw new Error(`no file ${MARKUP}`)
+      if (!hasCodec) throw new Error(`no codec for clip ${n}`)
+      encoded.push(clip)
+    })
+    await using visit = await Visit.open(browser, cluster.url, 'queues?contains={vid')
+    await visit.records('Queues', ([queue]) => queue!.Name === '{video}' && queue!.Dead === '4')
+    await visit.page.keyboard.press('/')
+    await visit.fill({ 'Topic, group or queue': '{vid' })
+    await visit.page.getByRole('link', { name: '{video} queue' }).click()
+
+    await visit.sees(/Queues \/ \{video\}/, 'h1')
+    await visit.fill({ 'Search jobs': 'b.mov' })
+    await visit.press('Search')
+    await visit.records('Jobs', jobs => jobs.length === 1 && jobs[0]!.State === 'dead')
+    await visit.page.getByRole('link', { name: '2', exact: true }).click()
+    await visit.sees(
+      /2 of 2.*(Error: no codec for clip 1\n +at [^\n]*encodeClip.*){2}"clip": "b.mov".*Options/s,
+      '.job',
+    )
+    await visit.isAccessible()
+
+    hasCodec = true
+    await visit.go('queues/{video}?state=dead')
+    await visit.page.getByRole('link', { name: 'no codec for clip <n>' }).click()
+    await visit.press('Retry all matches')
+    await visit.sees(/This takes 3 dead jobs, all that match/)
+    await visit.press('Retry')
+    await visit.sees(/completed 3\s+dead 1.*3 jobs retried/s)
+    assert.deepEqual(encoded.splice(0).sort(), clips.slice(0, 3))
+
+    await visit.go('queues/{video}?job=4')
+    await visit.sees(/Error: no file <img src=x/, '.job')
+    await visit.press('Edit data')
+    await visit.page.getByRole('textbox', { name: 'Data' }).fill('{"clip":')
+    await visit.sees(/This is not JSON/)
+    await visit.page.getByRole('textbox', { name: 'Data' }).fill('{"clip":"d.mov"}')
+    await visit.press('Save')
+    await visit.sees(/"clip": "d.mov"/, '.job')
+    await visit.press('Retry')
+    await visit.press('Retry')
+    await visit.sees(/State\s+completed/, '.job')
+    await visit.press('Run again')
+    await visit.press('Run again')
+    await until('the second run', async () => encoded.length === 2)
+    assert.deepEqual(encoded, ['d.mov', 'd.mov'])
+
+    await visit.go('queues/{video}/partitions')
+    await visit.rows('Partitions')
+    assert.doesNotMatch(await visit.page.locator('main').innerText(), /Attempts|Backoff/)
   })
 
   test('limits are changed and pinned, idle workers are listed, and reasons are grouped without their addresses', async () => {
@@ -171,7 +323,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
       await scene.kill('crm', 1, reason)
     await using visit = await Visit.open(browser, cluster.url, 'queues/crm/dead')
     await visit.page.getByRole('link', { name: 'no mailbox <email>', exact: true }).click()
-    await visit.rows('Dead jobs', rows => rows.length === 2)
+    await visit.rows('Jobs', rows => rows.length === 2)
 
     await visit.press('Limits')
     await visit.fill({ Rate: '', 'Max running': '3' })
@@ -191,7 +343,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.rows('Workers', rows => rows.some(row => row.join() === 'syncer,HTTP,1'))
   })
 
-  test('a repeating job shows its next runs, and how the last ones ended; it is run now, paused and stopped', async () => {
+  test('a repeating job shows its next runs, and how the last ones ended; it is run now, paused and deleted', async () => {
     await scene.atStorage('PUT', '/schedules/mails.scheduled/repeats', {
       name: MARKUP,
       value: '1',
@@ -208,14 +360,14 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await scene.kill('mails', 3, 'no report; at make (report.js:1:1)')
     await visit.rows('Repeating jobs', ([one]) => one![3]!.endsWith('dead: no report'))
     await visit.press(`Pause ${MARKUP}`)
-    await visit.sees(/dmq queue pause-repeating mails/)
+    await visit.sees(/dmq cron pause mails/)
     await visit.press('Pause')
     await visit.rows('Repeating jobs', ([one]) => one![2] === 'paused')
     await visit.press(`Resume ${MARKUP}`)
     await visit.press('Resume')
     await visit.rows('Repeating jobs', ([one]) => one![2] !== 'paused')
-    await visit.press(`Stop ${MARKUP}`)
-    await visit.press('Stop')
+    await visit.press(`Delete ${MARKUP}`)
+    await visit.press('Delete')
     await visit.sees(/No job repeats/)
   })
 })

@@ -57,6 +57,8 @@ export function useRead<R extends Route>(
   return state
 }
 
-export function useRights(of: { readonly topic: string } | { readonly group: string }): RightsView | null {
-  return useRead(requestOf(routes.describeRights, { query: of }), 'version').data
+export function useRights(
+  of: { readonly topic: string } | { readonly group: string } | null,
+): RightsView | null {
+  return useRead(of && requestOf(routes.describeRights, { query: of }), 'version').data
 }

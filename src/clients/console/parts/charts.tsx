@@ -17,8 +17,15 @@ const TEXTS = {
   lagMs: span,
   finishedRate: rate,
   failedRate: rate,
+  waitMs: mean,
+  runMs: mean,
 }
 type Kind = keyof typeof TEXTS
+
+/** A time without jobs has no mean, which is not the same as an unknown one. */
+function mean(ms: number | null | undefined): string {
+  return ms == null ? '–' : ms >= 1_000 && ms < 10_000 ? `${(ms / 1_000).toFixed(1)} s` : span(ms)
+}
 
 /** Small charts of the last hour, with one cursor for all. `titles`: which to show. */
 export function Charts({

@@ -10,11 +10,11 @@ import { type Parent, Time } from './basics.tsx'
 const BUTTONS: Readonly<Record<string, string>> = {
   QUEUE_PAUSED: 'the button Resume',
   QUEUE_LIMITED: 'the button Resume',
-  JOBS_DEAD: 'the tab Dead shows why, and has Purge. The button Redrive runs them again',
-  JOB_RUNS_LONG: 'the tab Jobs shows its worker, and how long it has run',
+  JOBS_DEAD: 'the state dead on the tab Jobs shows why, and has Retry and Remove',
+  JOB_RUNS_LONG: 'the state running on the tab Jobs shows its worker, and how long it has run',
   RUNS_SKIPPED: 'the tab Repeating shows the unfinished run',
   REPEATS_PAUSED: 'Resume, on the tab Repeating',
-  JOB_REFUSED: 'Cancel, on the tab Scheduled',
+  JOB_REFUSED: 'Remove, in the state scheduled on the tab Jobs',
 }
 
 /** What is so, since when, why, and what to do. `children` come before the fact. */
@@ -71,9 +71,16 @@ function Causes({ of: { because, since } }: { readonly of: FindingView }): VNode
 
 type ExplainRoute = typeof routes.explainBroker | typeof routes.explainPartition | typeof routes.explainGroup
 
-/** Shows what `explain` says of something, unless it is healthy. */
-export function Explanation({ request }: { readonly request: RestRequest<ExplainRoute> }): VNode | null {
-  const findings = useRead(request).data?.findings.filter(({ code }) => code !== 'HEALTHY') ?? []
+/** Shows what `explain` says of something, unless it is healthy. `except`: the code of a finding that the page tells better itself. */
+export function Explanation({
+  request,
+  except,
+}: {
+  readonly request: RestRequest<ExplainRoute>
+  readonly except?: string
+}): VNode | null {
+  const findings =
+    useRead(request).data?.findings.filter(({ code }) => code !== 'HEALTHY' && code !== except) ?? []
   if (findings.length === 0) return null
   return (
     <ul class="findings">

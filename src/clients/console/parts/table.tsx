@@ -7,6 +7,8 @@ export const PAGE_ROWS = 100
 
 export type Column<Row> = {
   readonly title: string
+  /** Stands in the place of the title. */
+  readonly head?: VNode
   readonly cell: (row: Row) => ComponentChildren
   /** `number`: right-aligned. `wide`: left out on a phone. `long`: takes the room that is left, and is cut. `wrap`: may have several lines. */
   readonly is?: string
@@ -58,13 +60,17 @@ export function Table<Row>({ label, columns, rows, keyOf, isSteady = false }: Pr
   )
 }
 
-function Head({ title, is, sort }: Omit<Column<never>, 'cell'>): VNode {
+function Head({ title, head, is, sort }: Omit<Column<never>, 'cell'>): VNode {
   const query = useQuery()
   const isSorted = (query.sort ?? 'name') === sort
   const descending = isSorted ? query.descending !== 'true' : sort !== 'name'
   return (
     <th scope="col" class={is} aria-sort={isSorted ? (descending ? 'ascending' : 'descending') : undefined}>
-      {sort === undefined ? title : <a href={hrefWith({ sort, descending, skip: null })}>{title}</a>}
+      {sort === undefined ? (
+        (head ?? title)
+      ) : (
+        <a href={hrefWith({ sort, descending, skip: null })}>{title}</a>
+      )}
     </th>
   )
 }

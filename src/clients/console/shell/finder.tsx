@@ -2,6 +2,7 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { printable } from '../../../shared/base/printable.ts'
 import type { GroupFiguresList, TopicFiguresList } from '../../../shared/protocol/rest/figure-schemas.ts'
+import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { read } from '../api/client.ts'
@@ -10,21 +11,25 @@ import { Problem } from '../parts/basics.tsx'
 import { type Closable, Dialog, useWork } from '../parts/dialog.tsx'
 import { go, href } from '../state/route.ts'
 
-type Match = { readonly kind: 'topic' | 'group'; readonly name: string }
+const LIMIT = 8
 
-/** Finds a topic or a group by a part of its name. Enter opens the first. */
+/** `shown`: the name by which it is found. */
+type Match = { readonly kind: 'topic' | 'group' | 'queue'; readonly name: string; readonly shown: string }
+
+/** Finds a topic, a group or a queue by a part of its name. Enter opens the first. */
 export function Finder({ close }: Closable): VNode {
   const [text, setText] = useState('')
   const work = useWork()
-  const query = { contains: text.trim() || undefined, limit: 8 }
+  const query = { contains: text.trim() || undefined, limit: LIMIT }
   const topics = useRead(requestOf(routes.topicFigures, { query }), 'never')
   const groups = useRead(requestOf(routes.groupFigures, { query }), 'never')
-  const matches = matchesOf(text.trim(), topics.data, groups.data)
+  const queues = useRead(requestOf(routes.listQueues), 'never').data?.queues ?? []
+  const matches = matchesOf(text.trim(), queues, topics.data, groups.data)
 
   // The list may still be that of the letters before.
   const openFirst = async (): Promise<void> => {
     const lists = [read(routes.topicFigures, { query }), read(routes.groupFigures, { query })] as const
-    const [first] = matchesOf(text.trim(), ...(await Promise.all(lists)))
+    const [first] = matchesOf(text.trim(), queues, ...(await Promise.all(lists)))
     if (first === undefined) return
     close()
     go(href([`${first.kind}s`, first.name]))
@@ -38,34 +43,43 @@ export function Finder({ close }: Closable): VNode {
       <form onSubmit={submit}>
         <input
           type="search"
-          aria-label="Topic or group"
-          placeholder="Topic or group"
+          aria-label="Topic, group or queue"
+          placeholder="Topic, group or queue"
           value={text}
           onInput={event => setText(event.currentTarget.value)}
         />
       </form>
       <Problem error={work.error ?? topics.error} />
       <ul class="matches">
-        {matches.map(({ kind, name }) => (
+        {matches.map(({ kind, name, shown }) => (
           <li key={`${kind} ${name}`}>
             <a data-row href={href([`${kind}s`, name])} onClick={close}>
-              <span>{printable(name)}</span> <span class="faint">{kind}</span>
+              <span>{printable(shown)}</span> <span class="faint">{kind}</span>
             </a>
           </li>
         ))}
       </ul>
       {topics.data !== null && matches.length === 0 && (
-        <p class="faint">No topic and no group has this in its name.</p>
+        <p class="faint">No topic, group or queue has this in its name.</p>
       )}
     </Dialog>
   )
 }
 
-function matchesOf(text: string, topics: TopicFiguresList | null, groups: GroupFiguresList | null): Match[] {
+function matchesOf(
+  text: string,
+  queues: readonly QueueRow[],
+  topics: TopicFiguresList | null,
+  groups: GroupFiguresList | null,
+): Match[] {
   const all = [
-    ...(topics?.topics ?? []).map(({ name }): Match => ({ kind: 'topic', name })),
-    ...(groups?.groups ?? []).map(({ name }): Match => ({ kind: 'group', name })),
+    ...(topics?.topics ?? []).map(({ name }): Match => ({ kind: 'topic', name, shown: name })),
+    ...(groups?.groups ?? []).map(({ name }): Match => ({ kind: 'group', name, shown: name })),
+    ...queues
+      .map(({ name, displayName: shown = name }): Match => ({ kind: 'queue', name, shown }))
+      .filter(({ shown }) => shown.includes(text))
+      .slice(0, LIMIT),
   ]
-  const rank = ({ name }: Match): number => (name === text ? 0 : name.startsWith(text) ? 1 : 2)
+  const rank = ({ shown }: Match): number => (shown === text ? 0 : shown.startsWith(text) ? 1 : 2)
   return all.sort((a, b) => rank(a) - rank(b))
 }

@@ -7,7 +7,7 @@ import { useStore } from '../state/store.ts'
 import { PLACES } from './places.ts'
 
 const KEYS = [
-  ['/', 'find a topic or a group'],
+  ['/', 'find a topic, a group or a queue'],
   ['↓ ↑', 'go through the rows; Enter opens one'],
   ['Esc', 'back'],
   ['.', 'hold live lists, and go on'],

@@ -55,9 +55,13 @@ export function go(address: string): void {
 }
 
 /** Changes the address without a step in the browser's history. */
-export function adjust(changes: Query): void {
-  history.replaceState(null, '', hrefWith(changes))
+export function replace(address: string): void {
+  history.replaceState(null, '', address)
   route.set(routeOf(location.hash))
+}
+
+export function adjust(changes: Query): void {
+  replace(hrefWith(changes))
 }
 
 /** Closes what a link has opened. It goes back if that link was here, so that the history has no page twice. */

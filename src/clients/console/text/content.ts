@@ -41,6 +41,10 @@ export function shown(content: Content, reading: Reading, isLong = false): Shown
   }
 }
 
+export function lineOf(content: Content | undefined): string {
+  return shown(content ?? null, 'auto').text.slice(0, 1_000)
+}
+
 /** Returns what to show of a key or a value: its JSON if it was decoded, unless its bytes are asked for. */
 export function contentToShow(content: Content, decoded: Decoded | undefined, reading: Reading): Content {
   return reading === 'auto' && decoded !== undefined && 'json' in decoded ? decoded.json : content

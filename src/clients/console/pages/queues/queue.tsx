@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { QueueView } from '../../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
@@ -11,26 +11,26 @@ import { Charts } from '../../parts/charts.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Explanation } from '../../parts/findings.tsx'
 import { PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
-import { go, href, hrefWith, leave, useQuery } from '../../state/route.ts'
+import { go, href, hrefWith, replace, route, useQuery } from '../../state/route.ts'
+import { useStore } from '../../state/store.ts'
 import { dmq } from '../../text/commands.ts'
 import { count, span } from '../../text/numbers.ts'
-import { DeadJobs, Redrive } from './dead.tsx'
-import { JobDialog } from './job.tsx'
-import { Jobs } from './jobs.tsx'
+import type { Rights } from './jobs/actions.ts'
+import { JobPage } from './jobs/job.tsx'
+import { addressIn } from './jobs/job-address.ts'
+import { Jobs } from './jobs/jobs.tsx'
 import { Limits, limitFacts } from './limits.tsx'
-import { FIGURES, QueueMark } from './queues.tsx'
+import { newAddressOf } from './old-addresses.ts'
+import { QueueMark } from './queues.tsx'
 import { Repeating } from './repeating.tsx'
-import { Scheduled } from './scheduled.tsx'
-import { TrackedJobs } from './tracked.tsx'
 
-const TABS = {
-  jobs: 'Jobs',
-  tracked: 'Tracked',
-  scheduled: 'Scheduled',
-  repeating: 'Repeating',
-  dead: 'Dead',
-  workers: 'Workers',
-  partitions: 'Partitions',
+const TABS = { jobs: 'Jobs', repeating: 'Repeating', workers: 'Workers', partitions: 'Partitions' }
+const CHARTS = {
+  lag: 'Backlog',
+  waitMs: 'Mean wait',
+  runMs: 'Mean run time',
+  finishedRate: 'Finished',
+  failedRate: 'Failed',
 }
 
 type OfQueue = { readonly queue: QueueView }
@@ -41,24 +41,31 @@ export function QueuePage({
 }: {
   readonly queue: string
   readonly tab?: string | undefined
-}): VNode {
+}): VNode | null {
   const { data: queue, error } = useRead(requestOf(routes.describeQueue, ofGroup(name)))
-  const rights = useRights({ group: name })?.group ?? []
-  const mayChange = rights.includes('READ')
-  const { job, letter } = useQuery()
+  const onGroup = useRights({ group: name })?.group ?? []
+  const schedule = queue?.schedule?.topic
+  const onSchedule = useRights(schedule === undefined ? null : { topic: schedule })?.topic ?? []
+  const rights = {
+    onQueue: onGroup.includes('READ'),
+    onSchedule: schedule === undefined || onSchedule.includes('WRITE'),
+  }
+  const address = addressIn(useQuery())
+  if (useRedirect(name, queue === null && error !== null)) return null
+  if (queue !== null && address !== null)
+    return <JobPage key={`${address.by} ${address.job}`} queue={queue} rights={rights} address={address} />
+
+  const mayConfigure = onGroup.includes('ALTER_CONFIGS')
   return (
     <>
-      <Title name={name} above={<a href="#/queues">Queues</a>}>
+      <Title name={queue?.displayName ?? name} above={<a href="#/queues">Queues</a>}>
         <FindJob />
-        {queue?.letterTopic && mayChange && (
-          <Opener label="Redrive">{close => <Redrive queue={queue} close={close} />}</Opener>
-        )}
-        {queue?.settings && rights.includes('ALTER_CONFIGS') && (
+        {queue?.settings && mayConfigure && (
           <Opener label="Limits">
             {close => <Limits name={name} settings={queue.settings!} close={close} />}
           </Opener>
         )}
-        {queue && rights.includes('ALTER_CONFIGS') && (
+        {queue && mayConfigure && (
           <Opener label={queue.isPaused || queue.heldUntil ? 'Resume' : 'Pause'}>
             {close => <Pause queue={queue} close={close} />}
           </Opener>
@@ -67,83 +74,62 @@ export function QueuePage({
       <Problem error={error} />
       {queue && (
         <>
-          <div class="summary">
-            <Facts
-              of={{
-                State: <QueueMark queue={queue} />,
-                ...Object.fromEntries(Object.entries(FIGURES).map(([title, of]) => [title, of(queue)])),
-                ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
-                ...(queue.blocked > 0 && { 'Oldest blocked': span(queue.oldestBlockedMs ?? 0) }),
-                ...(queue.tracked && {
-                  Completed: (
-                    <a href={href(['queues', name, 'tracked'], { state: 'completed' })}>
-                      {count(queue.tracked.completed)}
-                    </a>
-                  ),
-                  Failed: (
-                    <a href={href(['queues', name, 'tracked'], { state: 'failed' })}>
-                      {count(queue.tracked.failed)}
-                    </a>
-                  ),
-                }),
-                ...limitFacts(queue.settings),
-              }}
-            />
-            <Charts
-              of={{ queue: name }}
-              titles={{ lag: 'Backlog', finishedRate: 'Finished', failedRate: 'Failed' }}
-            />
-          </div>
-          <Explanation request={requestOf(routes.explainGroup, ofGroup(name))} />
+          <Facts
+            of={{
+              State: <QueueMark queue={queue} />,
+              Workers: <a href={href(['queues', name, 'workers'])}>{count(queue.workers.length)}</a>,
+              ...(queue.available > 0 && { 'Oldest available': span(queue.oldestAvailableMs) }),
+              ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
+              ...(queue.blocked > 0 && { 'Oldest blocked': span(queue.oldestBlockedMs ?? 0) }),
+              ...limitFacts(queue.settings),
+            }}
+          />
+          <Charts of={{ queue: name }} titles={CHARTS} />
+          <Explanation request={requestOf(routes.explainGroup, ofGroup(name))} except="JOBS_DEAD" />
           <Tabs
             label="Queue"
             tabs={Object.entries(TABS).map(
               ([id, text]) => [text, href(['queues', name, id]), id === tab] as const,
             )}
           />
-          <Tab key={tab} queue={queue} tab={tab} mayChange={mayChange} />
-          {job !== undefined && (
-            <JobDialog
-              key={job}
-              queue={name}
-              topic={queue.topics[0]}
-              job={job}
-              before={letter}
-              mayChange={mayChange}
-              close={() => leave({ job: null, letter: null, by: null })}
-            />
-          )}
+          <Tab key={tab} queue={queue} tab={tab} rights={rights} />
         </>
       )}
     </>
   )
 }
 
+/** Leads on from an old link, and from the name that an application gave its queue. Returns true while it does. */
+function useRedirect(name: string, isUnknown: boolean): boolean {
+  const here = useStore(route)
+  const { data } = useRead(isUnknown ? requestOf(routes.listQueues) : null, 'never')
+  const meant = data?.queues.find(one => one.displayName === name && one.name !== name)
+  const address =
+    meant === undefined ? newAddressOf(here) : href(['queues', meant.name, ...here.path.slice(2)], here.query)
+  useEffect(() => {
+    if (address !== null) replace(address)
+  }, [address])
+  return address !== null
+}
+
 function FindJob(): VNode {
   const find = (event: Event): void => {
     event.preventDefault()
     const job = `${new FormData(event.currentTarget as HTMLFormElement).get('job')}`.trim()
-    if (job !== '') go(hrefWith({ job, letter: null }))
+    if (job !== '') go(hrefWith({ job }))
   }
   return (
     <form onSubmit={find}>
-      <input type="search" name="job" aria-label="Find a job" placeholder="Find a job: id, or 0:250" />
+      <input type="search" name="job" aria-label="Open a job" placeholder="Open a job by its id" />
     </form>
   )
 }
 
-function Tab({
-  queue,
-  tab,
-  mayChange,
-}: OfQueue & { readonly tab: string; readonly mayChange: boolean }): VNode {
-  if (tab === 'dead') return <DeadJobs queue={queue} mayChange={mayChange} />
-  if (tab === 'tracked') return <TrackedJobs queue={queue} />
+function Tab({ queue, tab, rights }: OfQueue & { readonly tab: string; readonly rights: Rights }): VNode {
   if (tab === 'workers') return <Workers queue={queue} />
   if (tab === 'partitions') return <Partitions queue={queue} />
-  if (tab !== 'scheduled' && tab !== 'repeating') return <Jobs queue={queue} />
-  const OfSchedule = tab === 'scheduled' ? Scheduled : Repeating
-  if (queue.schedule !== null) return <OfSchedule queue={queue.name} topic={queue.schedule.topic} />
+  if (tab !== 'repeating') return <Jobs queue={queue} rights={rights} />
+  if (queue.schedule !== null) return <Repeating queue={queue.name} topic={queue.schedule.topic} />
   return (
     <Empty>
       <p>This queue has no topic for delayed jobs that you may see. dmq queue create adds one.</p>
@@ -151,17 +137,20 @@ function Tab({
   )
 }
 
-function Partitions({ queue: { partitions, settings } }: OfQueue): VNode {
+function Partitions({ queue: { partitions, settings, isBullmq } }: OfQueue): VNode {
   const skip = useSkip()
   return (
     <>
       {settings && (
         <Facts
           of={{
-            Attempts: count(settings.attempts),
-            Lock: span(settings.lockMs),
-            Backoff:
-              settings.backoff === 'off' ? 'off' : `${settings.backoff}, from ${span(settings.backoffMs)}`,
+            // BullMQ has these with each job and each worker.
+            ...(!isBullmq && {
+              Attempts: count(settings.attempts),
+              Lock: span(settings.lockMs),
+              Backoff:
+                settings.backoff === 'off' ? 'off' : `${settings.backoff}, from ${span(settings.backoffMs)}`,
+            }),
             Order: settings.order === 'key' ? 'by key' : 'none',
           }}
         />
@@ -185,7 +174,7 @@ function Partitions({ queue: { partitions, settings } }: OfQueue): VNode {
           { title: 'End', is: 'number wide', cell: one => count(one.end) },
           { title: 'Available', is: 'number', cell: one => count(one.available) },
           { title: 'Running', is: 'number', cell: one => count(one.running) },
-          { title: 'In retry delay', is: 'number wide', cell: one => count(one.waiting) },
+          { title: 'Retrying', is: 'number wide', cell: one => count(one.waiting) },
           { title: 'Blocked', is: 'number wide', cell: one => count(one.blocked) },
           { title: 'Oldest', is: 'number', cell: one => span(one.oldestAvailableMs) },
         ]}
@@ -229,7 +218,7 @@ function Pause({ queue, close }: OfQueue & Closable): VNode {
   const [resumes] = useState(queue.isPaused || queue.heldUntil != null)
   const verb = resumes ? 'Resume' : 'Pause'
   return (
-    <Dialog title={`${verb} ${queue.name}`} close={close}>
+    <Dialog title={`${verb} ${queue.displayName ?? queue.name}`} close={close}>
       <ActionForm
         verb={verb}
         command={dmq(`queue ${verb.toLowerCase()}`, [queue.name])}

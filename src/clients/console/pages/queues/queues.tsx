@@ -1,5 +1,7 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
+import { PHASES, type Phase } from '../../../../shared/protocol/rest/job-phases.ts'
+import { phaseCountsOf } from '../../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -23,39 +25,42 @@ export function QueueMark({ queue }: { readonly queue: QueueRow }): VNode {
   return <Mark look="SERVED">active</Mark>
 }
 
-/** The figures of a queue, as its row and its page show them. */
-export const FIGURES = {
-  Available: ({ available }) => count(available),
-  Running: ({ running }) => count(running),
-  'Retry delay or blocked': ({ waiting, blocked }) => count(waiting + blocked),
-  Scheduled: ({ schedule }) => (schedule === null ? '–' : count(schedule.count)),
-  Dead: ({ dead, dying }) => count(dead === null ? null : dead + dying),
-  Oldest: ({ oldestAvailableMs }) => span(oldestAvailableMs),
-} satisfies Record<string, (queue: QueueRow) => string>
+function jobsIn(queue: QueueRow, phase: Phase): VNode {
+  const jobs = phaseCountsOf(queue)[phase]
+  return (
+    <a class={jobs === 0 ? 'faint' : undefined} href={href(['queues', queue.name, 'jobs'], { state: phase })}>
+      {count(jobs)}
+    </a>
+  )
+}
 
 const COLUMNS: readonly Column<QueueRow>[] = [
   {
     title: 'Name',
     is: 'long',
-    cell: ({ name }) => (
+    cell: ({ name, displayName = name }) => (
       <a data-row href={href(['queues', name])}>
-        {printable(name)}
+        {printable(displayName)}
       </a>
     ),
   },
   { title: 'State', cell: queue => <QueueMark queue={queue} /> },
-  ...Object.entries(FIGURES).map(([title, cell]) => ({
-    title,
-    cell,
-    is: title === 'Available' || title === 'Dead' ? 'number' : 'number wide',
+  ...PHASES.map(phase => ({
+    title: `${phase[0]!.toUpperCase()}${phase.slice(1)}`,
+    cell: (queue: QueueRow) => jobsIn(queue, phase),
+    is: phase === 'available' || phase === 'dead' ? 'number' : 'number wide',
   })),
+  { title: 'Oldest', is: 'number wide', cell: ({ oldestAvailableMs }) => span(oldestAvailableMs) },
 ]
 
 export function QueuesPage(): VNode {
   const { contains = '' } = useQuery()
   const skip = useSkip()
   const { data, error } = useRead(requestOf(routes.listQueues))
-  const queues = data?.queues.filter(({ name }) => name.includes(contains)) ?? []
+  const queues =
+    data?.queues.filter(
+      ({ name, displayName }) => name.includes(contains) || displayName?.includes(contains),
+    ) ?? []
   return (
     <>
       <Title name="Queues">

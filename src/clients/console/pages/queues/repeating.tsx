@@ -15,33 +15,33 @@ import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { PAGE_ROWS, Table } from '../../parts/table.tsx'
 import { adjust, hrefWith, useQuery } from '../../state/route.ts'
 import { dmq } from '../../text/commands.ts'
+import { lineOf } from '../../text/content.ts'
 import { count } from '../../text/numbers.ts'
-import { lineOf } from './jobs.tsx'
 
 const ACTIONS = [
   {
     verb: 'Run now',
-    command: 'run-now',
+    command: 'run',
     route: routes.relayedRunRepeat,
     text: 'It runs now, even if its last run is unfinished. Its usual times go on.',
   },
   {
     verb: 'Pause',
-    command: 'pause-repeating',
+    command: 'pause',
     route: routes.relayedPauseRepeat,
     text: 'Its runs are left out until you resume it, also if an application defines it again.',
   },
   {
     verb: 'Resume',
-    command: 'resume-repeating',
+    command: 'resume',
     route: routes.relayedResumeRepeat,
     text: 'It runs again from its next time on.',
   },
   {
-    verb: 'Stop',
-    command: 'stop-repeating',
+    verb: 'Delete',
+    command: 'delete',
     route: routes.relayedStopRepeat,
-    text: 'It repeats no more, unless an application defines it again at its next start. Pause lasts through that.',
+    text: 'It repeats no more, unless an application defines it again at its next start.',
   },
 ] as const
 
@@ -131,15 +131,15 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
   const repeats = data?.repeats.filter(one => isOfQueue(queue, one)) ?? []
   const outcomes = useOutcomes(queue, repeats)
   const actionsOf = ({ name, isPaused }: RepeatView): VNode[] =>
-    ACTIONS.filter(({ verb }) =>
-      verb === 'Pause' || verb === 'Resume' ? verb === (isPaused ? 'Resume' : 'Pause') : mayWrite,
-    ).map(({ verb, command, route, text }) => (
+    ACTIONS.filter(({ verb }) => {
+      return verb === 'Pause' || verb === 'Resume' ? verb === (isPaused ? 'Resume' : 'Pause') : mayWrite
+    }).map(({ verb, command, route, text }) => (
       <Opener key={verb} label={verb} name={name}>
         {close => (
           <Dialog title={`${verb}: ${name}`} close={close}>
             <ActionForm
               verb={verb}
-              command={dmq(`queue ${command}`, [queue, name])}
+              command={dmq(`cron ${command}`, [queue, name])}
               run={() =>
                 write(route, { params: { topic }, body: { name, ...(data?.takesQueue && { queue }) } }).then(
                   close,
@@ -167,9 +167,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
       {data !== null && repeats.length === 0 && data.next === null && (
         <Empty>
           <p>{named === '' ? 'No job repeats.' : 'No repeating job has exactly this name.'}</p>
-          {named === '' && (
-            <Command line={dmq('queue repeat', [queue, 'daily'], { '--cron': '30 2 * * *' })} />
-          )}
+          {named === '' && <Command line={dmq('cron set', [queue, 'daily'], { '--cron': '30 2 * * *' })} />}
         </Empty>
       )}
       {repeats.length > 0 && (

@@ -50,7 +50,7 @@ export function RetryLetter({ letter: { queue, ...body } }: { readonly letter: L
         <Dialog title={`Retry job ${place}`} close={close}>
           <ActionForm
             verb="Retry"
-            command={dmq('queue retry', [queue, place])}
+            command={dmq('job retry', [queue, place])}
             run={run}
             isReady={outcome === ''}
           >

@@ -1,0 +1,58 @@
+// What can be done to jobs in each state, and by whom.
+
+import { type Phase, phaseOf } from '../../../../../shared/protocol/rest/job-phases.ts'
+import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
+
+export type Action = {
+  readonly verb: string
+  /** The text of a button for several jobs, such as `all`. */
+  readonly label: (jobs: string) => string
+  /** As the API and `dmq job` name it. */
+  readonly name: 'retry' | 'remove'
+  readonly phases: readonly Phase[]
+  /** What becomes of the jobs. */
+  readonly effect: string
+  readonly done: string
+}
+
+export const ACTIONS: readonly Action[] = [
+  {
+    verb: 'Retry',
+    label: jobs => `Retry ${jobs}`,
+    name: 'retry',
+    phases: ['dead'],
+    effect: 'A dead job becomes available again, with all its attempts.',
+    done: 'retried',
+  },
+  {
+    verb: 'Run now',
+    label: jobs => `Run ${jobs} now`,
+    name: 'retry',
+    phases: ['scheduled', 'retrying'],
+    effect: 'Its delay or backoff ends. A job keeps the count of its attempts.',
+    done: 'made due',
+  },
+  {
+    verb: 'Remove',
+    label: jobs => `Remove ${jobs}`,
+    name: 'remove',
+    // In this order, since the removal of a job makes the next one with its key available.
+    phases: ['scheduled', 'blocked', 'retrying', 'available', 'running', 'completed', 'dead'],
+    effect:
+      'A removed job does not run, and its result and log are deleted. If it is running, its signal aborts at the next renewal of its lock.',
+    done: 'removed',
+  },
+]
+
+/** READ on the share group, and WRITE on the schedule if the queue has one. */
+export type Rights = { readonly onQueue: boolean; readonly onSchedule: boolean }
+
+export function canTake({ phases }: Action, job: FoundJob, { onQueue, onSchedule }: Rights): boolean {
+  const phase = phaseOf(job)
+  if (phase === 'done' || !phases.includes(phase)) return false
+  return onQueue && (onSchedule || (phase !== 'scheduled' && phase !== 'completed'))
+}
+
+export function canTakeAll(phase: Phase, { onQueue, onSchedule }: Rights): boolean {
+  return onQueue && (onSchedule || phase === 'dead')
+}

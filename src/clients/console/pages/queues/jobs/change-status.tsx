@@ -1,0 +1,65 @@
+// What only a job with a status allows: other data, and another run after its success.
+
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { RequestFailed } from '../../../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../../../shared/protocol/rest/routes.ts'
+import type { Change } from '../../../../../shared/protocol/rest/tracked-schemas.ts'
+import { write } from '../../../api/client.ts'
+import { ActionForm, type Closable, Dialog } from '../../../parts/dialog.tsx'
+import { Field } from '../../../parts/fields.tsx'
+
+type Props = Closable & { readonly queue: string; readonly id: string; readonly onDone: () => void }
+
+export function EditData({ data, ...props }: Props & { readonly data: string }): VNode {
+  const [value, set] = useState(data)
+  // A worker that expects JSON would fail the job for a typing error.
+  const isBroken = isJson(data) && !isJson(value)
+  return (
+    <Dialog title={`Edit the data of job ${props.id}`} close={props.close} isWide>
+      <ActionForm
+        verb="Save"
+        isReady={value !== data && !isBroken}
+        run={() => change(props, { update: { id: props.id, value } })}
+      >
+        <Field label="Data" kind="lines" value={value} set={set} />
+        <p role="status">
+          {isBroken ? 'This is not JSON.' : 'Its next attempt gets this data. Its state stays.'}
+        </p>
+      </ActionForm>
+    </Dialog>
+  )
+}
+
+export function RunAgain(props: Props): VNode {
+  return (
+    <Dialog title={`Run job ${props.id} again`} close={props.close}>
+      <ActionForm
+        verb="Run again"
+        run={() => change(props, { move: { id: props.id, from: ['completed'], resets: ['attempts'] } })}
+      >
+        <p>It has completed. It becomes available again with all its attempts, and its result is deleted.</p>
+      </ActionForm>
+    </Dialog>
+  )
+}
+
+async function change({ queue: groupId, close, onDone }: Props, one: Change): Promise<void> {
+  const { results } = await write(routes.relayedChangeTrackedJobs, {
+    params: { groupId },
+    body: { changes: [one] },
+  })
+  const { error } = results[0]!
+  if (error !== undefined) throw new RequestFailed(error.code, error.message)
+  close()
+  onDone()
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}

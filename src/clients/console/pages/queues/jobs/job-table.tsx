@@ -1,0 +1,139 @@
+import type { ComponentChildren, VNode } from 'preact'
+import { printable } from '../../../../../shared/base/printable.ts'
+import { phaseOf } from '../../../../../shared/protocol/rest/job-phases.ts'
+import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
+import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
+import { Time } from '../../../parts/basics.tsx'
+import { type Column, Table } from '../../../parts/table.tsx'
+import { hrefWith } from '../../../state/route.ts'
+import { lineOf } from '../../../text/content.ts'
+import { count } from '../../../text/numbers.ts'
+import { ACTIONS, type Action, canTake, type Rights } from './actions.ts'
+import { addressOf, keyOf, titleOf } from './job-address.ts'
+import { Progress } from './progress.tsx'
+
+type Props = {
+  readonly jobs: readonly FoundJob[]
+  readonly rights: Rights
+  readonly selected: ReadonlySet<string>
+  readonly select: (keys: ReadonlySet<string>) => void
+  readonly ask: (action: Action, jobs: readonly FoundJob[]) => void
+}
+
+export function JobTable({ jobs, rights, selected, select, ask }: Props): VNode {
+  const selection: Column<FoundJob> = {
+    title: 'Select',
+    is: 'tick',
+    head: (
+      <label>
+        <span class="unseen">Select this page</span>
+        <input
+          type="checkbox"
+          checked={jobs.every(job => selected.has(keyOf(job)))}
+          onChange={event => select(new Set(event.currentTarget.checked ? jobs.map(keyOf) : []))}
+        />
+      </label>
+    ),
+    cell: job => (
+      <input
+        type="checkbox"
+        aria-label={`Select ${printable(titleOf(job))}`}
+        checked={selected.has(keyOf(job))}
+        onChange={() => select(toggled(selected, keyOf(job)))}
+      />
+    ),
+  }
+  const actions: Column<FoundJob> = {
+    title: 'Actions',
+    is: 'wide',
+    cell: job => (
+      <div class="tools end">
+        {ACTIONS.filter(action => canTake(action, job, rights)).map(action => (
+          <button
+            key={action.verb}
+            type="button"
+            aria-label={`${action.verb} ${printable(titleOf(job))}`}
+            onClick={() => ask(action, [job])}
+          >
+            {action.verb}
+          </button>
+        ))}
+      </div>
+    ),
+  }
+  const columns = columnsFor(jobs)
+  return (
+    <Table
+      label="Jobs"
+      rows={jobs}
+      keyOf={keyOf}
+      columns={rights.onQueue ? [selection, ...columns, actions] : columns}
+    />
+  )
+}
+
+function toggled(keys: ReadonlySet<string>, key: string): Set<string> {
+  const next = new Set(keys)
+  if (!next.delete(key)) next.add(key)
+  return next
+}
+
+const NAME: Column<FoundJob> = {
+  title: 'Name',
+  is: 'key',
+  cell: ({ name }) => name && <a href={hrefWith({ jobName: name, after: null })}>{printable(name)}</a>,
+}
+const KEY: Column<FoundJob> = { title: 'Key', is: 'key wide', cell: job => lineOf(job.record?.key) }
+const PRIORITY: Column<FoundJob> = {
+  title: 'Priority',
+  is: 'number wide',
+  cell: ({ status }) => (status?.priority ? count(status.priority) : ''),
+}
+
+/** Leaves out what none of the jobs has. */
+function columnsFor(jobs: readonly FoundJob[]): Column<FoundJob>[] {
+  return [
+    {
+      title: 'Id',
+      is: 'key',
+      cell: job => (
+        <a data-row href={hrefWith(addressOf(job))}>
+          {printable(titleOf(job))}
+        </a>
+      ),
+    },
+    ...(jobs.some(({ name }) => name) ? [NAME] : []),
+    { title: 'State', cell: phaseOf },
+    { title: 'When', is: 'wide', cell: whenOf },
+    { title: 'Attempts', is: 'number wide', cell: ({ attempts }) => count(attempts) },
+    ...(jobs.some(({ status }) => status?.priority) ? [PRIORITY] : []),
+    ...(jobs.some(({ record }) => record?.key != null) ? [KEY] : []),
+    { title: 'Data', is: 'long wide', cell: job => lineOf(job.record?.value) },
+    { title: 'Latest', is: 'long', cell: latestOf },
+  ]
+}
+
+function whenOf({ diedAt, runningSince, dueAt, status, sentAt }: FoundJob): ComponentChildren {
+  const times = { died: diedAt, finished: status?.finishedAt, began: runningSince, due: dueAt, sent: sentAt }
+  const [what, at] = Object.entries(times).find(([, time]) => time != null) ?? []
+  return (
+    at != null && (
+      <>
+        <span class="faint">{what}</span> <Time at={at} ago />
+      </>
+    )
+  )
+}
+
+/** The last that is known of its work: its result, its progress and worker, or its failure. */
+function latestOf(job: FoundJob): ComponentChildren {
+  const { status, worker, reason } = job
+  if (phaseOf(job) === 'completed') return lineOf(status?.result)
+  if (job.state !== 'running') return printable(withoutStack(reason ?? ''))
+  return (
+    <>
+      {status?.progress != null && <Progress json={status.progress} />}{' '}
+      <span class="faint">{printable(worker ?? '')}</span>
+    </>
+  )
+}

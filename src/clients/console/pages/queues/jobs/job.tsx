@@ -1,0 +1,248 @@
+import type { ComponentChildren, VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { printable } from '../../../../../shared/base/printable.ts'
+import { phaseOf } from '../../../../../shared/protocol/rest/job-phases.ts'
+import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
+import type { QueueView } from '../../../../../shared/protocol/rest/queue-schemas.ts'
+import type { Content } from '../../../../../shared/protocol/rest/record-schemas.ts'
+import { requestOf } from '../../../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../../../shared/protocol/rest/routes.ts'
+import type { JobStatus } from '../../../../../shared/protocol/rest/tracked-schemas.ts'
+import { ofGroup, typedRequest } from '../../../api/client.ts'
+import { useRead } from '../../../api/use-read.ts'
+import { Command, Copy, Empty, Facts, Mark, Problem, Time, Title } from '../../../parts/basics.tsx'
+import { Opener } from '../../../parts/dialog.tsx'
+import { href, hrefWith, leave } from '../../../state/route.ts'
+import { lineOf, shown } from '../../../text/content.ts'
+import { count, span } from '../../../text/numbers.ts'
+import { ACTIONS, type Action, canTake, type Rights } from './actions.ts'
+import { ChangeChosen } from './change-chosen.tsx'
+import { EditData, RunAgain } from './change-status.tsx'
+import { Failures } from './failures.tsx'
+import { addressOf, commandOf, type JobAddress, keyOf, titleOf, whichOf } from './job-address.ts'
+import { Progress } from './progress.tsx'
+
+const SHOWN_CHARACTERS = 64 * 1024
+/** The rest of the address is that of the list from which the job was opened. */
+const NO_JOB = { job: null, by: null, letter: null }
+
+type Props = { readonly queue: QueueView; readonly rights: Rights }
+
+export function JobPage({ queue, rights, address }: Props & { readonly address: JobAddress }): VNode {
+  const { params, query } = ofGroup(queue.name)
+  const [asked, ask] = useState<{ readonly action: Action; readonly job: FoundJob } | null>(null)
+  const [round, setRound] = useState(0)
+  // A search is too dear to be repeated. A status is not, and its job is followed by its id: a retry has another position.
+  const [tracked, setTracked] = useState<JobStatus>()
+  const which = tracked === undefined ? whichOf(address) : { id: tracked.id }
+  const { data, error } = useRead(
+    typedRequest(routes.findJob, { params, query: { ...query, ...which } }),
+    tracked?.finishedAt === null ? 'pulse' : 'never',
+    round,
+  )
+  useEffect(() => {
+    if (data?.jobs[0]?.status !== undefined) setTracked(data.jobs[0].status)
+  }, [data])
+  useEffect(() => scrollTo(0, 0), [])
+  const onDone = (): void => {
+    ask(null)
+    if (asked?.action.name === 'remove') leave(NO_JOB)
+    else setRound(round + 1)
+  }
+  const above = (
+    <>
+      <a href="#/queues">Queues</a> /{' '}
+      <a href={hrefWith(NO_JOB)}>{printable(queue.displayName ?? queue.name)}</a>
+    </>
+  )
+  const link = new URL(href(['queues', queue.name], address), location.href).href
+  return (
+    <>
+      <Title name={`Job ${data?.jobs.length === 1 ? titleOf(data.jobs[0]!) : address.job}`} above={above}>
+        <Copy text={link} label="Copy link" />
+      </Title>
+      <Problem error={error} />
+      {data === null && error === null && <p class="faint">Searching…</p>}
+      {data?.jobs.length === 0 && (
+        <Empty>
+          <p>There is no such job.</p>
+        </Empty>
+      )}
+      {data?.jobs.map(job => (
+        <OneJob
+          key={keyOf(job)}
+          queue={queue}
+          rights={rights}
+          job={job}
+          ask={action => ask({ action, job })}
+          onDone={() => setRound(round + 1)}
+        />
+      ))}
+      {data?.searchedBackTo != null && (
+        <p class="faint">
+          Records from before <Time at={data.searchedBackTo} /> were not searched.
+        </p>
+      )}
+      {asked !== null && (
+        <ChangeChosen
+          queue={queue.name}
+          action={asked.action}
+          jobs={[asked.job]}
+          close={() => ask(null)}
+          onDone={onDone}
+        />
+      )}
+    </>
+  )
+}
+
+function OneJob({
+  queue,
+  rights,
+  job,
+  ask,
+  onDone,
+}: Props & {
+  readonly job: FoundJob
+  readonly ask: (action: Action) => void
+  readonly onDone: () => void
+}): VNode {
+  const { status, record } = job
+  const { job: name } = addressOf(job)
+  const phase = phaseOf(job)
+  const ofStatus = status &&
+    rights.onQueue &&
+    rights.onSchedule && { queue: queue.name, id: status.id, onDone }
+  const data = record?.isCut === false && typeof record.value === 'string' ? record.value : null
+  return (
+    <section class="job" aria-label={`Job ${printable(name)}`}>
+      <div class="title">
+        <Facts of={factsOf(job, queue)} />
+        <div class="tools">
+          {ofStatus && data !== null && phase !== 'running' && (
+            <Opener label="Edit data">{close => <EditData {...ofStatus} data={data} close={close} />}</Opener>
+          )}
+          {ofStatus && phase === 'completed' && (
+            <Opener label="Run again">{close => <RunAgain {...ofStatus} close={close} />}</Opener>
+          )}
+          {ACTIONS.filter(action => canTake(action, job, rights)).map(action => (
+            <button key={action.verb} type="button" onClick={() => ask(action)}>
+              {action.verb}
+            </button>
+          ))}
+        </div>
+      </div>
+      <Facts of={timesOf(job)} />
+      <Failures job={job} />
+      <Text title="Data" content={record?.value} />
+      <Text title="Result" content={status?.result} />
+      {status !== undefined && status.logLines > 0 && <Log queue={queue.name} status={status} />}
+      {queue.isBullmq && <Text title="Options" content={status?.fields.opts} />}
+      <Command line={commandOf('show', queue.name, job)} />
+    </section>
+  )
+}
+
+function factsOf(
+  job: FoundJob,
+  { topics, settings, isBullmq }: QueueView,
+): Record<string, ComponentChildren> {
+  const { name, partition, offset, attempts, status, record, topic = topics[0] } = job
+  const phase = phaseOf(job)
+  const position = `${partition}:${offset}`
+  const worker = job.worker ?? status?.worker
+  const attemptsMax = status?.attemptsMax ?? (isBullmq ? undefined : settings?.attempts)
+  return {
+    State: phase === 'dead' ? <Mark look="AT_RISK">dead</Mark> : phase,
+    ...(name && { Name: printable(name) }),
+    ...(attempts !== null && {
+      Attempts: `${count(attempts)}${attemptsMax ? ` of ${count(attemptsMax)}` : ''}`,
+    }),
+    ...(status?.stalls && { 'Expired locks': count(status.stalls) }),
+    ...(status?.priority && { Priority: count(status.priority) }),
+    ...(status?.progress != null && { Progress: <Progress json={status.progress} /> }),
+    ...(worker != null && { Worker: printable(worker) }),
+    ...(record?.key != null && { Key: lineOf(record.key) }),
+    ...(offset !== null &&
+      topic !== undefined && {
+        Record: <a href={href(['topics', topic], { record: position })}>{position}</a>,
+      }),
+  }
+}
+
+function timesOf({
+  sentAt,
+  dueAt,
+  runningSince,
+  diedAt,
+  status,
+}: FoundJob): Record<string, ComponentChildren> {
+  const startedAt = runningSince ?? status?.startedAt
+  const finishedAt = diedAt ?? status?.finishedAt
+  const endedAt = runningSince === null ? finishedAt : Date.now()
+  const times = {
+    Sent: sentAt,
+    'Last attempt began': startedAt,
+    Due: dueAt,
+    [diedAt === null ? 'Completed' : 'Died']: finishedAt,
+  }
+  return {
+    ...Object.fromEntries(
+      Object.entries(times).flatMap(([title, at]) =>
+        at == null ? [] : [[title, <When key={title} at={at} />]],
+      ),
+    ),
+    ...(startedAt != null && sentAt != null && { 'Began after': span(Math.max(0, startedAt - sentAt)) }),
+    ...(startedAt != null && endedAt != null && { 'Run time': span(Math.max(0, endedAt - startedAt)) }),
+  }
+}
+
+/** The time of day is for the search in other logs. */
+function When({ at }: { readonly at: number }): VNode {
+  return (
+    <>
+      <Time at={at} />{' '}
+      <span class="faint">
+        <Time at={at} ago />
+      </span>
+    </>
+  )
+}
+
+function Text({
+  title,
+  content,
+}: {
+  readonly title: string
+  readonly content: Content | undefined
+}): VNode | null {
+  if (content == null) return null
+  const { text } = shown(content, 'auto', true)
+  return (
+    <>
+      <div class="title">
+        <h2>{title}</h2>
+        {typeof content === 'string' && <Copy text={content} label={`Copy ${title.toLowerCase()}`} />}
+      </div>
+      <pre>{text.slice(0, SHOWN_CHARACTERS)}</pre>
+      {text.length > SHOWN_CHARACTERS && <p class="faint">This is only its beginning.</p>}
+    </>
+  )
+}
+
+function Log({ queue: groupId, status }: { readonly queue: string; readonly status: JobStatus }): VNode {
+  const { id, logLines, finishedAt } = status
+  // A log that is at its limit changes without a change of its length.
+  const { data, error } = useRead(
+    requestOf(routes.readTrackedJobs, { params: { groupId }, body: { log: { id } } }),
+    finishedAt === null ? 'pulse' : 'never',
+    logLines,
+  )
+  return (
+    <>
+      <h2>Log</h2>
+      <Problem error={error} />
+      {data?.log !== undefined && <pre>{data.log.map(line => printable(line)).join('\n')}</pre>}
+    </>
+  )
+}

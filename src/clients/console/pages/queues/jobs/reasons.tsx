@@ -1,0 +1,53 @@
+import type { VNode } from 'preact'
+import { printable } from '../../../../../shared/base/printable.ts'
+import type { DeadFilter } from '../../../../../shared/protocol/rest/queue-schemas.ts'
+import * as routes from '../../../../../shared/protocol/rest/routes.ts'
+import { ofGroup, typedRequest } from '../../../api/client.ts'
+import { useRead } from '../../../api/use-read.ts'
+import { Time } from '../../../parts/basics.tsx'
+import { Table } from '../../../parts/table.tsx'
+import { hrefWith } from '../../../state/route.ts'
+import { dmq } from '../../../text/commands.ts'
+import { count, some } from '../../../text/numbers.ts'
+
+const REASONS_SHOWN = 5
+
+type Props = { readonly queue: string; readonly dead: number; readonly filter: DeadFilter | undefined }
+
+/** The dead jobs that match, counted by their reasons. */
+export function Reasons({ queue, dead, filter }: Props): VNode | null {
+  const { params, query } = ofGroup(queue)
+  // While jobs die by the hundred, each count would read them all again.
+  const round = Math.round(10 * Math.log2(dead + 1))
+  const { data } = useRead(
+    typedRequest(routes.countReasons, { params, query: { ...query, ...filter } }),
+    'never',
+    round,
+  )
+  if (data === null || data.count === 0) return null
+  return (
+    <>
+      <Table
+        label="Reasons"
+        rows={data.reasons.slice(0, REASONS_SHOWN)}
+        keyOf={({ reason }) => reason}
+        columns={[
+          { title: 'Jobs', is: 'number', cell: one => count(one.count) },
+          {
+            title: 'Reason',
+            is: 'wrap most',
+            cell: ({ reason }) =>
+              reason === '' ? 'none' : <a href={hrefWith({ reason, after: null })}>{printable(reason)}</a>,
+          },
+          { title: 'Last died', is: 'number wide', cell: ({ lastDiedAt }) => <Time at={lastDiedAt} ago /> },
+        ]}
+      />
+      {(data.reasons.length > REASONS_SHOWN || data.next !== null) && (
+        <p class="faint">
+          These are the most frequent reasons of the newest {some(data.count, 'dead job')}.{' '}
+          <code>{printable(dmq('job list', [queue], { '--by-reason': true }))}</code> counts all.
+        </p>
+      )}
+    </>
+  )
+}
