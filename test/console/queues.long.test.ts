@@ -312,6 +312,20 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     assert.doesNotMatch(await visit.page.locator('main').innerText(), /Attempts|Backoff/)
   })
 
+  test('a job scheduler of BullMQ is among the repeating jobs, and can only be deleted', async t => {
+    const backend = dmqBackend({ urls: cluster.storage[0]!.url })
+    const app = new Application(createRequire(import.meta.url)('bullmq'), backend)
+    t.after(() => app.close())
+    const backups = app.queue('backups')
+    await backups.upsertJobScheduler('nightly', { pattern: '0 3 * * *' })
+    await using visit = await Visit.open(browser, cluster.url, 'queues/backups/repeating')
+    await visit.records('Repeating jobs', ([one]) => one!.Name === 'nightly' && one!.Actions === 'Delete')
+    await visit.press('Delete nightly')
+    await visit.press('Delete')
+    await visit.sees(/No job repeats/)
+    assert.deepEqual(await backups.getJobSchedulers(), [])
+  })
+
   test('limits are changed and pinned, idle workers are listed, and reasons are grouped without their addresses', async () => {
     await scene.create({ name: 'crm', rate: '100/s' })
     await scene.send('crm', ['a', 'b', 'c'])

@@ -130,8 +130,10 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
   const mayChange = mayWrite || rights?.cluster.includes('ALTER') === true
   const repeats = data?.repeats.filter(one => isOfQueue(queue, one)) ?? []
   const outcomes = useOutcomes(queue, repeats)
-  const actionsOf = ({ name, isPaused }: RepeatView): VNode[] =>
+  const actionsOf = ({ name, isPaused, isBullmq }: RepeatView): VNode[] =>
     ACTIONS.filter(({ verb }) => {
+      // The workers of BullMQ add each next run themselves, so the node can only end the series.
+      if (isBullmq && verb !== 'Delete') return false
       return verb === 'Pause' || verb === 'Resume' ? verb === (isPaused ? 'Resume' : 'Pause') : mayWrite
     }).map(({ verb, command, route, text }) => (
       <Opener key={verb} label={verb} name={name}>
