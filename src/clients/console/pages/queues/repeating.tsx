@@ -143,9 +143,10 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
               verb={verb}
               command={dmq(`cron ${command}`, [queue, name])}
               run={() =>
-                write(route, { params: { topic }, body: { name, ...(data?.takesQueue && { queue }) } }).then(
-                  close,
-                )
+                write(route, {
+                  params: { topic },
+                  body: { name, ...(data?.takesQueue && { queue }), ...(isBullmq && { isBullmq }) },
+                }).then(close)
               }
             >
               <p>{text}</p>
