@@ -75,10 +75,11 @@ export class StatusSource implements JobSource<ScheduleFacts> {
 
   #foundOf(schedule: Topic, status: JobStatus): Found {
     const job = foundJobOf(status, this.#access.broker.expiryClock.epoch())
-    // Workers may read the topic, and so what lies there.
+    // Workers may read the topic, and so what lies there. A reader of dead jobs may not even know of it.
+    const [topic = schedule] = this.#topics.topics
     return {
       job,
-      source: status.position === null ? schedule : onlyTopicOf(this.#topics),
+      source: status.position === null ? schedule : topic,
       owner: this,
       letters: [],
     }

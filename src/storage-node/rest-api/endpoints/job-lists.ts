@@ -1,6 +1,7 @@
 // The jobs of a queue by their states, whether they are tracked or not.
 
 import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
@@ -8,7 +9,7 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { jobTestOf } from '../../jobs/job-filter.ts'
 import { storageEndpoint } from '../context.ts'
-import { openToChange, openToList, requireSearch, visibleJob } from '../queues/job-rights.ts'
+import { listedJob, openToChange, openToList, requireSearch } from '../queues/job-rights.ts'
 
 const LIMIT = 100
 
@@ -25,7 +26,7 @@ export const handleSearchJobs = storageEndpoint(
       after: query.after,
       limit: query.limit ?? LIMIT,
     })
-    return { ...page, jobs: jobs.map(found => visibleJob(context, caller, queue.topics, found)) }
+    return { ...page, jobs: jobs.map(found => listedJob(context, caller, queue.topics, found)) }
   },
 )
 
@@ -40,8 +41,9 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
     )
   const queue = await openToChange(context, nameIn(call.params.groupId, call.query), caller, action)
   const access = context.security.accessOf(caller)
-  const { schedule } = queue.topics
-  if (schedule !== null) requireAll(access, [onJobs(access, 'WRITE', schedule.name)])
+  // Also from a caller who may not know of the schedule, as for a purge.
+  const schedule = context.node.image.topic(scheduleNameOf(queue.topics.queue))
+  if (schedule !== undefined) requireAll(access, [onJobs(access, 'WRITE', schedule.name)])
   const filter = jobTestOf(body.filter)
   if (filter !== null) requireSearch(context, caller, queue.topics, phases)
   // A retry does nothing to the others.

@@ -2,12 +2,15 @@
 
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
@@ -60,20 +63,45 @@ export async function openToChange(
 
 /** What a filter finds tells what the jobs have. Dead jobs are for those who may read the dead-letter queue, wherever they are stored. */
 export function requireSearch(
-  { security }: StorageContext,
+  { security, node }: StorageContext,
   caller: Caller,
-  { topics, letters, schedule }: QueueTopics,
+  { queue, topics, letters, schedule }: QueueTopics,
   phases: readonly Phase[],
 ): void {
+  // The statuses have dead jobs also for a caller who may not know of the dead-letter queue.
+  const ofDead = schedule === null ? letters : letterTopicOf(node.image, queue)
   const searched = new Set(
     phases.flatMap(phase => {
-      if (phase === 'dead') return letters === null ? topics : [letters]
+      if (phase === 'dead') return ofDead === null ? topics : [ofDead]
       return phase === 'running' || phase === 'blocked' || schedule === null ? topics : [...topics, schedule]
     }),
   )
   const needs = Array.from(searched, ({ name }) => onTopic('READ', name))
   requireAll(security.accessOf(caller), needs)
   for (const need of needs) security.audit.used(caller, need)
+}
+
+function letterTopicOf(image: Image, queue: string): Topic | null {
+  return image.topic(shareRulesOf(image.cluster, queue).letterTopic ?? '') ?? null
+}
+
+/** Nobody has named a job in a list, so its id is a part of its content. A finished job is no longer for the workers of its topic. */
+export function listedJob(
+  context: StorageContext,
+  caller: Caller,
+  topics: QueueTopics,
+  found: Found,
+): FoundJob {
+  const { state } = found.job
+  const keeper =
+    state === 'dead' ? letterTopicOf(context.node.image, topics.queue) : state === 'done' && topics.schedule
+  const source = keeper || found.source
+  const job = visibleJob(context, caller, topics, { ...found, source })
+  const access = context.security.accessOf(caller)
+  if (access.sees(onTopic('READ', source.name))) return job
+  if (job.status === undefined) return { ...job, id: null }
+  if (access.sees(onStatuses(access, 'READ', topics.queue))) return job
+  return { ...job, id: null, status: { ...job.status, id: '' } }
 }
 
 /** An operator handles jobs without seeing what is in them. */
