@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
-import type { FoundJob, JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
+import type { ChangedJobs, FoundJob, JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
@@ -52,6 +52,16 @@ describe('the list of all jobs', () => {
           after = page.next
         }
         return jobs
+      },
+      /** Resolves with the number of jobs that all requests have changed. */
+      async changeAll(body: object): Promise<number> {
+        let changed = 0
+        for (let after: string | null | undefined; after !== null; ) {
+          const page: ChangedJobs = await post('change-jobs', { ...body, after })
+          changed += page.changed
+          after = page.next
+        }
+        return changed
       },
       phases: async () => (await scene.describe(name)).phases!,
     }
@@ -180,6 +190,21 @@ describe('the list of all jobs', () => {
     await shared.scene.acknowledge('many', { release: running.map(receipt => ({ receipt })) })
     assert.deepEqual(idsOf(await list({})), ['sms-1', 'sms-2'])
     assert.equal((await phases()).running, 0)
+  })
+
+  test('a removal of all unfinished jobs misses none that it has unblocked itself', async () => {
+    const { changeAll, list, phases } = await newQueue('lines', { order: 'key', backoff: 'off' })
+    // The first request ends among the blocked jobs.
+    const keys = Array.from({ length: 300 }, (_, i) => ({ key: `${i}`, value: 'x' }))
+    await shared.scene.send('lines', [...keys, ...keys])
+    const jobs = await shared.scene.take('lines', 300)
+    await until(
+      'all are met',
+      async () => (await shared.scene.receive('lines')) && (await phases()).blocked === 300,
+    )
+    await shared.scene.acknowledge('lines', { release: jobs.map(({ receipt }) => ({ receipt })) })
+    assert.equal(await changeAll({ action: 'remove', state: 'unfinished' }), 600)
+    assert.deepEqual(await list({}), [])
   })
 
   test('a tracked job that waits for its key is blocked, in its lookup as in the list', async () => {

@@ -5,8 +5,8 @@ import { counted } from '../../../shared/base/counted.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import {
   PHASES_OF,
-  type Phase,
   phaseOf,
+  phasesToChange,
   STATE_FILTERS,
   type StateFilter,
 } from '../../../shared/protocol/rest/job-phases.ts'
@@ -21,15 +21,6 @@ import type { Session } from '../session.ts'
 import { jobCommand, whichOf } from './job-show.ts'
 
 type Flags = DeadFilter & { readonly state?: StateFilter; readonly dryRun?: boolean; readonly yes?: boolean }
-
-/**
- * The phases that each action takes, in the order in which it does. A job that moves meanwhile goes to a later one: the removal of a
- * retrying job makes the blocked ones with its key available. A dead job that is retried would be in time for a second retry.
- */
-const ORDER: Readonly<Record<Action, readonly Phase[]>> = {
-  retry: ['scheduled', 'retrying', 'dead'],
-  remove: ['scheduled', 'blocked', 'retrying', 'available', 'running', 'completed', 'dead'],
-}
 
 export function retryCommand(group: Command): void {
   const description = 'run a job now that is dead, retrying or scheduled; or all such jobs that match'
@@ -76,8 +67,7 @@ async function change(
   if (!isOfMany && dryRun)
     command.error('error: --dry-run counts the jobs that match. For one job, dmq job show tells its state')
   if (!isOfMany) return changeOne(action, session, groupId, command)
-  const meant: readonly Phase[] = PHASES_OF[state ?? 'all']
-  const phases = ORDER[action].filter(phase => meant.includes(phase))
+  const phases = phasesToChange(action, PHASES_OF[state ?? 'all'])
   if (phases.length === 0)
     command.error(`error: only scheduled, retrying and dead jobs can be retried; the state is ${state}`)
   await changeMany(session, { groupId, action, phases, filter }, action === 'retry' ? !dryRun : yes === true)

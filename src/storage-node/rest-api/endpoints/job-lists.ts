@@ -3,7 +3,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
+import { PHASES_OF, phasesToChange } from '../../../shared/protocol/rest/job-phases.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
@@ -46,7 +46,5 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
   if (schedule !== undefined) requireAll(access, [onJobs(access, 'WRITE', schedule.name)])
   const filter = jobTestOf(body.filter)
   if (filter !== null) requireSearch(context, caller, queue.topics, phases)
-  // A retry does nothing to the others.
-  const meant = action === 'remove' ? phases : phases.filter(one => one === 'scheduled' || one === 'retrying')
-  return queue.actOnPage(action, { phases: meant, filter, after })
+  return queue.actOnPage(action, { phases: phasesToChange(action, phases), filter, after })
 })
