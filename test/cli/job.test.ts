@@ -117,3 +117,15 @@ test('dmq cron sets, lists, runs, pauses, resumes and deletes a repeating job', 
   await dmq('cron delete reports yearly')
   assert.equal(await dmq('cron list reports'), 'there are no repeating jobs\n')
 })
+
+test('a change of many jobs at a second queue leaves the schedule, which is for all readers of the topic', async () => {
+  await dmq('queue create first')
+  await dmq('queue create second --topic first')
+  await dmq('job send first --value 1 --id later --delay 1h')
+  await dmq('job send first --value 2')
+  assert.match(await dmq('job retry second --state scheduled'), /^0 jobs retried/)
+  assert.match(await dmq('job remove second --search later'), /^0 jobs would be removed/)
+  assert.match(await dmq('job remove second --state all'), /^1 job would be removed/)
+  assert.match(await dmq('job remove second --state all --yes'), /^1 job removed/)
+  assert.match(await dmq('job list first'), / available .*\nlater +scheduled /)
+})

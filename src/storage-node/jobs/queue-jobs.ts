@@ -208,9 +208,12 @@ export class QueueJobs {
     { after, ...request }: Omit<ListRequest, 'limit'>,
   ): Promise<ChangedJobs> {
     const { broker } = this.#access
+    // The schedule of a topic with another name is for all who read that topic.
+    const isScheduleOwn = this.topics.schedule?.name === scheduleNameOf(this.topics.queue)
+    const phases = request.phases.filter(phase => phase !== 'scheduled' || isScheduleOwn)
     const [, time, cursor] = /^(\d+)\.(.+)$/.exec(after ?? '') ?? [undefined, undefined, after]
     const began = Number(time ?? Math.ceil(broker.expiryClock.epoch()))
-    const { jobs, next } = await this.list({ ...request, after: cursor, limit: CHANGES.page })
+    const { jobs, next } = await this.list({ ...request, phases, after: cursor, limit: CHANGES.page })
     const meant = time === undefined ? jobs : jobs.filter(({ job }) => lastChangeOf(job) <= began)
     const done = { changed: 0, spared: 0, next: next && `${began}.${next}` }
     await inParallel(meant, CHANGES.atOnce, async found => {

@@ -1,5 +1,6 @@
 // Retries or removes all jobs that match. Dead jobs take a redrive, and the others a route of their own.
 
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { phaseCountsOf } from '../../../shared/protocol/rest/queue-counts.ts'
 import { type DeadFilter, LISTED_MAX, type Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
@@ -45,12 +46,13 @@ export async function changeMatches(
 /** Tells what {@link changeMatches} would do. Without a filter the counts of the queue spare it a search. */
 export async function countMatches(session: Session, matches: Matches): Promise<Changed> {
   const { groupId, action, phases, filter } = matches
-  const queue =
-    filter === undefined ? await session.client.call(routes.describeQueue, { params: { groupId } }) : null
-  const allNextRuns: Partial<Record<Phase, number>> = queue?.ofStatuses?.nextRuns ?? {}
+  const queue = await session.client.call(routes.describeQueue, { params: { groupId } })
+  const allNextRuns: Partial<Record<Phase, number>> = queue.ofStatuses?.nextRuns ?? {}
   const done: Changed = { changed: 0, spared: 0 }
   for (const phase of phases) {
-    const known = queue && phaseCountsOf(queue)[phase]
+    // The schedule of a topic with another name is for all who read that topic, and stays.
+    if (phase === 'scheduled' && queue.schedule?.topic !== scheduleNameOf(groupId)) continue
+    const known = filter === undefined ? phaseCountsOf(queue)[phase] : null
     const { count, nextRuns } =
       known === null
         ? await countFound(session, matches, phase)
