@@ -207,6 +207,28 @@ describe('the list of all jobs', () => {
     assert.deepEqual(await list({}), [])
   })
 
+  test('the running jobs of a share group with several topics can be purged', async () => {
+    const { send, list, post } = await newQueue('two')
+    await shared.scene.known(
+      shared.scene.write('POST', '/topics', {
+        topicName: 'two-more',
+        numPartitions: 1,
+        replicationFactor: 1,
+      }),
+    )
+    await send(['a'])
+    const { receipt } = (await shared.scene.take('two', 1))[0]!
+    await shared.scene.send('two-more', ['b'])
+    const { running, image } = shared.scene.cluster.nodes
+    await running[0]!.jobs.queues.open('two', { version: image.version, topic: 'two-more' })
+    assert.deepEqual(
+      (await list({})).map(({ topic }) => topic),
+      ['two', 'two-more'],
+    )
+    assert.equal((await post('purge', { state: 'running' })).jobs, 1)
+    assert.deepEqual(await shared.scene.acknowledge('two', { renew: [receipt] }), [receipt])
+  })
+
   test('a tracked job that waits for its key is blocked, in its lookup as in the list', async () => {
     const { add, get, list } = await newQueue('keys', { order: 'key' })
     await add({ id: 'first', key: 'k' }, { id: 'second', key: 'k' })

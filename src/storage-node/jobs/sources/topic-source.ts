@@ -253,7 +253,7 @@ export class TopicSource implements JobSource<TopicFacts> {
   async act(found: Found, action: JobAction): Promise<Acted> {
     const { state } = found.job
     const change = (): Promise<void> =>
-      changeAt(this.#records, this.#topics, action, [positionOf(this.#topic, found)])
+      changeAt(this.#records, this.#topics, action, [positionOf(found.source, found)])
     if (action === 'remove') {
       if (state === 'done') return 'unchanged'
       // A retry that ended halfway has left these, and a redrive would bring the job back.
