@@ -4,10 +4,12 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
+import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import type { ChangedJobs, FoundJob, JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
 import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
 import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
 import { sharedScene } from './delivery-scene.ts'
@@ -227,6 +229,24 @@ describe('the list of all jobs', () => {
     )
     assert.equal((await post('purge', { state: 'running' })).jobs, 1)
     assert.deepEqual(await shared.scene.acknowledge('two', { renew: [receipt] }), [receipt])
+  })
+
+  test('while a leader is silent, a list says that it lacks jobs, and a change of many is refused', async t => {
+    const { send, get } = await newQueue('silent')
+    await send(['a'])
+    const { ask: askPeer } = PeerClient.prototype
+    t.mock.method(
+      PeerClient.prototype,
+      'ask',
+      async function (this: PeerClient, ...given: Parameters<typeof askPeer>) {
+        const isToLeader = [messages.inspectLogs.name, messages.peekRecords.name].includes(given[1].name)
+        return isToLeader ? null : askPeer.apply(this, given)
+      },
+    )
+    assert.deepEqual(await get('search', { state: 'available' }), { jobs: [], next: null, isComplete: false })
+    const url = `${shared.scene.cluster.storage[0]!.url}/api/v1/storage/queues/silent/change-jobs`
+    const { body } = await ask('POST', url, { action: 'remove', state: 'available' })
+    assert.equal(body.error?.code, 'LEADER_NOT_AVAILABLE')
   })
 
   test('a tracked job that waits for its key is blocked, in its lookup as in the list', async () => {

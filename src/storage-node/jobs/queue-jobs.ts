@@ -213,7 +213,17 @@ export class QueueJobs {
     const phases = request.phases.filter(phase => phase !== 'scheduled' || isScheduleOwn)
     const [, time, cursor] = /^(\d+)\.(.+)$/.exec(after ?? '') ?? [undefined, undefined, after]
     const began = Number(time ?? Math.ceil(broker.expiryClock.epoch()))
-    const { jobs, next } = await this.list({ ...request, phases, after: cursor, limit: CHANGES.page })
+    const { jobs, next, isComplete } = await this.list({
+      ...request,
+      phases,
+      after: cursor,
+      limit: CHANGES.page,
+    })
+    if (!isComplete)
+      throw new DmqError(
+        'LEADER_NOT_AVAILABLE',
+        `a partition of ${this.topics.queue} has no leader that answers, so its jobs cannot be found. Try again`,
+      )
     const meant = time === undefined ? jobs : jobs.filter(({ job }) => lastChangeOf(job) <= began)
     const done = { changed: 0, spared: 0, next: next && `${began}.${next}` }
     await inParallel(meant, CHANGES.atOnce, async found => {

@@ -65,19 +65,30 @@ export class TopicSource implements JobSource<TopicFacts> {
     return this.#records.jobs.queues.describeTopics(this.#topics.queue)
   }
 
-  /** A cursor is the number of a partition among those of all topics, and an offset. */
   async list(request: PageRequest): Promise<SourcePage> {
     const state = STATES[request.phase]
     if (state === undefined) return NO_JOBS
+    const [page, isComplete] = await Promise.all([
+      this.#page(state, request),
+      state !== 'available' || this.#doLeadersAnswer(),
+    ])
+    return { ...page, isComplete }
+  }
+
+  /** Only its leader knows the jobs of a partition that no worker has reached, and a list does not tell that it was silent. */
+  async #doLeadersAnswer(): Promise<boolean> {
+    const names = new Set(this.#topics.topics.map(({ name }) => name))
+    return (await this.count()).partitions.every(({ topic, end }) => end !== null || !names.has(topic))
+  }
+
+  /** A cursor is the number of a partition among those of all topics, and an offset. */
+  async #page(state: JobState, request: PageRequest): Promise<SourcePage> {
     const all = this.#topics.topics.flatMap(topic =>
       Array.from(topic.rows, (_, partition) => ({ topic, partition })),
     )
     const [first = 0, firstOffset = 0] = request.after?.split(':').map(Number) ?? []
     const limit = Math.min(request.limit, PAGE_MAX)
     const jobs: SourcePage['jobs'][number][] = []
-    const isComplete =
-      state !== 'available' ||
-      all.every(one => this.#records.client.leaderOf(one.topic.name, one.partition) !== null)
     for (const [i, { topic, partition }] of all.entries()) {
       if (i < first) continue
       const asked = { state, partition, from: i === first ? firstOffset : 0, limit: limit - jobs.length }
@@ -88,9 +99,9 @@ export class TopicSource implements JobSource<TopicFacts> {
         const content = { id: record && jobIdOf(record.headers, view), record }
         jobs.push({ ...this.#foundOf(topic, view, content), cursor: `${i}:${view.offset + 1}` })
       }
-      if (hasMore || jobs.length === limit) return { jobs, next: jobs.at(-1)!.cursor, isComplete }
+      if (hasMore || jobs.length === limit) return { jobs, next: jobs.at(-1)!.cursor }
     }
-    return { jobs, next: null, isComplete }
+    return { jobs, next: null }
   }
 
   #views(
