@@ -12,6 +12,7 @@ import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-sc
 import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
 import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
 import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
+import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
@@ -247,6 +248,16 @@ describe('the list of all jobs', () => {
     const url = `${shared.scene.cluster.storage[0]!.url}/api/v1/storage/queues/silent/change-jobs`
     const { body } = await ask('POST', url, { action: 'remove', state: 'available' })
     assert.equal(body.error?.code, 'LEADER_NOT_AVAILABLE')
+  })
+
+  test('a search holds only some megabytes of large jobs at a time', async t => {
+    const { send, list } = await newQueue('large')
+    const ids = Array.from({ length: 40 }, (_, i) => `j${i}`)
+    for (const id of ids) await send([id, `${'x'.repeat(512 * 1024)} needle`])
+    const pages = t.mock.method(TopicSource.prototype, 'list')
+    assert.deepEqual(idsOf(await list({ state: 'available', search: 'needle' })), ids)
+    const sizes = await Promise.all(pages.mock.calls.map(async ({ result }) => (await result!).jobs.length))
+    assert.deepEqual(sizes, [32, 8])
   })
 
   test('a tracked job that waits for its key is blocked, in its lookup as in the list', async () => {

@@ -17,7 +17,7 @@ import { idBeside } from '../../queues/tracked/status.ts'
 import { statusesNotServed } from '../faults.ts'
 import type { JobAccess } from '../record-access.ts'
 import type { Acted, Found, JobSource, Lookup, PageRequest, QueueTopics, SourcePage } from '../source.ts'
-import { NO_JOBS, newLookup, onlyTopicOf, valueBytesFor } from '../source.ts'
+import { NO_JOBS, newLookup, onlyTopicOf, VALUE_BYTES, valueBytesFor } from '../source.ts'
 import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { LetterSource } from './letter-source.ts'
 import type { ScheduleSource } from './schedule-source.ts'
@@ -98,7 +98,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     while (ids.length > 0) {
       const listed = await this.#access.jobs.tracked.list(schedule, {
         which: { ids },
-        valueBytes: valueBytesFor(request),
+        valueBytes: page.isFiltered ? VALUE_BYTES.listed : valueBytesFor(request),
       })
       if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
       for (const one of listed.jobs) known.set(one.status.id, one)

@@ -34,6 +34,8 @@ import { changeAt, positionOf } from './positions.ts'
 
 /** The leader of a partition looks up no more records for one request. */
 const PAGE_MAX = 500
+/** A page of a search has whole values, and ends when those have so many bytes. */
+const SEARCHED_BYTES = 16 * 1024 * 1024
 
 const STATES: Partial<Record<Phase, JobState>> = {
   available: 'available',
@@ -41,6 +43,13 @@ const STATES: Partial<Record<Phase, JobState>> = {
   retrying: 'waiting',
   blocked: 'blocked',
   dead: 'dying',
+}
+
+/** `records`: by their offsets. `endsAt`: those behind this offset were not read. */
+type WholeRecords = {
+  readonly records: ReadonlyMap<number, ShownRecord>
+  readonly bytes: number
+  readonly endsAt: number | null
 }
 
 export type TopicFacts = ResponseIn<typeof messages.describeQueue>
@@ -89,16 +98,19 @@ export class TopicSource implements JobSource<TopicFacts> {
     const [first = 0, firstOffset = 0] = request.after?.split(':').map(Number) ?? []
     const limit = Math.min(request.limit, PAGE_MAX)
     const jobs: SourcePage['jobs'][number][] = []
+    let room = SEARCHED_BYTES
     for (const [i, { topic, partition }] of all.entries()) {
       if (i < first) continue
       const asked = { state, partition, from: i === first ? firstOffset : 0, limit: limit - jobs.length }
       const { jobs: views, hasMore } = await this.#views(topic, asked)
-      const whole = request.filter === null ? undefined : await this.#wholeRecords(topic, views)
+      const whole = request.filter === null ? undefined : await this.#wholeRecords(topic, views, room)
       for (const view of views) {
-        const record = whole?.get(view.offset) ?? view.record
+        const record = whole?.records.get(view.offset) ?? view.record
         const content = { id: record && jobIdOf(record.headers, view), record }
         jobs.push({ ...this.#foundOf(topic, view, content), cursor: `${i}:${view.offset + 1}` })
+        if (view.offset === whole?.endsAt) return { jobs, next: jobs.at(-1)!.cursor }
       }
+      room -= whole?.bytes ?? 0
       if (hasMore || jobs.length === limit) return { jobs, next: jobs.at(-1)!.cursor }
     }
     return { jobs, next: null }
@@ -118,16 +130,21 @@ export class TopicSource implements JobSource<TopicFacts> {
     })
   }
 
-  /** The coordinator tells only the beginnings of long records. */
-  async #wholeRecords({ name }: Topic, views: readonly JobView[]): Promise<Map<number, ShownRecord>> {
-    const whole = new Map<number, ShownRecord>()
+  /** The coordinator tells only the beginnings of long records. This reads them until they have `room` bytes. */
+  async #wholeRecords({ name }: Topic, views: readonly JobView[], room: number): Promise<WholeRecords> {
+    const records = new Map<number, ShownRecord>()
+    let bytes = 0
     const cut = views.filter(({ record }) => record?.isCut === true)
     for (const [start, end] of rangesIn(cut.map(({ offset }) => offset))) {
       const range = { partition: cut[0]!.partition, start, end }
       for await (const chunk of new TopicReader(this.#records.client, name, [range]).read())
-        for (const record of chunk) whole.set(record.offset, shownRecord(record, VALUE_BYTES.searched))
+        for (const record of chunk) {
+          records.set(record.offset, shownRecord(record, VALUE_BYTES.searched))
+          bytes += record.value?.length ?? 0
+          if (bytes >= room) return { records, bytes, endsAt: record.offset }
+        }
     }
-    return whole
+    return { records, bytes, endsAt: null }
   }
 
   #foundOf(source: Topic, view: JobView, content: Pick<FoundJob, 'id' | 'record'>): Found {
