@@ -47,9 +47,14 @@ export const ACTIONS: readonly Action[] = [
 /** READ on the share group, and WRITE on the schedule if the queue has one. */
 export type Rights = { readonly onQueue: boolean; readonly onSchedule: boolean }
 
+/** A job without a record has only its id, which needs READ on the schedule. */
+export function hasAddress({ id, offset, status }: FoundJob): boolean {
+  return id !== null || offset !== null || Boolean(status?.id)
+}
+
 export function canTake({ phases }: Action, job: FoundJob, { onQueue, onSchedule }: Rights): boolean {
   const phase = phaseOf(job)
-  if (phase === 'done' || !phases.includes(phase)) return false
+  if (phase === 'done' || !phases.includes(phase) || !hasAddress(job)) return false
   return onQueue && (onSchedule || (phase !== 'scheduled' && phase !== 'completed'))
 }
 

@@ -43,5 +43,5 @@ export function commandOf(verb: string, queue: string, found: FoundJob): string 
 
 /** Its id needs READ on the topic. */
 export function titleOf(found: FoundJob): string {
-  return found.id ?? addressOf(found).job
+  return found.id ?? (addressOf(found).job || 'not shown')
 }

@@ -8,7 +8,7 @@ import { type Column, Table } from '../../../parts/table.tsx'
 import { hrefWith } from '../../../state/route.ts'
 import { lineOf } from '../../../text/content.ts'
 import { count } from '../../../text/numbers.ts'
-import { ACTIONS, type Action, canTake, type Rights } from './actions.ts'
+import { ACTIONS, type Action, canTake, hasAddress, type Rights } from './actions.ts'
 import { addressOf, keyOf, titleOf } from './job-address.ts'
 import { Progress } from './progress.tsx'
 
@@ -39,6 +39,7 @@ export function JobTable({ jobs, rights, selected, select, ask }: Props): VNode 
         type="checkbox"
         aria-label={`Select ${printable(titleOf(job))}`}
         checked={selected.has(keyOf(job))}
+        disabled={!hasAddress(job)}
         onChange={() => select(toggled(selected, keyOf(job)))}
       />
     ),
@@ -66,7 +67,7 @@ export function JobTable({ jobs, rights, selected, select, ask }: Props): VNode 
     <Table
       label="Jobs"
       rows={jobs}
-      keyOf={keyOf}
+      keyOf={job => (hasAddress(job) ? keyOf(job) : jobs.indexOf(job))}
       columns={rights.onQueue ? [selection, ...columns, actions] : columns}
     />
   )
@@ -96,11 +97,14 @@ function columnsFor(jobs: readonly FoundJob[]): Column<FoundJob>[] {
     {
       title: 'Id',
       is: 'key',
-      cell: job => (
-        <a data-row href={hrefWith(addressOf(job))}>
-          {printable(titleOf(job))}
-        </a>
-      ),
+      cell: job =>
+        hasAddress(job) ? (
+          <a data-row href={hrefWith(addressOf(job))}>
+            {printable(titleOf(job))}
+          </a>
+        ) : (
+          <span class="faint">{titleOf(job)}</span>
+        ),
     },
     ...(jobs.some(({ name }) => name) ? [NAME] : []),
     { title: 'State', cell: phaseOf },
