@@ -260,6 +260,45 @@ describe('the list of all jobs', () => {
     assert.deepEqual(sizes, [32, 8])
   })
 
+  test('a removal of many leaves the jobs that were sent after its first request', async () => {
+    const { add, list, post } = await newQueue('newer')
+    await add(...Array.from({ length: 501 }, (_, i) => ({ id: `old-${i}`, delayMs: HOUR_MS })))
+    const body = { action: 'remove', state: 'scheduled' }
+    const { changed, next } = await post('change-jobs', body)
+    await shared.scene.advance(1_000)
+    await add({ id: 'new', delayMs: HOUR_MS })
+    assert.deepEqual([changed, (await post('change-jobs', { ...body, after: next })).changed], [500, 1])
+    assert.deepEqual(idsOf(await list({})), ['new'])
+  })
+
+  test('a tracked job with a dead letter is listed once, beside one that has none', async () => {
+    const { add, list } = await newQueue('both')
+    await add({ id: 'letter' })
+    await shared.scene.kill('both', 1)
+    await add(failed('status', 'no'))
+    assert.deepEqual(idsOf(await list({ state: 'dead', limit: 1 })).sort(), ['letter', 'status'])
+  })
+
+  test('a tracked job that two sources have is on a page once', async t => {
+    const { add, list } = await newQueue('twice')
+    await add({ id: 'a', delayMs: HOUR_MS })
+    const lists = t.mock.method(StatusSource.prototype, 'list')
+    await list({ state: 'scheduled' })
+    t.mock.method(TopicSource.prototype, 'list', () => lists.mock.calls[0]!.result!)
+    assert.deepEqual(idsOf(await list({ state: 'scheduled' })), ['a'])
+  })
+
+  test('the jobs of a copy are listed, and not changed', async () => {
+    const { send, list } = await newQueue('copy')
+    await send(['a'])
+    const config = { 'dmq.copy.of': 'elsewhere' }
+    await shared.scene.known(shared.scene.write('PATCH', '/topics/copy', { config }))
+    const url = `${shared.scene.cluster.storage[0]!.url}/api/v1/storage/queues/copy/change-jobs`
+    const { body } = await ask('POST', url, { action: 'remove', state: 'available' })
+    assert.match(body.error?.message, /dmq topic promote copy/)
+    assert.deepEqual(idsOf(await list({})), ['a'])
+  })
+
   test('a tracked job that waits for its key is blocked, in its lookup as in the list', async () => {
     const { add, get, list } = await newQueue('keys', { order: 'key' })
     await add({ id: 'first', key: 'k' }, { id: 'second', key: 'k' })
