@@ -21,7 +21,7 @@ export async function askAboutJobs<R extends Route>(
 
 /** A node of 0.6 tells no phase, and the name and time of a job only in its status. */
 export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
-  const { record, status, topic: _, ...facts } = job
+  const { record, status, topic: _, before: __, ...facts } = job
   return {
     ...facts,
     phase: phaseOf(job),
