@@ -25,7 +25,7 @@ test('jobs(): a page is a plain array that names the next one, and an iteration 
   const first = await queue.jobs()
   const second = await queue.jobs({ after: first.next })
   assert.deepEqual([first.length, valuesOf([...first, ...second]), second.next], [100, upTo(130), null])
-  assert.deepEqual(first, [...first])
+  assert.deepEqual([first, first.isComplete], [[...first], true])
   assert.deepEqual(valuesOf(await Array.fromAsync(queue.jobs())), upTo(130))
   assert.deepEqual(valuesOf(await Array.fromAsync(queue.jobs({ limit: 3 }))), upTo(3))
 })

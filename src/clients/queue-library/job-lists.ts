@@ -47,13 +47,18 @@ export class JobLists<Value> {
   async #page(filter: PageFilter): Promise<JobPage<Value>> {
     const jobs: JobInfo<Value>[] = []
     let next = filter.after ?? null
+    let isComplete = true
     do {
       const found = await this.#ask({ ...filter, after: next, limit: filter.limit - jobs.length })
       jobs.push(...found.jobs.map(infoOf<Value>))
       next = found.next
+      isComplete &&= found.isComplete ?? true
     } while (next !== null && jobs.length < filter.limit)
     // Not enumerable, so the page still equals a plain array of its jobs.
-    return Object.defineProperty(jobs, 'next', { value: next }) as JobPage<Value>
+    return Object.defineProperties(jobs, {
+      next: { value: next },
+      isComplete: { value: isComplete },
+    }) as JobPage<Value>
   }
 
   async #ask(filter: PageFilter): Promise<FoundPage> {

@@ -18,7 +18,11 @@ const TOPIC_STATES = ['available', 'running', 'waiting', 'blocked', 'dying'] as 
 
 export type ListedQueue = { readonly shared: Shared; readonly name: string; readonly schedule: string }
 export type PageFilter = JobFilter & { readonly limit: number }
-export type FoundPage = { readonly jobs: readonly FoundJob[]; readonly next: string | null }
+export type FoundPage = {
+  readonly jobs: readonly FoundJob[]
+  readonly next: string | null
+  readonly isComplete?: boolean
+}
 
 /** The search has no word for `dying`: such a job is among its dead ones. */
 export function needsOlderList({ state, after }: JobFilter): boolean {

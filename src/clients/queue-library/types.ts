@@ -297,8 +297,13 @@ export type JobFilter = {
   readonly limit?: number | undefined
 }
 
-/** Jobs in the order in which they run; completed and dead ones from the newest on. `next` is the `after` of the next page, or null at the end. */
-export type JobPage<Value> = JobInfo<Value>[] & { readonly next: string | null }
+/** Jobs in the order in which they run; completed and dead ones from the newest on. */
+export type JobPage<Value> = JobInfo<Value>[] & {
+  /** The `after` of the next page, or null at the end. */
+  readonly next: string | null
+  /** False: a partition has no leader now, and some of its jobs are missing. */
+  readonly isComplete: boolean
+}
 
 /** Resolves with one page. As an iterable it yields the jobs of all pages. */
 export type JobList<Value> = Promise<JobPage<Value>> & AsyncIterable<JobInfo<Value>>

@@ -32,7 +32,7 @@ export function sendCommand(group: Command): void {
       '--unique <time|untilDone>',
       'with --id and --value: send nothing if the id is taken, and take it for this long',
     )
-    .addHelpText('after', SEND_EXAMPLES)
+    .addHelpText('after', SEND_EXAMPLES.replaceAll('dmq job send', `dmq ${group.name()} send`))
     .action((typed: string, { unique }: { readonly unique?: string }, command: Command) =>
       inSession(command, async session => {
         const queue = await queueNamed(session.client, typed)
