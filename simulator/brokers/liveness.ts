@@ -145,14 +145,28 @@ export class BrokerLiveness {
 
   async #untilWell(): Promise<void> {
     const { timeline } = this.#run
-    const end = timeline.now + PEACE_MS
+    let end = timeline.now + PEACE_MS
+    let mostLag = 0
     let missing: string | null = ''
     while (missing !== null) {
       await this.#run.advance(timeline.now + LOOK_EVERY_MS)
       missing = this.#missing()
-      if (missing !== null && timeline.now > end)
-        violated('B7', `not within ${PEACE_MS} ms of peace: ${missing}`)
+      const lag = this.#replicaLag()
+      mostLag = Math.max(mostLag, lag)
+      if (missing === null || timeline.now <= end) continue
+      // Queues go on writing in peace, and with the smallest fetches a new replica is hardly faster. It gets another period
+      // for each that has halved its lag.
+      if (lag === 0 || lag > mostLag / 2) violated('B7', `not within ${PEACE_MS} ms of peace: ${missing}`)
+      mostLag = lag
+      end += PEACE_MS
     }
+  }
+
+  /** Counts the offsets that followers lack. */
+  #replicaLag(): number {
+    const all = this.#run.world.machines.flatMap(({ process }) => process?.replicas ?? [])
+    const leaders = new Map(all.filter(({ isLeader }) => isLeader).map(one => [keyOf(one), one.end]))
+    return all.reduce((sum, one) => sum + Math.max(0, (leaders.get(keyOf(one)) ?? 0) - one.end), 0)
   }
 
   /** Returns the first thing that is not as it should be, or null if all is well. */
