@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
+import { DmqError } from '../../src/shared/base/errors.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import type { ChangedJobs, FoundJob, JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
@@ -354,6 +355,24 @@ describe('the list of all jobs', () => {
       assert.equal((await post('remove', { id: 'a' })).isChanged, true)
       return judge.call(this, all)
     })
+    assert.equal((await redriveAll(next => post('redrive', next ? { next } : {}))).reopened, 0)
+    assert.deepEqual(await list({}), [])
+  })
+
+  test('a job that is removed after half of a redrive is not brought back by the next one', async t => {
+    const { add, list, post } = await newQueue('half')
+    await add({ id: 'a' })
+    await shared.scene.kill('half', 1)
+    const { change } = LetterStatuses.prototype
+    t.mock.method(LetterStatuses.prototype, 'change').mock.mockImplementationOnce(async function (
+      this: LetterStatuses,
+      ...given
+    ) {
+      await change.apply(this, given)
+      throw new DmqError('INVALID_REQUEST', 'it ends here')
+    })
+    await assert.rejects(post('redrive', {}), /it ends here/)
+    assert.equal((await post('remove', { id: 'a' })).job.phase, 'available')
     assert.equal((await redriveAll(next => post('redrive', next ? { next } : {}))).reopened, 0)
     assert.deepEqual(await list({}), [])
   })

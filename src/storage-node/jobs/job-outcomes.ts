@@ -2,14 +2,11 @@ import type { Topic } from '../../shared/metadata/topic.ts'
 import { configNumber } from '../../shared/metadata/topic-config.ts'
 import type { Outcomes } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { rangesFrom } from '../topics/records-from.ts'
-import { isUnfinished, searchDead } from './dead/dead-jobs.ts'
+import { isUnfinished, SKEW_MS, searchDead } from './dead/dead-jobs.ts'
 import { type Letter, letterIn } from './dead/letter.ts'
 import type { RecordAccess } from './record-access.ts'
 import type { QueueTopics } from './source.ts'
 import { onlyTopicOf } from './source.ts'
-
-/** The clocks of the nodes that wrote a job and its dead letter may differ. */
-const SKEW_MS = 600_000
 
 /** `positions`: each as `partition:offset`. It looks in the order in which jobs move, with one search of the dead-letter queue for all. */
 export async function outcomesOf(

@@ -11,6 +11,8 @@ import { NewestRecords, type SearchBudget } from '../newest-records.ts'
 import type { RecordAccess } from '../record-access.ts'
 import { type Letter, type LetterTest, letterIn, letterView } from './letter.ts'
 
+/** The clocks of the nodes that wrote a job and its dead letter may differ. */
+export const SKEW_MS = 600_000
 const PAGE_BUDGET: SearchBudget = { bytes: 64 * 1024 * 1024, ms: 5_000 }
 /** A second dead letter follows the first within seconds, so only the last deaths are compared. */
 const DEATHS_COMPARED = 20_000

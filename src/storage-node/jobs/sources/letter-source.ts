@@ -2,12 +2,15 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { runHeaderIn } from '../../delivery/runs/run-record.ts'
 import type { JobAction, ReopenResult } from '../../delivery/workers/leaders.ts'
 import type { TopicRecord } from '../../topics/topic-record.ts'
 import { DeadIds } from '../dead/dead-ids.ts'
-import { deathsIn, searchDead } from '../dead/dead-jobs.ts'
+import { deathsIn, SKEW_MS, searchDead } from '../dead/dead-jobs.ts'
 import type { Letter } from '../dead/letter.ts'
 import { letterIn, letterTestOf } from '../dead/letter.ts'
 import { noRoom, unknownOutcome } from '../faults.ts'
@@ -109,6 +112,19 @@ export class LetterSource implements JobSource<number | null> {
       letter.topicId === id && letter.partition === partition && letter.offset === offset
     const [dead] = await this.#search({ isMeant, max: 1, since: record.timestamp }, newLookup())
     return { ...found, letters: dead?.letters ?? [] }
+  }
+
+  /** Drops the dead letters of a tracked job that has been retried since. A redrive that has ended halfway leaves them. */
+  async dropEarlier({ id, addedAt }: JobStatus): Promise<void> {
+    const isMeant: LetterSearch['isMeant'] = (letter, { headers }) => {
+      const run = headers.findLast(({ name }) => name === RUN_HEADER)?.value?.toString()
+      return run !== undefined && runHeaderIn(run).addedAt === addedAt && jobIdOf(headers, letter) === id
+    }
+    for (const found of await this.#search(
+      { isMeant, max: FOUND_MAX, since: addedAt - SKEW_MS },
+      newLookup(),
+    ))
+      await this.drop(found)
   }
 
   /** Resolves with up to `max` jobs. No dead letter is older than its death, so the search ends at the oldest of theirs. */

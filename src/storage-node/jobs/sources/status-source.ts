@@ -172,6 +172,9 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     // The dead letter goes before the status changes, which has all of the job. Left behind by a request that ends halfway, it would
     // run the job once more when that status is no longer kept.
     if (dead !== undefined) await letters.drop(dead)
+    // Only the retry of a dead job sets its attempts back.
+    if (action === 'remove' && job.status!.failures.length > job.status!.attempts)
+      await letters.dropEarlier(job.status!)
     // A job that has failed since it was found may have a dead letter by now, which must go first.
     const ifJobs = action === 'retry' ? {} : { ifJobs: [{ id, state: job.status!.state }] }
     const changed = await this.#access.jobs.tracked.change(
