@@ -118,7 +118,8 @@ export class RestoreInvariants {
         `the restored ${name} ends at ${held.end}, and its metadata names ${row.end} records in the bucket`,
       )
     const most = Math.max(this.#onDisks(key, 'end'), row?.end ?? 0)
-    if (held.end > most && (held.tier?.search.state ?? null) === null)
+    const isKnown = this.#snapshots.brokers.values().every(({ isUnread }) => !isUnread)
+    if (isKnown && held.end > most && (held.tier?.search.state ?? null) === null)
       violated('R6', `a clone has ${held.end} records of ${name}, and its snapshots had ${most}`)
   }
 

@@ -83,7 +83,7 @@ export class RestoredCluster {
     voter.voters = [id]
 
     for (const machine of machines) {
-      const { logs: _, ...snapshot } = disks.get(machine.id)!
+      const { logs: _, isUnread: __, ...snapshot } = disks.get(machine.id)!
       machine.copyFrom(snapshot)
       await renameCluster({ disk: machine.disk, folder: DATA_FOLDER, time }, CLUSTER_ID)
     }

@@ -14,7 +14,11 @@ export type VoterSnapshot = Pick<Drive, 'uuid' | 'device'> & { readonly id: numb
 /** `end`: of the whole log. `promised`: how many of the promised records it has, or has deleted. */
 export type SnapshotLog = { readonly end: number; readonly promised: number }
 
-export type BrokerSnapshot = DiskSnapshot & { readonly logs: ReadonlyMap<string, SnapshotLog> }
+export type BrokerSnapshot = DiskSnapshot & {
+  readonly logs: ReadonlyMap<string, SnapshotLog>
+  /** True: an old copy of the disk was put back, and no process has read it since. So it may have more than `logs`. */
+  readonly isUnread: boolean
+}
 
 export type Snapshots = {
   readonly voter: VoterSnapshot
@@ -116,5 +120,6 @@ function brokerSnapshot(
     const log = { end: records.length, promised: lacking < 0 ? wanted.length : lacking }
     return [key, log] as const
   })
-  return { ...machine.snapshot(), logs: new Map(logs) }
+  const isUnread = machine.hasServed && !machine.isWhole && logs.length === 0
+  return { ...machine.snapshot(), logs: new Map(logs), isUnread }
 }
