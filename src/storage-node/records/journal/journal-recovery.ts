@@ -26,6 +26,7 @@ import { positionOf, SECTOR_BYTES, withoutStamps } from './sectors.ts'
  * | the last frame is sound | the process before this one may not have synced it: it is written again |
  * | the last frame has a sector of zeros or without a stamp, and its checksum is wrong | its write was interrupted, and nobody was told that it is durable: it is ignored |
  * | frames with damaged tables, sound ones behind them | those are taken; the next tells which logs lost something, if no more than a sector is bad |
+ * | frames with damaged tables, and only an interrupted one behind them | the damage is reported: any log may have lost records |
  * | a damaged batch, in a frame that is followed by another | the rest of the frame is taken |
  * | the last frame is damaged, without a sector of zeros | its sound batches are taken, and the damage is reported |
  * | a part is missing, or has a damaged header | frames are taken by their own numbers, and the damage is reported |
@@ -156,12 +157,17 @@ function readPart(file: Buffer, { path, sequence, isLast }: PartName, state: Sta
       return
     }
 
-    if (next.at > at) state.damage.push(`${path}: ${next.at - at} bytes at ${inFile(at)} are damaged`)
+    const followsDamage = next.at > at
+    if (followsDamage) state.damage.push(`${path}: ${next.at - at} bytes at ${inFile(at)} are damaged`)
     const { frame } = next
     at = next.at + frame.bytes
     const isWhole = frame.lost.every(end => end === null)
     state.isUnfinished = !isWhole && isLast && at >= end && isUnfinished(content, next.at)
-    if (state.isUnfinished) return
+    if (state.isUnfinished) {
+      // The damaged frames were synced, and no frame that is taken tells of their logs.
+      state.isUntold ||= followsDamage
+      return
+    }
 
     if (isWhole) state.newest = { path, from: inFile(next.at), to: inFile(at - 1) + 1 }
     else state.damage.push(`${path}: a batch in the frame at ${inFile(next.at)} is damaged`)

@@ -130,6 +130,21 @@ test('frames behind one with damaged tables are taken, and its log has a gap tha
   assert.deepEqual([a.end, a.gaps.all, b.end], [2, [{ from: 1, to: 2 }], 2])
 })
 
+test('a damaged frame before an interrupted one is a loss that any log may have had', async () => {
+  const { disk, frames } = await written()
+  const [before, last] = frames.slice(-2)
+  const lastSector = Math.floor((last!.at + last!.bytes - 1) / 512) * 512
+  const read = async () => {
+    const journal = await readJournal(asyncDisk(disk), '/data/journal', { sequence: 1, frame: 1, salt: 17 })
+    return [journal.frames.length, journal.isUnfinished, journal.isUntold]
+  }
+
+  disk.damage(FIRST_PART, bytes => void bytes.fill(0, lastSector, lastSector + 512))
+  assert.deepEqual(await read(), [3, true, false])
+  disk.damage(FIRST_PART, bytes => void bytes.fill(0x55, before!.at + 8, before!.at + 20))
+  assert.deepEqual(await read(), [2, true, true])
+})
+
 test('whichever bit of the journal flips, no record is lost without a word', async () => {
   const disk = new MemoryDisk()
   const { records } = await openRecords(disk, OPTIONS)
