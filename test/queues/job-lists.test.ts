@@ -178,7 +178,7 @@ describe('the list of all jobs', () => {
   test('all matches of a search run now, and running and completed jobs can be purged', async () => {
     const { add, list, post, phases } = await newQueue('many')
     for (const id of ['mail-1', 'sms-1']) await shared.scene.schedule('many', id, HOUR_MS)
-    await add(...['mail-2', 'mail-3', 'sms-2'].map(id => ({ id, delayMs: HOUR_MS })))
+    await add(...['mail-2', 'mail-3', 'sms-2'].map(id => ({ id, delayMs: 2 * HOUR_MS })))
     const body = { action: 'retry', state: 'delayed', filter: { search: 'mail' } }
     assert.equal((await post('change-jobs', body)).changed, 3)
     const jobs = await shared.scene.take('many', 3)
