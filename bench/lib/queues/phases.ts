@@ -32,11 +32,12 @@ export async function queueIn(
     : null
   const options = phase === 'scheduled' ? { delayMs: MONTH_MS } : {}
   await inBulks(count, values => queue.sendMany(values.map(value => ({ value, ...options }))))
-  await until(
-    `${count} ${phase} jobs`,
-    async () => (await request('GET', url)).body.phases?.[phase] === count,
-    FILL_MS,
-  )
+  const isFilled = async (): Promise<boolean> => {
+    const { phases, partitions } = (await request('GET', url)).body
+    // A job on its way to the dead-letter queue may be counted twice.
+    return phases?.[phase] === count && partitions.every(({ dying }: { dying: number }) => dying === 0)
+  }
+  await until(`${count} ${phase} jobs`, isFilled, FILL_MS)
   await worker?.stop()
   return url
 }
