@@ -10,6 +10,8 @@ const SERVERS = ['redis-server=8.8.0', 'rabbitmq-server=4.2.5']
 const CLIENTS = [
   'bullmq@6.9.0',
   'bullmq-oldest@npm:bullmq@6.0.0',
+  'bullmq-5@npm:bullmq@5.81.6',
+  'bullmq-5-old@npm:bullmq@5.7.15',
   'ioredis@5.9.2',
   'pg@8.23.1',
   'amqplib@2.4.4',
