@@ -201,3 +201,20 @@ test('its data needs READ, and its removal READ and WRITE or an operator', async
   assert.equal((await change('stop', { name: 'ours' }, 'operator')).status, 403)
   assert.deepEqual((await change('stop', { name: 'ours' }, 'sender')).body, { wasRepeating: true })
 })
+
+test('add: refuses the option repeat with the call that replaces it, but not the options of a run that are passed on', async () => {
+  const { queue } = await newQueue()
+  const repeat = { pattern: '0 3 1 7 *', utc: true }
+  const refusal = {
+    code: 'UNSUPPORTED',
+    message:
+      "DMQ does not support the option repeat, which BullMQ 6 has removed. Call this instead of add: queue.upsertJobScheduler('renew', { pattern: '0 3 1 7 *', tz: 'UTC' }, { name: 'renew', data, opts })",
+  }
+  await assert.rejects(queue.add('renew', {}, { repeat }), refusal)
+  await assert.rejects(queue.addBulk([{ name: 'plain' }, { name: 'renew', opts: { repeat } }]), refusal)
+  assert.equal(await queue.count(), 1)
+
+  const [run] = await queue.getDelayed()
+  await queue.add(run.name, run.data, { ...run.opts, jobId: 'once-more' })
+  assert.equal(await queue.count(), 2)
+})

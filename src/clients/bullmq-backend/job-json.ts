@@ -11,7 +11,7 @@ import { jsonIn, textIn } from '../queue-library/attempt.ts'
 import { shown } from '../queue-library/checks.ts'
 import { invalid, QueueError, textOf } from '../queue-library/errors.ts'
 import { isPossibleId } from './link.ts'
-import { noFlows, noLifo, unsupported } from './refusals.ts'
+import { noFlows, noLifo, refuseRepeat, unsupported } from './refusals.ts'
 
 /** The rest of the fields is left to the options. */
 const STACKS_LENGTH = 32 * 1024
@@ -50,6 +50,7 @@ export function addOf(
 ): ChangeOf<'add'> {
   if (opts.parent) throw noFlows('the option parent')
   if (opts.lifo) throw noLifo()
+  if (!repeatJobKey) refuseRepeat(name, opts)
   if (id && !isPossibleId(`${id}`))
     throw invalid(`the jobId has ${id.length} characters; DMQ takes ${TRACKED_LIMITS.idLength}`)
   const addedAt = Math.floor(timestamp)

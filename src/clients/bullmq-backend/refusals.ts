@@ -1,6 +1,7 @@
 // Errors. Applications and BullMQ itself tell some of them by their messages, so those are worded as with Redis.
 
-import type { IQueueBackend } from 'bullmq'
+import { inspect } from 'node:util'
+import type { IQueueBackend, JobsOptions } from 'bullmq'
 import { QueueError } from '../queue-library/errors.ts'
 
 export function unsupported(what: string, advice: string): QueueError {
@@ -13,6 +14,26 @@ export function noFlows(what: string): QueueError {
 
 export function noLifo(): QueueError {
   return unsupported('lifo', 'Give urgent jobs no priority, and the others one')
+}
+
+/** Returns the call that replaces a repeatable job of BullMQ 5. */
+export function schedulerCall(id: string, name: string, repeat: Readonly<Record<string, unknown>>): string {
+  const { cron, pattern = cron, every, utc, tz = utc ? 'UTC' : undefined, limit, startDate, endDate } = repeat
+  const timing = Object.entries({ pattern, every, tz, limit, startDate, endDate })
+    .filter(([, value]) => value)
+    .map(([key, value]) => `${key}: ${inspect(value instanceof Date ? value.getTime() : value)}`)
+  return `queue.upsertJobScheduler(${inspect(id)}, { ${timing.join(', ')} }, { name: ${inspect(name)}, data, opts })`
+}
+
+/** BullMQ 6 would run such a job at once, and never again. */
+export function refuseRepeat(name: string, opts: JobsOptions): void {
+  const { repeat } = opts as { repeat?: Readonly<Record<string, unknown>> }
+  // These are the options of a scheduler's job, which a handler may pass on to a job that is to run once.
+  if (!repeat || (repeat.count !== undefined && opts.timestamp !== undefined)) return
+  throw unsupported(
+    'the option repeat, which BullMQ 6 has removed',
+    `Call this instead of add: ${schedulerCall(`${repeat.key ?? opts.jobId ?? name}`, name, repeat)}`,
+  )
 }
 
 export function missingJob(id: string, command: string): QueueError {
