@@ -8,6 +8,8 @@ export const TIER_COUNTERS = {
   objectsDeleted: 'must',
   objectsDamaged: 'must',
   objectsReplaced: 'must',
+  lastObjectsGivenUp: 'may',
+  lastObjectsPutBack: 'may',
   tiersAdopted: 'must',
   tiersSwitchedOff: 'must',
   abortsTiered: 'must',

@@ -5,7 +5,9 @@ import type { Image } from '../../src/shared/metadata/image.ts'
 import { ownsBucket } from '../../src/shared/metadata/tier.ts'
 import { isTiered } from '../../src/shared/metadata/tier-config.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
+import { agrees } from '../../src/storage-node/broker/tiers/adoption.ts'
 import type { ControllerRequests } from '../../src/storage-node/node/controller-requests.ts'
+import { UnreadableRecords } from '../../src/storage-node/records/unreadable-records.ts'
 import type { Layer } from '../brokers/layer.ts'
 import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
 import type { BrokerRun } from '../brokers/run.ts'
@@ -46,6 +48,7 @@ export class Tiering implements Layer {
   #recoveries: Recoveries | null = null
   #restores: Restores | null = null
   #isCalm = false
+  readonly #givingUp = new Set<HeldPartition>()
   /** `dmq recover` runs while the controller is stopped, so no switch is checked before a recovery and decided after it. */
   #switchesUnderWay = 0
 
@@ -185,6 +188,7 @@ export class Tiering implements Layer {
       for (const held of replicas)
         this.#invariants.checkReplica(held, world.machine(held.replica.brokerId).process!.node!.serves)
       this.#invariants.checkObjects()
+      if (this.#isCalm) for (const held of replicas) this.#answerWait(held)
       const read = replicas.filter(({ start, localStart }) => start < localStart)
       if (read.length > 0) {
         const held = this.#chance.pick(read)
@@ -193,6 +197,37 @@ export class Tiering implements Layer {
       }
       this.#lookLater()
     })
+  }
+
+  /**
+   * Does what an elected replica asks of its operator when it waits for its last object. Replacements do not end that wait: they do
+   * not tell where the bucket ended. The object is given up if the row names it and the log has, or had, all its records. That must
+   * lose nothing. Otherwise it is put back.
+   */
+  #answerWait(held: HeldPartition): void {
+    const { operator, coverage, trace, witness } = this.#run
+    const reason = held.tier!.whyNotLeading
+    if (!reason?.startsWith('it waits for its last object') || this.#givingUp.has(held)) return
+    const key = this.#bucket.damagedKeys().find(one => reason.includes(one))
+    const row = operator.image?.tierOf(held.topicId, held.id)
+    if (key === undefined || row === undefined) return
+    if (row.last?.key !== key || !agrees(held, row)) {
+      trace.note(0, 'puts back', () => key)
+      coverage.add('lastObjectsPutBack')
+      this.#bucket.putBack(key)
+      return
+    }
+
+    trace.note(0, 'gives up', () => key)
+    coverage.add('lastObjectsGivenUp')
+    this.#givingUp.add(held)
+    held
+      .tier!.giveUp()
+      .then(lost => {
+        if (lost.length > 0) violated('R1', `${keyOf(held)} has lost ${JSON.stringify(lost)} with ${key}`)
+      })
+      .catch(error => error instanceof UnreadableRecords || witness.fail(error))
+      .finally(() => this.#givingUp.delete(held))
   }
 
   #replicas(): HeldPartition[] {

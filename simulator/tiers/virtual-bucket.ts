@@ -79,15 +79,20 @@ export class VirtualBucket {
     const { memory } = this
     this.faultShare = 0
     memory.isDown = false
-    for (const key of [...memory.objects.keys(), ...this.lost]) {
-      const sound = this.written.get(key)!
-      if (memory.objects.get(key)?.equals(sound)) continue
+    for (const key of this.damagedKeys())
       if (staysLost(key)) this.#count('objectsReplaced')
-      else {
-        memory.objects.set(key, sound)
-        this.lost.delete(key)
-      }
-    }
+      else this.putBack(key)
+  }
+
+  /** Returns the keys of the objects that are damaged or lost. */
+  damagedKeys(): string[] {
+    const { objects } = this.memory
+    return [...objects.keys(), ...this.lost].filter(key => !objects.get(key)?.equals(this.written.get(key)!))
+  }
+
+  putBack(key: string): void {
+    this.memory.objects.set(key, this.written.get(key)!)
+    this.lost.delete(key)
   }
 
   async #request<T>(clock: Clock, effect: () => Promise<T>, isUpload = false): Promise<T> {

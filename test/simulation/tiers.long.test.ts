@@ -9,6 +9,8 @@ const SEEDS: readonly [seed: number, beside: Feature[], restores: number][] = [
   [2, ['clients'], 2],
   [3, [], 2],
   [5, ['queues'], 2],
+  // A recovery waits for a damaged last object whose records were uploaded again.
+  [50_416_303, ['clones', 'upgrades'], 0],
 ]
 
 for (const [seed, beside, restores] of SEEDS)
