@@ -13,6 +13,7 @@ import { Trace } from './trace.ts'
 import { Witness, type WitnessParts } from './witness.ts'
 import { History } from './workload/history.ts'
 import { Workload } from './workload/workload.ts'
+import { Steps } from './world/steps.ts'
 import { settled, Timeline } from './world/timeline.ts'
 
 export type RunOptions = {
@@ -38,10 +39,6 @@ export type RunResult = {
 
 const REPLAYS_ON_ELECTION = 300
 const PEACE_MS = 5_000
-/** The loop of the real process gets a turn after this many steps, so that signals and messages come through. */
-const STEPS_PER_TURN = 20_000
-/** More steps than any run needs: a run that takes them goes round in circles. */
-const STEPS_MAX = 2_000_000
 
 /** Runs one seed, from empty drives to the last check. */
 export function runSeed(options: RunOptions): Promise<RunResult> {
@@ -58,7 +55,7 @@ export async function resultOf(run: Run, seed: number): Promise<RunResult> {
   return {
     seed,
     failure,
-    steps: run.steps,
+    steps: run.steps.count,
     virtualMs: run.timeline.now,
     wallMs: performance.now() - began,
     counts: run.coverage.counts,
@@ -78,7 +75,7 @@ export class Run {
   readonly nemesis: Nemesis
   readonly chance: Chance
   readonly history = new History()
-  steps = 0
+  readonly steps = new Steps()
 
   constructor(options: RunOptions) {
     const { seed, write } = options
@@ -183,13 +180,12 @@ export class Run {
     if (planned === null) return false
 
     planned.run()
-    this.steps += 1
-    if (this.steps > STEPS_MAX) throw new Violation('I19', `${STEPS_MAX} steps, and no end`)
+    this.steps.add()
 
     await settled()
     if (this.witness.reachedProcesses.size > 0) this.#check()
     if (this.witness.failure !== null) throw this.witness.failure
-    if (this.steps % STEPS_PER_TURN === 0) await new Promise(resolve => setImmediate(resolve))
+    if (this.steps.isTurnDue) await this.steps.yieldTurn()
     return true
   }
 

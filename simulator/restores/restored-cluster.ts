@@ -16,6 +16,7 @@ import { hearing } from '../clones/hearing.ts'
 import { Cluster, type ClusterObserver } from '../cluster/cluster.ts'
 import { violated } from '../invariants/violation.ts'
 import { ProcessLife } from '../world/process-life.ts'
+import { Steps } from '../world/steps.ts'
 import { settled, Timeline } from '../world/timeline.ts'
 import type { Snapshots } from './snapshot.ts'
 
@@ -32,6 +33,7 @@ export class RestoredCluster {
   readonly world: BrokerWorld
   readonly #run: BrokerRun
   readonly #chance: Chance
+  readonly #steps = new Steps()
   readonly #operator = { nodeId: CLIENT, life: new ProcessLife() }
 
   constructor(run: BrokerRun, chance: Chance, startsAt: number, leads: (held: HeldPartition) => void) {
@@ -155,8 +157,10 @@ export class RestoredCluster {
       const planned = this.timeline.next(end)
       if (planned === null) violated('R6', `not within ${WAIT_MS} ms in a restored cluster: ${what}`)
       planned.run()
+      this.#steps.add()
       await settled()
       if (witness.failure !== null) throw witness.failure
+      if (this.#steps.isTurnDue) await this.#steps.yieldTurn()
     }
   }
 }

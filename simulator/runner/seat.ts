@@ -1,19 +1,30 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { join } from 'node:path'
 import type { RunResult } from '../run.ts'
+import { STEPS_PER_TURN } from '../world/steps.ts'
 import type { Task } from './task.ts'
 
-/** Far longer than any run takes, even on a machine that is busy with others. A run that takes longer goes round in circles without a step. */
-const RUN_MS_MAX = 600_000
+/**
+ * A run that does not reach its next turn in this time hangs inside a step. A turn takes seconds, even on a busy machine. The whole
+ * run is limited only by its number of steps.
+ */
+export const STALL_MS = 600_000
+
+function forkWorker(): ChildProcess {
+  return fork(join(import.meta.dirname, 'worker.ts'), { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+}
 
 /** A worker process. Another one takes its place when it dies or hangs. */
 export class Seat {
+  readonly #startWorker: () => ChildProcess
   #child: ChildProcess | null = null
 
+  constructor(startWorker = forkWorker) {
+    this.#startWorker = startWorker
+  }
+
   run(task: Task): Promise<RunResult> {
-    this.#child ??= fork(join(import.meta.dirname, 'worker.ts'), {
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    })
+    this.#child ??= this.#startWorker()
     const child = this.#child
 
     return new Promise(resolve => {
@@ -27,9 +38,14 @@ export class Seat {
         child.kill('SIGKILL')
         finish(failed(task, text))
       }
+      const hangs = (): void => lost(`it hangs: fewer than ${STEPS_PER_TURN} steps in ${STALL_MS / 1000} s`)
 
-      const limit = setTimeout(() => lost(`no end after ${RUN_MS_MAX / 1000} s`), RUN_MS_MAX)
-      child.once('message', message => finish(message as RunResult))
+      let limit = setTimeout(hangs, STALL_MS)
+      child.on('message', (message: RunResult | 'turn') => {
+        if (message !== 'turn') return finish(message)
+        clearTimeout(limit)
+        limit = setTimeout(hangs, STALL_MS)
+      })
       child.once('exit', (code, signal) => lost(`the process ended with ${signal ?? code}`))
       child.send(task)
     })
