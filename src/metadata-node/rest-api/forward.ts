@@ -61,6 +61,7 @@ async function forward(
       method: request.method as 'POST' | 'PATCH' | 'DELETE',
       url: `${url}${request.url}`,
       timeoutMs: timeoutMs + EXTRA_MS,
+      routeName: `${request.method} ${request.routeOptions.url}`,
       onBehalfOf: JSON.stringify(request.caller),
       ...(request.rawBody === undefined ? {} : { body: request.rawBody }),
       ...(typeof key === 'string' ? { headers: { [IDEMPOTENCY_KEY]: key } } : {}),

@@ -105,7 +105,8 @@ export class NodeSecurity {
   /** Returns the options for requests to other nodes. */
   httpOptions(processOf: () => ProcessClaim): HttpOptions {
     const { self, identity, key } = this.#setup
-    return { dial: this.dial, identify: claimsOf({ kind: identity.kind, id: self.id }, key, processOf) }
+    const identify = claimsOf({ kind: identity.kind, id: self.id }, key, processOf)
+    return { dial: this.dial, identify, hasPoolPerRoute: true }
   }
 
   /** Throws {@link FatalError}. To be called again when the metadata on the disk is read. */

@@ -1,4 +1,4 @@
-import { Agent, type IncomingMessage, request } from 'node:http'
+import { Agent, type AgentOptions, type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { bodyIn } from '../base/body-text.ts'
 import { CONNECT_TIMEOUT } from '../base/network-errors.ts'
@@ -21,11 +21,13 @@ export type HttpRequest = {
   readonly timeoutMs: number
   /** For {@link HttpOptions.identify}: the caller whose request this node passes on. */
   readonly onBehalfOf?: string
+  /** The name of the route that is called, for {@link HttpOptions.hasPoolPerRoute}. */
+  readonly routeName?: string
   /** The kind of node whose certificate is expected, for a path that both kinds serve. Left out: the path tells. */
   readonly peerKind?: Expected['kind']
 }
 
-export type OpenRequest = Omit<HttpRequest, 'timeoutMs'> & { readonly idleMs: number }
+export type OpenRequest = Omit<HttpRequest, 'timeoutMs' | 'routeName'> & { readonly idleMs: number }
 export type OpenAnswer = Omit<HttpAnswer, 'body'> & { readonly body: AsyncGenerator<Buffer> }
 
 /** Sends requests as {@link HttpClient} does. */
@@ -34,8 +36,15 @@ export type HttpSender = Pick<HttpClient, 'send'>
 /** A connection that is not made in this time is given up, and one that nobody uses for so long is closed. */
 const CONNECTION_MS = 3_000
 const CONNECTIONS = { keepAlive: true, maxSockets: 8, timeout: CONNECTION_MS }
+/** Connections of one route to one node. Changes that are under way together share their commits. */
+export const ROUTE_CONNECTIONS_MAX = 32
 
 export type HttpOptions = {
+  /**
+   * For a node: each route has its own connections, and others again for the requests that are passed on for clients. A request may be
+   * answered only after a further one of the same node, as a new queue is after the topic of the groups. In one pool they would deadlock.
+   */
+  readonly hasPoolPerRoute?: boolean
   /** Multiplies the `timeoutMs` of each request. */
   readonly timeoutFactor?: number
   /** Opens the connections of a node that has a certificate. */
@@ -56,24 +65,42 @@ type Sent = Pick<HttpRequest, 'method' | 'url' | 'body' | 'headers' | 'onBehalfO
  * returned, whatever its status.
  */
 export class HttpClient {
-  readonly #agent = new Agent(CONNECTIONS)
+  readonly #pools = new Map<string, Agent>()
   /** A stream may last for hours, and must not make other requests wait for a connection. */
-  readonly #streamAgent = new Agent({ timeout: CONNECTION_MS })
+  readonly #streamAgent: Agent
   /** Agent for HTTPS, for the CLI. */
   #secureAgent: Agent | null = null
   readonly #options: HttpOptions
 
   constructor(options: HttpOptions = {}) {
     this.#options = options
-    for (const agent of [this.#agent, this.#streamAgent])
-      if (options.dial)
-        agent.createConnection = connectionBy(options.dial, sent => (sent as Expecting).expected)
+    this.#streamAgent = this.#newAgent({ timeout: CONNECTION_MS })
   }
 
-  async send({ timeoutMs, ...rest }: HttpRequest): Promise<HttpAnswer> {
+  #newAgent(options: AgentOptions): Agent {
+    const agent = new Agent(options)
+    const { dial } = this.#options
+    if (dial) agent.createConnection = connectionBy(dial, sent => (sent as Expecting).expected)
+    return agent
+  }
+
+  #poolOf(routeName: string, isPassedOn: boolean): Agent {
+    const { hasPoolPerRoute = false } = this.#options
+    const key = hasPoolPerRoute ? `${routeName} ${isPassedOn}` : ''
+    const pool =
+      this.#pools.get(key) ??
+      this.#newAgent(hasPoolPerRoute ? { ...CONNECTIONS, maxSockets: ROUTE_CONNECTIONS_MAX } : CONNECTIONS)
+    this.#pools.set(key, pool)
+    return pool
+  }
+
+  async send({ timeoutMs, routeName = '', ...rest }: HttpRequest): Promise<HttpAnswer> {
     const signal = AbortSignal.timeout(Math.ceil(timeoutOf(this.#options, timeoutMs)))
     try {
-      const response = await this.#answer({ ...rest, signal })
+      const response = await this.#answer(
+        { ...rest, signal },
+        this.#poolOf(routeName, rest.onBehalfOf !== undefined),
+      )
       const { statusCode, headers } = response
       return { status: statusCode!, headers, body: bodyIn(await text(response)) }
     } catch (error) {
@@ -123,7 +150,7 @@ export class HttpClient {
 
   async #answer(
     { url: given, body, onBehalfOf, peerKind, ...options }: Sent,
-    plain = this.#agent,
+    plain: Agent,
   ): Promise<IncomingMessage> {
     const url = this.#options.tls ? withTls(new URL(given)) : new URL(given)
     const agent = url.protocol === 'https:' ? await this.#secure() : plain
@@ -155,7 +182,7 @@ export class HttpClient {
   }
 
   close(): void {
-    this.#agent.destroy()
+    for (const pool of this.#pools.values()) pool.destroy()
     this.#streamAgent.destroy()
     this.#secureAgent?.destroy()
   }

@@ -11,7 +11,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Caller } from '../../shared/security/caller.ts'
 
 /** Limit for the changes under way. One request of a client can ask for many more, and each would wait in memory for its timeout. */
-const CHANGES_MAX = 5_000
+export const CHANGES_MAX = 5_000
 /** Characters of the changes that go together. Even at three bytes each they fit into a request. */
 const TOGETHER_CHARACTERS = 300_000
 /** What the list of changes adds to each, at most. */

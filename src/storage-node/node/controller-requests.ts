@@ -29,10 +29,13 @@ type Parts = {
 export class ControllerRequests {
   readonly #parts: Parts
   readonly #changes: ClientChanges
+  /** Apart from those of clients, which may use up the limit of changes under way. */
+  readonly #ownChanges: ClientChanges
 
   constructor(parts: Parts) {
     this.#parts = parts
     this.#changes = new ClientChanges(parts.http, () => this.url)
+    this.#ownChanges = new ClientChanges(parts.http, () => this.url)
   }
 
   /** Null: no controller is known. */
@@ -86,11 +89,11 @@ export class ControllerRequests {
     )
   }
 
-  /** Passes on a change that a client of this node wants. Never rejects. */
+  /** Asks for a change that this node wants, or a client of it. Never rejects. */
   change<R extends PassedOnRoute>(
     request: ChangeRequest<R>,
     timeoutMs = TIMEOUT_MS,
   ): Promise<Changed<AnswerOf<R>>> {
-    return this.#changes.make(request, timeoutMs)
+    return (request.caller === undefined ? this.#ownChanges : this.#changes).make(request, timeoutMs)
   }
 }

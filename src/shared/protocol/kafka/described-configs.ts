@@ -1,10 +1,10 @@
 import { brokerNameOf } from '../../metadata/cluster-config.ts'
 import type { ClusterRow } from '../../metadata/cluster-row.ts'
+import { ownConfigOf } from '../../metadata/config-owners.ts'
 import type { ConfigRule } from '../../metadata/config-rule.ts'
 import { levelOf } from '../../metadata/features.ts'
 import type { Image } from '../../metadata/image.ts'
 import { MIN_INSYNC, minIsrFor } from '../../metadata/min-isr.ts'
-import { ownConfigOf } from '../../metadata/own-config.ts'
 import { topicConfigAt } from '../../metadata/topic-config.ts'
 import { CONFIG_TYPE, type DescribedConfig, describedConfig, SOURCE } from './apis/describe-configs.ts'
 

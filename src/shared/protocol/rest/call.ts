@@ -20,6 +20,7 @@ export type Sent = {
   readonly headers?: HeaderFields
   readonly timeoutMs: number
   readonly onBehalfOf?: string
+  readonly routeName?: string
 }
 
 /** Carries requests: HTTP of Node or of a browser, or the simulator's wire. It throws if no answer comes. */
@@ -83,6 +84,7 @@ export function sentOf(
     method,
     url: `${url}${path}`,
     timeoutMs,
+    routeName: route.name,
     headers: {
       ...headers,
       ...request.headers,

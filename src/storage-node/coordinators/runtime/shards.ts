@@ -43,6 +43,8 @@ export class Shards<S extends Shard> {
   /** Shards by the number of the partition. */
   readonly #shards = new Map<number, S>()
   #sweep: Timer
+  /** All first clients ask for the topic at once. */
+  #creating: Promise<void> | null = null
   #isStopped = false
 
   constructor(parts: ShardsParts<S>) {
@@ -65,7 +67,10 @@ export class Shards<S extends Shard> {
   /** Creates the topic, and waits a moment until this node knows of it. */
   async createTopic(): Promise<void> {
     const { broker, createTopic } = this.#parts
-    await createTopic()
+    this.#creating ??= createTopic().finally(() => {
+      this.#creating = null
+    })
+    await this.#creating
     await broker.waitForMetadata(() => this.#partitionCount > 0, timeoutOf(broker.clock, CREATE_MS_MAX))
   }
 

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { createServer, type RequestListener, type Server } from 'node:http'
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { after, describe, test } from 'node:test'
 import { Worker } from 'node:worker_threads'
+import { until } from '../../../../harness/until.ts'
 import { neverSent } from '../../../../src/shared/base/network-errors.ts'
-import { HttpClient } from '../../../../src/shared/io/http-client.ts'
+import { HttpClient, ROUTE_CONNECTIONS_MAX } from '../../../../src/shared/io/http-client.ts'
 
 const http = new HttpClient()
 const servers: Server[] = []
@@ -97,4 +98,28 @@ test('where no connection is made nothing was sent, and that is told', async () 
   await assert.rejects(http.send({ method: 'POST', url, body: '{}', timeoutMs }), neverSent)
   for (const socket of waiting) socket.destroy()
   await worker.terminate()
+})
+
+test("a node's own request, and one of another route, pass while all connections for a route of its clients are held", async t => {
+  const ofNode = new HttpClient({ hasPoolPerRoute: true })
+  t.after(() => ofNode.close())
+  const held: ServerResponse[] = []
+  const full = Promise.withResolvers<void>()
+  const url = await serving((request, response) => {
+    if (request.url !== '/held') response.end()
+    else if (held.push(response) === ROUTE_CONNECTIONS_MAX) full.resolve()
+  })
+  const send = (path: string, routeName: string, onBehalfOf?: string) =>
+    ofNode.send({ method: 'POST', url: url + path, timeoutMs, routeName, ...(onBehalfOf && { onBehalfOf }) })
+  const forwarded = Array.from({ length: ROUTE_CONNECTIONS_MAX }, () => send('held', 'createTopic', '{}'))
+  await full.promise
+  const beyond = send('held', 'createTopic', '{}')
+
+  assert.equal((await send('', 'createTopic')).status, 200)
+  assert.equal((await send('', 'createQueue', '{}')).status, 200)
+  assert.equal(held.length, ROUTE_CONNECTIONS_MAX)
+  for (const response of held) response.end()
+  await Promise.all(forwarded)
+  await until('the last request has come', async () => held[ROUTE_CONNECTIONS_MAX]?.end())
+  await beyond
 })

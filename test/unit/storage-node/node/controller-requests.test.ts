@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Transport } from '../../../../src/shared/protocol/rest/call.ts'
+import { requestOf } from '../../../../src/shared/protocol/rest/request.ts'
+import * as routes from '../../../../src/shared/protocol/rest/routes.ts'
+import type { Caller } from '../../../../src/shared/security/caller.ts'
+import { CHANGES_MAX } from '../../../../src/storage-node/node/client-changes.ts'
+import { ControllerRequests } from '../../../../src/storage-node/node/controller-requests.ts'
+import type { ControllerSession } from '../../../../src/storage-node/node/controller-session.ts'
+
+test("changes: a node's own is made while those of its clients are at their limit", async () => {
+  const http: Transport = {
+    send: ({ onBehalfOf }) =>
+      onBehalfOf === undefined
+        ? Promise.resolve({ status: 201, headers: {}, body: {} })
+        : new Promise(() => {}),
+  }
+  const place = () => ({ url: 'http://controller', broker: { brokerId: 1, brokerEpoch: 1 } })
+  const controller = new ControllerRequests({ http, place, session: {} as ControllerSession })
+  const request = requestOf(routes.createTopic, {
+    body: { topicName: 't', numPartitions: 1, replicationFactor: 1 },
+  })
+  const ofClient = { ...request, caller: { principal: 'User:app' } as Caller }
+  for (let i = 0; i < CHANGES_MAX; i++) void controller.change(ofClient)
+
+  assert.equal((await controller.change(ofClient)).failure?.code, 'OVERLOADED')
+  assert.equal((await controller.change(request)).failure, null)
+})
