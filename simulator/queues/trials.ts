@@ -2,7 +2,7 @@
 // deadline, so only here can it be judged that one queue's trouble stays in that queue.
 
 import type { Chance } from '../../harness/chance.ts'
-import { ownConfigOf } from '../../src/shared/metadata/own-config.ts'
+import { ownConfigOf } from '../../src/shared/metadata/config-owners.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../src/shared/metadata/topic-config.ts'
 import type { Header } from '../../src/shared/protocol/kafka/records.ts'

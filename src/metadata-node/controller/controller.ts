@@ -53,11 +53,16 @@ export type ControllerParts = {
   readonly events: ControllerEvents
 }
 
+/** `topic`: the one that every storage node serves now. `topics`: all from which the queue takes jobs. */
+export type ServedQueue = { readonly topic: string; readonly topics: readonly string[] }
+
 /** The duties of the controller, with all their soft state; they end with the leadership. */
 export type Duties = {
   readonly term: number
   readonly proposer: Proposer
   readonly topics: Topics
+  /** Those under way, by the name of the queue. Null: its request was refused. */
+  readonly queueCreations: Map<string, Promise<ServedQueue | null>>
   readonly brokers: BrokerLifecycle
   readonly isrs: InSyncReplicas
   readonly elections: LeaderElections
@@ -157,6 +162,7 @@ export class Controller {
     return {
       term,
       proposer,
+      queueCreations: new Map(),
       brokers,
       publisher,
       linkWatch: new LinkWatch(sessionTimeoutMs, parts),

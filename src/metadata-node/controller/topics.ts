@@ -1,5 +1,6 @@
 import { counted } from '../../shared/base/counted.ts'
 import { DmqError } from '../../shared/base/errors.ts'
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import type { Random } from '../../shared/io/random.ts'
 import { PARTITIONS_PER_REQUEST_MAX } from '../../shared/metadata/commands/create-topic.ts'
 import { AUDIT_TOPIC, INTERNAL_TOPICS, internalPartitions } from '../../shared/metadata/internal-topics.ts'
@@ -21,8 +22,8 @@ export type TopicRequest = {
   | {
       readonly numPartitions: number
       readonly replicationFactor: number
-      /** The broker that is to lead a topic of one partition, as long as leaders stay even. */
-      readonly leader?: number | undefined
+      /** A topic of one partition gets the leader of this partition, as long as leaders stay even. Its topic may be only proposed yet. */
+      readonly ledWith?: TopicPartition | undefined
     }
   | { readonly assignments: readonly (readonly number[])[] }
 )
@@ -32,6 +33,8 @@ export type PartitionsRequest = {
   readonly numPartitions: number
   readonly assignments?: readonly (readonly number[])[]
 }
+
+type Assignments = readonly (readonly number[])[]
 
 type Parts = {
   readonly proposer: Proposer
@@ -48,6 +51,8 @@ export class Topics {
     partitions: 0,
     replicas: new Map<number, number>(),
     leaders: new Map<number, number>(),
+    /** The replicas of new topics, by name. */
+    topics: new Map<string, Assignments>(),
   }
 
   constructor(parts: Parts) {
@@ -62,20 +67,26 @@ export class Topics {
     const { proposer } = this.#parts
     if (write === null) return void proposer.check(decide())
 
-    let placed: readonly (readonly number[])[] = []
+    let placed: Assignments = []
+    let created = ''
     try {
       await proposer.submit(write, () => {
         const intent = decide()
         if ('assignments' in intent) placed = intent.assignments
+        if (intent.type === 'CreateTopicCommand') {
+          created = intent.topicName
+          this.#coming.topics.set(created, placed)
+        }
         this.#count(placed, 1)
         return intent
       })
     } finally {
+      this.#coming.topics.delete(created)
       this.#count(placed, -1)
     }
   }
 
-  #count(assignments: readonly (readonly number[])[], by: 1 | -1): void {
+  #count(assignments: Assignments, by: 1 | -1): void {
     const add = (counts: Map<number, number>, brokerId: number): void => {
       const count = (counts.get(brokerId) ?? 0) + by
       if (count === 0) counts.delete(brokerId)
@@ -102,7 +113,9 @@ export class Topics {
             request.numPartitions,
             request.replicationFactor,
             [],
-            request.numPartitions === 1 ? request.leader : undefined,
+            request.numPartitions === 1 && request.ledWith
+              ? this.#preferredLeaderOf(request.ledWith)
+              : undefined,
           )
     if (INTERNAL_TOPICS.has(topicName) && assignments.length !== internalPartitions(topicName))
       throw internal(
@@ -121,6 +134,14 @@ export class Topics {
         ...config,
       },
     }
+  }
+
+  #preferredLeaderOf({ topic, partition }: TopicPartition): number | undefined {
+    const { image } = this.#parts.metadata
+    const row = image.topic(topic)?.rows[partition]
+    return (
+      row === undefined ? this.#coming.topics.get(topic)?.[partition] : image.partition(row).replicas
+    )?.[0]
   }
 
   /** `force`: deletes even a topic in which coordinators keep their state. */

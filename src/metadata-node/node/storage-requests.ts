@@ -31,13 +31,14 @@ export type Coordinated = {
   readonly unknown: { readonly code: ErrorCode; readonly what: string }
 }
 
-/** Asks every storage node that runs. `silent`: ids of those that gave no answer, or could not tell. */
+/** Asks every storage node that runs, but for `except`. `silent`: ids of those that gave no answer, or could not tell. */
 export async function askAll<R extends Route>(
   context: StorageAsker,
   request: RestRequest<R>,
+  except?: number,
 ): Promise<{ readonly answers: readonly AnswerOf<R>[]; readonly silent: number[] }> {
   const { image } = context.metadata
-  const live = image.brokers().filter(({ brokerId }) => image.isActive(brokerId))
+  const live = image.brokers().filter(({ brokerId }) => brokerId !== except && image.isActive(brokerId))
   const answers: AnswerOf<R>[] = []
   const silent: number[] = []
   const ask = async (brokerId: number): Promise<void> => {

@@ -1,6 +1,6 @@
 import type { ClusterConfig } from './cluster-config.ts'
+import type { OwnConfig } from './config-owners.ts'
 import { type FeatureLevels, FIRST_LEVELS } from './features.ts'
-import type { OwnConfig } from './own-config.ts'
 import type { Quota } from './quotas.ts'
 import type { ClusterTiers } from './tier.ts'
 
@@ -17,7 +17,7 @@ export type ClusterRow = {
   readonly nextProducerId?: number
   /** Configs of all brokers. Absent: none is set. */
   readonly config?: ClusterConfig
-  /** Configs of single groups and brokers. Absent: none is set. */
+  /** Configs of single groups and brokers, sorted by kind and name. Absent: none is set. */
   readonly ownConfigs?: readonly OwnConfig[]
   /** Limits of Kafka's clients. Absent: they have none. */
   readonly quotas?: readonly Quota[]

@@ -101,6 +101,7 @@ export const JOBS_ARE_TRACKED = 19
 export const GROUP_BOUNDS_CAN_BE_SET = 19
 export const CLONES_ELECT_NOBODY_UNCLEANLY = 20
 export const CONSUMER_ENDS_ARE_STORED = 20
+export const OWN_CONFIGS_ARE_HASHED_APART = 20
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

@@ -6,6 +6,7 @@ import { withoutVerifiers } from '../security/user.ts'
 import { type Broker, isActiveStatus } from './broker.ts'
 import { canonical } from './canonical.ts'
 import { topicConfigUnder } from './cluster-config.ts'
+import { hashCluster } from './cluster-hash.ts'
 import { type ClusterRow, clusterRowOf, FIRST_CLUSTER, isFirst } from './cluster-row.ts'
 import { type MinIsr, minIsrFor, minIsrSetting } from './min-isr.ts'
 import { configAtBroker } from './own-config.ts'
@@ -57,6 +58,7 @@ export type WritableImage = {
  */
 export class Image implements WritableImage {
   #cluster = FIRST_CLUSTER
+  #clusterHash = hashCluster(FIRST_CLUSTER)
   readonly security = new SecurityTable()
   readonly #brokers = new Map<number, Broker>()
   /** Topics by the numbers that the partition table gives them: every topic has a partition. */
@@ -284,10 +286,11 @@ export class Image implements WritableImage {
   // Writing.
 
   putCluster(cluster: ClusterRow): void {
-    if (!isFirst(this.#cluster)) this.#hash.subtract(hashCluster(this.#cluster))
+    this.#hash.subtract(this.#clusterHash)
     const hasNewMinimum = minIsrSetting({}, cluster) !== minIsrSetting({}, this.#cluster)
     this.#cluster = clusterRowOf(cluster)
-    if (!isFirst(this.#cluster)) this.#hash.add(hashCluster(this.#cluster))
+    this.#clusterHash = hashCluster(this.#cluster)
+    this.#hash.add(this.#clusterHash)
 
     for (const name of hasNewMinimum ? this.topicNames : []) {
       const topic = this.topic(name)!
@@ -466,10 +469,6 @@ export type CapturedImage = {
 
 export type LoadedHead = Pick<CapturedImage, 'version' | 'time' | 'cluster' | 'brokers'> & {
   readonly table: LoadedTable
-}
-
-function hashCluster(cluster: ClusterRow): RowHash {
-  return new RowHasher().text(canonical(cluster)).finish()
 }
 
 function hashSecurity(row: SecurityChange): RowHash {

@@ -1,5 +1,6 @@
 import { BROKER_CONFIG, type ClusterConfig } from './cluster-config.ts'
 import type { ClusterRow } from './cluster-row.ts'
+import { type ConfigOwner, ownConfigOf } from './config-owners.ts'
 import { type Checked, type ConfigRule, checkedValue } from './config-rule.ts'
 import { FEATURES, GROUP_BOUNDS_CAN_BE_SET } from './features.ts'
 import {
@@ -12,12 +13,6 @@ import {
 } from './group-timing.ts'
 import { SHARE_CONFIG } from './share-config.ts'
 
-/** A consumer group by its id, or a broker by its id as text. It need not exist. */
-export type ConfigOwner = { readonly kind: 'broker' | 'group'; readonly name: string }
-
-/** The configs that are set for one owner. */
-export type OwnConfig = ConfigOwner & { readonly config: ClusterConfig }
-
 export const GROUP_SESSION = 'consumer.session.timeout.ms'
 export const GROUP_HEARTBEAT = 'consumer.heartbeat.interval.ms'
 
@@ -29,13 +24,6 @@ export const GROUP_CONFIG: Readonly<Record<string, ConfigRule>> = {
 }
 
 const RULES = { broker: BROKER_CONFIG, group: GROUP_CONFIG }
-
-export function ownConfigOf(
-  { ownConfigs }: ClusterRow,
-  { kind, name }: ConfigOwner,
-): ClusterConfig | undefined {
-  return ownConfigs?.find(one => one.kind === kind && one.name === name)?.config
-}
 
 /** Returns the session and the heartbeat interval that are in force for the members of a group. */
 export function groupTimingOf(

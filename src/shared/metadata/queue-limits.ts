@@ -1,9 +1,9 @@
 // A rate and a number of running jobs hold for all workers of a queue together. Only one leader can decide that exactly,
 // so each of several partitions gets a part of them.
 
+import { ownConfigOf } from './config-owners.ts'
 import { LIMITS_ARE_SHARED_OUT, supports } from './features.ts'
 import type { Image } from './image.ts'
-import { ownConfigOf } from './own-config.ts'
 import type { ShareRules } from './share-config.ts'
 import type { Topic } from './topic.ts'
 import { RETENTION_WAITS_FOR } from './topic-config.ts'

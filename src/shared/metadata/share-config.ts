@@ -1,4 +1,6 @@
+import type { ClusterConfig } from './cluster-config.ts'
 import type { ClusterRow } from './cluster-row.ts'
+import { ownConfigOf } from './config-owners.ts'
 import { type ConfigRule, OTHER_TOPIC } from './config-rule.ts'
 import {
   CONSUMER_ENDS_ARE_STORED,
@@ -197,10 +199,12 @@ function shareDefaultsOf({ config = {} }: Pick<ClusterRow, 'config'>): Record<st
   )
 }
 
-type ParsedRules = { readonly usual: ShareRules; readonly own: ReadonlyMap<string, ShareRules> }
+/** `ofAll`, `level`: the configs of all brokers, and the level of `metadata.version`, under which the rules were parsed. */
+type ParsedRules = { readonly ofAll: ClusterConfig; readonly level: number; readonly rules: ShareRules }
 
-/** Each change replaces the row of the cluster, so each row is parsed once. */
-const PARSED = new WeakMap<ClusterRow, ParsedRules>()
+/** By a group's own configs, or else by those of all brokers. A change of one queue leaves the rules of all others parsed. */
+const PARSED = new WeakMap<ClusterConfig, ParsedRules>()
+const NO_CONFIG: ClusterConfig = {}
 
 const REDRIVE_PREFIX = '__redrive.'
 /** A letter must not get lost however often a redrive is killed, and those that a redrive passes over stay locked until its end. */
@@ -229,16 +233,14 @@ export function isRedriveGroup(group: string): boolean {
 
 export function shareRulesOf(cluster: ClusterRow, group: string): ShareRules {
   if (isRedriveGroup(group)) return OF_REDRIVES
-  let parsed = PARSED.get(cluster)
-  if (parsed === undefined) {
-    const defaults = shareDefaultsOf(cluster)
-    const rulesOf = (config: Readonly<Record<string, string>>): ShareRules =>
-      shareRulesFrom({ ...defaults, ...config }, levelOf(cluster))
-    const groups = (cluster.ownConfigs ?? []).filter(({ kind }) => kind === 'group')
-    parsed = { usual: rulesOf({}), own: new Map(groups.map(({ name, config }) => [name, rulesOf(config)])) }
-    PARSED.set(cluster, parsed)
-  }
-  return parsed.own.get(group) ?? parsed.usual
+  const own = ownConfigOf(cluster, { kind: 'group', name: group })
+  const { config: ofAll = NO_CONFIG } = cluster
+  const level = levelOf(cluster)
+  const parsed = PARSED.get(own ?? ofAll)
+  if (parsed?.ofAll === ofAll && parsed.level === level) return parsed.rules
+  const rules = shareRulesFrom({ ...shareDefaultsOf(cluster), ...own }, level)
+  PARSED.set(own ?? ofAll, { ofAll, level, rules })
+  return rules
 }
 
 /** Up to this share is added to each backoff, so that jobs that failed together do not return together. */

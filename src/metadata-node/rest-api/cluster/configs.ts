@@ -1,7 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { checkClusterConfig } from '../../../shared/metadata/cluster-config.ts'
 import type { ClusterRow } from '../../../shared/metadata/cluster-row.ts'
-import type { ConfigOwner } from '../../../shared/metadata/own-config.ts'
+import type { ConfigOwner } from '../../../shared/metadata/config-owners.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import type { ChangeConfigsBody } from '../../../shared/protocol/rest/config-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

@@ -1,4 +1,5 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError, ERRORS } from '../../../shared/base/errors.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
@@ -6,12 +7,17 @@ import { GROUPS_TOPIC, partitionOfId } from '../../../shared/metadata/internal-t
 import { retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import { writesBy } from '../../../shared/protocol/rest/needs.ts'
-import type { CreatedQueue, OpenQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type {
+  CreatedQueue,
+  CreateQueueBody,
+  OpenQueueBody,
+} from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onJobs, onTopicOrCluster, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import type { Access } from '../../../shared/security/access.ts'
 import { type Need, onTopic } from '../../../shared/security/acl.ts'
+import type { ServedQueue } from '../../controller/controller.ts'
 import type { Intent, Write } from '../../controller/proposer.ts'
 import { askAll, askStorage } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
@@ -19,60 +25,117 @@ import { unkeyedWriteOf } from '../write.ts'
 import { planQueue, type QueuePlan } from './queue-plan.ts'
 import { QUEUE_MS_MAX, topicsOf } from './views.ts'
 
+type Creation = { readonly plan: QueuePlan; readonly isNew: boolean }
+
 /**
- * A queue is several changes, and each of them is made only if it is missing. All are checked before the first, and the group
- * comes last: no worker gets a job before its configs and the topic for its letters are there.
+ * The creations of one queue take turns. Replicas of an application ask for the same one at the same moment, so one that finds
+ * nothing left to do after the turn before it is answered at once.
  */
 export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (context, call) => {
   const { metadata } = context
-  const { topics, proposer } = context.controller.duties
-  const { name, from } = call.body
+  const { queueCreations } = context.controller.duties
+  const { name } = call.body
   if (!supports(metadata.image.cluster, TOPICS_ARE_QUEUES))
     throw new DmqError(
       'INVALID_REQUEST',
       `queues need metadata.version ${TOPICS_ARE_QUEUES}. Run: dmq features upgrade`,
     )
-  const topicsBefore = await topicsOf(context, name)
-  const plan = planQueue(metadata.image, call.body, topicsBefore)
   const access = context.security.accessOf(call.caller)
-  requireAll(access, needsOf(access, plan))
-
-  /** A `write` of null only checks. */
-  async function carryOut(write: Write | null): Promise<void> {
-    const intent: Intent = { type: 'ChangeOwnConfigCommand', kind: 'group', name, config: plan.groupConfig }
-    if (write === null) proposer.check(intent)
-    else if (Object.keys(plan.groupConfig).length > 0) await proposer.submit(write, () => intent)
-    for (const topic of plan.newTopics) {
-      const leader = leaderFor(metadata.image, name, plan, topic.topicName)
-      await topics.create({ ...topic, leader }, write).catch(unlessCreatedMeanwhile)
-    }
-    for (const { topicName, config } of plan.changedTopics)
-      await topics.updateConfig(topicName, config, write)
+  const planWith = (topics: readonly string[]): QueuePlan => {
+    const plan = planQueue(metadata.image, call.body, topics)
+    requireAll(access, needsOf(access, plan))
+    return plan
   }
-  await carryOut(null)
+
+  for (let before = queueCreations.get(name); before !== undefined; before = queueCreations.get(name)) {
+    const served = await before
+    if (served === null) continue
+    const plan = planWith(served.topics)
+    if (plan.topic === served.topic && isDone(plan))
+      return answerOf(metadata.image, name, { plan, isNew: false })
+  }
+  const creating = create(context, call.body, planWith, unkeyedWriteOf(context, call)).finally(() =>
+    queueCreations.delete(name),
+  )
+  queueCreations.set(name, servedBy(creating))
+  return answerOf(metadata.image, name, await creating)
+})
+
+/**
+ * A queue is several changes, and each of them is made only if it is missing. All are checked before the first, and the group
+ * comes last: no worker gets a job before its configs and the topic for its letters are there.
+ */
+async function create(
+  context: Context,
+  { name, from }: CreateQueueBody,
+  planWith: (topics: readonly string[]) => QueuePlan,
+  write: Write,
+): Promise<Creation & ServedQueue> {
+  const { metadata } = context
+  const topicsBefore = await topicsOf(context, name)
+  const plan = planWith(topicsBefore)
+  await carryOut(context, name, plan, null)
   const { isNew } = await open(context, name, { version: metadata.image.version })
-  await carryOut(unkeyedWriteOf(context, call))
+  await carryOut(context, name, plan, write)
 
   const body = { version: metadata.image.version, topic: plan.topic, ...(from && { from }) }
-  await open(context, name, body)
-  await askAll(context, requestOf(routes.openQueue, { params: { groupId: name }, body }))
+  const { brokerId } = await open(context, name, body)
+  await askAll(context, requestOf(routes.openQueue, { params: { groupId: name }, body }), brokerId)
+  return { plan, isNew, topic: plan.topic, topics: topicsBefore.length > 0 ? topicsBefore : [plan.topic] }
+}
 
+/** Resolves with null if the request itself was refused. If the cluster has failed it, those that wait fail too: their turns would add up. */
+function servedBy(creating: Promise<ServedQueue>): Promise<ServedQueue | null> {
+  const served = creating.catch(error =>
+    error instanceof DmqError && ERRORS[error.code].status < 500 ? null : Promise.reject(error),
+  )
+  // Nobody may wait.
+  served.catch(() => {})
+  return served
+}
+
+/**
+ * The topics are proposed together, and share a commit. The configs come before, since the limit of queues counts them: a queue
+ * that is refused must leave no topics. A `write` of null only checks.
+ */
+async function carryOut(context: Context, name: string, plan: QueuePlan, write: Write | null): Promise<void> {
+  const { topics, proposer } = context.controller.duties
+  const intent: Intent = { type: 'ChangeOwnConfigCommand', kind: 'group', name, config: plan.groupConfig }
+  if (write === null) proposer.check(intent)
+  else if (Object.keys(plan.groupConfig).length > 0) await proposer.submit(write, () => intent)
+  await Promise.all([
+    ...plan.newTopics.map(topic => {
+      const ledWith = neighbourOf(context.metadata.image, name, plan, topic.topicName)
+      return topics.create({ ...topic, ledWith }, write).catch(unlessCreatedMeanwhile)
+    }),
+    ...plan.changedTopics.map(({ topicName, config }) => topics.updateConfig(topicName, config, write)),
+  ])
+}
+
+function isDone({ groupConfig, newTopics, changedTopics }: QueuePlan): boolean {
+  return Object.keys(groupConfig).length + newTopics.length + changedTopics.length === 0
+}
+
+function answerOf({ cluster }: Image, name: string, { plan, isNew }: Creation) {
   const createdTopics = plan.newTopics.map(({ topicName }) => topicName).sort()
   const { topic, letterTopic, scheduleTopic, keptLimits } = plan
-  const rules = shareRulesOf(metadata.image.cluster, name)
+  const rules = shareRulesOf(cluster, name)
   const retries = { attempts: rules.deliveriesMax, retryMs: retryMsOf(rules) }
   const created: CreatedQueue = { name, topic, letterTopic, scheduleTopic, isNew, createdTopics, ...retries }
   return new Answer(isNew ? 201 : 200, { ...created, ...(keptLimits.length > 0 && { keptLimits }) })
-})
+}
 
 /** Each job is written to its topic and to the coordinator of its queue, and some to the schedule first. On one node they take no hop. */
-function leaderFor(image: Image, queue: string, plan: QueuePlan, topicName: string): number | undefined {
-  const preferredOf = (rows: readonly number[] = [], partition = 0): number | undefined =>
-    rows.length === 0 ? undefined : image.partition(rows[partition]!).replicas[0]
-  if (topicName === plan.scheduleTopic) return preferredOf(image.topic(plan.topic)?.rows)
+function neighbourOf(
+  image: Image,
+  queue: string,
+  plan: QueuePlan,
+  topicName: string,
+): TopicPartition | undefined {
+  if (topicName === plan.scheduleTopic) return { topic: plan.topic, partition: 0 }
   const groups = image.topic(GROUPS_TOPIC)?.rows
   return topicName === plan.topic && groups
-    ? preferredOf(groups, partitionOfId(queue, groups.length))
+    ? { topic: GROUPS_TOPIC, partition: partitionOfId(queue, groups.length) }
     : undefined
 }
 
@@ -94,22 +157,20 @@ function needsOf(
   ]
 }
 
-/** Several processes of one application create their queue at the same time. */
+/** Queues may share a topic, and a client of Kafka may create it too. */
 function unlessCreatedMeanwhile(error: unknown): void {
   if (!(error instanceof DmqError && error.code === 'TOPIC_ALREADY_EXISTS')) throw error
 }
 
 /** Any storage node will do. Another one is taken each time, so that a repeat gets past one that hangs. */
-function open(context: Context, groupId: string, body: OpenQueueBody) {
+async function open(context: Context, groupId: string, body: OpenQueueBody) {
   const { image } = context.metadata
   const live = image.brokers().filter(one => one.incarnationId !== null && image.isActive(one.brokerId))
   const broker = live[Math.floor(context.clock.epoch()) % live.length]
   if (broker === undefined)
     throw new DmqError('NOT_ENOUGH_BROKERS', 'a queue needs a storage node, and none is online')
-  return askStorage(
-    context,
-    broker.brokerId,
-    requestOf(routes.openQueue, { params: { groupId }, body }),
-    QUEUE_MS_MAX,
-  )
+  const { brokerId } = broker
+  const request = requestOf(routes.openQueue, { params: { groupId }, body })
+  const { isNew } = await askStorage(context, brokerId, request, QUEUE_MS_MAX)
+  return { brokerId, isNew }
 }

@@ -1,6 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
-import { ownConfigOf } from '../../../shared/metadata/own-config.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'

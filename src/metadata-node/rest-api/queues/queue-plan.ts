@@ -1,7 +1,8 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
-import { checkOwnConfig, ownConfigOf } from '../../../shared/metadata/own-config.ts'
+import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import {
   LIMIT_CONFIGS,
   LIMITS_PINNED,

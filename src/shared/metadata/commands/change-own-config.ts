@@ -1,13 +1,20 @@
+import {
+  type ConfigOwner,
+  type OwnConfig,
+  ownConfigOf,
+  positionOfOwner,
+  textOfOwnConfig,
+} from '../config-owners.ts'
 import { type Decision, reject } from '../decision.ts'
 import { LIMITS_ARE_SHARED_OUT, levelOf, supports, TOPICS_ARE_QUEUES } from '../features.ts'
 import { heartbeatFault } from '../group-timing.ts'
 import type { Image } from '../image.ts'
-import { type ConfigOwner, checkOwnConfig, ownConfigOf } from '../own-config.ts'
+import { checkOwnConfig } from '../own-config.ts'
 import { LIMIT_CONFIGS, queueLimitFault, queueLimitIn } from '../queue-limits.ts'
 
 /**
- * Limited, since all of them are one row of the image, and each change of that row hashes all of it. Since each queue has configs,
- * there may be more owners while their JSON is no longer than that of 5,000 queues. Each node takes about 50 ms to hash that.
+ * Limited, since all of them are one row of the image, which is stored and sent in one piece. Since each queue has configs,
+ * there may be more owners while their JSON is no longer than that of 5,000 queues.
  */
 const OWNERS_MAX = 1_000
 const LENGTH_MAX = 1_500_000
@@ -50,22 +57,28 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   if (JSON.stringify(entries) === JSON.stringify(Object.entries(before))) return { changes: [] }
 
   const { ownConfigs = [], ...others } = cluster
-  const rest = ownConfigs.filter(one => one.kind !== kind || one.name !== name)
-  const all = entries.length === 0 ? rest : [...rest, { kind, name, config: Object.fromEntries(entries) }]
+  const all = ownConfigs.toSpliced(
+    positionOfOwner(ownConfigs, { kind, name }),
+    ownConfigOf(cluster, { kind, name }) === undefined ? 0 : 1,
+    ...(entries.length === 0 ? [] : [{ kind, name, config: Object.fromEntries(entries) }]),
+  )
   const hasQueues = supports(cluster, TOPICS_ARE_QUEUES)
   const grows = JSON.stringify(after).length > JSON.stringify(before).length
-  if (all.length > OWNERS_MAX && hasQueues && grows && JSON.stringify(all).length > LENGTH_MAX)
+  if (all.length > OWNERS_MAX && hasQueues && grows && jsonLengthOf(all) > LENGTH_MAX)
     return reject(
       'INVALID_REQUEST',
-      `the configs of all ${all.length} groups and brokers would have more than ${LENGTH_MAX} characters; take away those that nobody needs`,
+      `the configs of all ${all.length} groups and brokers would have more than ${LENGTH_MAX} characters, which is the limit of about 5,000 queues. Delete queues that nobody needs, with dmq queue delete, or take away their configs`,
     )
   if (all.length > OWNERS_MAX && !hasQueues)
     return reject(
       'INVALID_REQUEST',
       `at most ${OWNERS_MAX} groups and brokers have configs of their own; take away those that nobody needs`,
     )
-  all.sort((a, b) => (`${a.kind} ${a.name}` < `${b.kind} ${b.name}` ? -1 : 1))
   return {
     changes: [{ kind: 'clusterSet', cluster: all.length === 0 ? others : { ...others, ownConfigs: all } }],
   }
+}
+
+function jsonLengthOf(all: readonly OwnConfig[]): number {
+  return all.reduce((sum, own) => sum + textOfOwnConfig(own).length + ','.length, '[]'.length - ','.length)
 }

@@ -1,7 +1,7 @@
 import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
+import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { SCHEDULES_KEEP_STATE, STATES_NAME_THEIR_KIND, supports } from '../../../shared/metadata/features.ts'
-import { ownConfigOf } from '../../../shared/metadata/own-config.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { APPEND_TIME, BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'

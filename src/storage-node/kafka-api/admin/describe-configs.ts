@@ -1,7 +1,8 @@
 import { CLUSTER_CONFIG } from '../../../shared/metadata/cluster-config.ts'
+import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { purposeOf } from '../../../shared/metadata/config-purposes.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
-import { GROUP_CONFIG, GROUP_HEARTBEAT, ownConfigOf } from '../../../shared/metadata/own-config.ts'
+import { GROUP_CONFIG, GROUP_HEARTBEAT } from '../../../shared/metadata/own-config.ts'
 import { settledReplicas } from '../../../shared/metadata/reassignment.ts'
 import {
   type DescribedConfig,

@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { ownConfigOf } from '../../../shared/metadata/own-config.ts'
+import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'

@@ -23,7 +23,7 @@ function isTaken(
     kind: 'group',
     name: `invoice-mails-${i}`,
     config: OF_A_QUEUE,
-  }))
+  })).sort((a, b) => (a.name < b.name ? -1 : 1))
   const image = { cluster: { features: { 'metadata.version': level }, ownConfigs } } as unknown as Image
   return 'changes' in decide(image, { type: 'ChangeOwnConfigCommand', time: 0, kind: 'group', name, config })
 }
