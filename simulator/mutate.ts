@@ -6,16 +6,23 @@ import { MUTATIONS } from './mutations/all.ts'
 import type { Edit, Mutation } from './mutations/mutation.ts'
 import { runTestFile } from './mutations/named-test.ts'
 import { HELP, type Options, readOptions } from './mutations/options.ts'
-import { hasEscaped, jsonOf, lineOf, type Outcome, summaryOf, tablesOf } from './mutations/outcome.ts'
+import {
+  hasEscaped,
+  jsonOf,
+  lineOf,
+  type Outcome,
+  summaryOf,
+  tablesOf,
+  type Verdict,
+} from './mutations/outcome.ts'
+import { bySeeds, type FailedSeed, FIRST_SEED, SEEDS_MAX } from './mutations/seeds.ts'
 import type { RunResult } from './run.ts'
 
 /**
  * npm run mutate [-- PART_OF_A_NAME ...]: plants each bug in a copy of the code, one at a time, and runs the simulator on it
- * until it is caught, or else the test that it names. Fails if one escapes, or cannot be planted because the code has changed.
+ * until it is caught, or else the test that it names. Fails if one escapes, seems caught by what fails anyway, or cannot be planted because the code has changed.
  * --help tells the rest.
  */
-const SEEDS_MAX = 300
-const FIRST_SEED = 1
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 const root = dirname(import.meta.dirname)
 const COPIED = ['src', 'simulator', 'harness', 'package.json', 'tsconfig.json']
@@ -59,10 +66,8 @@ function run(mutation: Mutation, folder: string): Outcome {
 
   try {
     copy(folder, foundBy === undefined ? COPIED : COPIED_FOR_TESTS)
-    if (foundBy !== undefined) checkPasses(folder, foundBy)
-    for (const edit of mutation.edits) plant(folder, mutation, edit)
-    const { caught, seeds } = foundBy === undefined ? simulate(folder, mutation) : test(folder, foundBy)
-    return { mutation, caught, seeds, seconds: (performance.now() - began) / 1000 }
+    const verdict = foundBy === undefined ? simulate(folder, mutation) : test(folder, mutation, foundBy)
+    return { mutation, ...verdict, seconds: (performance.now() - began) / 1000 }
   } finally {
     rmSync(folder, { recursive: true })
   }
@@ -76,7 +81,16 @@ function copy(folder: string, names: readonly string[]): void {
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
 }
 
-function plant(folder: string, { id }: Mutation, { file, find, replace }: Edit): void {
+/** Runs `work` while the copy has the bug. */
+function withBug<Result>(folder: string, { id, edits }: Mutation, work: () => Result): Result {
+  const sources = edits.map(({ file }) => [file, readFileSync(join(folder, file))] as const)
+  for (const edit of edits) plant(folder, id, edit)
+  const result = work()
+  for (const [file, source] of sources) writeFileSync(join(folder, file), source)
+  return result
+}
+
+function plant(folder: string, id: string, { file, find, replace }: Edit): void {
   const path = join(folder, file)
   const source = readFileSync(path, 'utf8')
   const found = source.split(find).length - 1
@@ -95,17 +109,27 @@ function checkPasses(folder: string, file: string): void {
   passing.add(file)
 }
 
-function test(folder: string, file: string): { caught: string | null; seeds: null } {
-  const { hasPassed, failed, output } = runTestFile(folder, file)
+function test(folder: string, mutation: Mutation, file: string): Verdict {
+  checkPasses(folder, file)
+  const { hasPassed, failed, output } = withBug(folder, mutation, () => runTestFile(folder, file))
   if (!hasPassed && failed === null) throw new Error(`${file} ended without a result:\n${output}`)
   return { caught: failed, seeds: null }
 }
 
-function simulate(
+function simulate(folder: string, mutation: Mutation): Verdict {
+  return bySeeds(
+    withBug(folder, mutation, () => firstFailure(folder, mutation, FIRST_SEED, SEEDS_MAX)),
+    seed => firstFailure(folder, mutation, seed, 1),
+  )
+}
+
+function firstFailure(
   folder: string,
   { nodes, brokers, clients, scenario, draws }: Mutation,
-): { caught: string | null; seeds: number } {
-  const args = ['simulator/main.ts', '--seed', String(FIRST_SEED), '--seeds', String(SEEDS_MAX), '--json']
+  seed: number,
+  seeds: number,
+): FailedSeed | null {
+  const args = ['simulator/main.ts', '--seed', String(seed), '--seeds', String(seeds), '--json']
   if (nodes !== undefined) args.push('--nodes', String(nodes))
   if (brokers !== undefined) args.push('--brokers', String(brokers))
   if (clients) args.push('--clients')
@@ -120,8 +144,8 @@ function simulate(
   })
 
   if (stdout === '') throw new Error(`the simulator ended without a result:\n${stderr}`)
-  const { failures } = JSON.parse(stdout) as { failures: RunResult[] }
-  const first = failures.toSorted((a, b) => a.seed - b.seed)[0]
-  if (first === undefined) return { caught: null, seeds: SEEDS_MAX }
-  return { caught: first.failure!.invariant, seeds: first.seed - FIRST_SEED + 1 }
+  // The simulator prints the totals of a batch, and the result of a single seed.
+  const printed: RunResult | { failures: RunResult[] } = JSON.parse(stdout)
+  const [first] = ('failures' in printed ? printed.failures : [printed]).toSorted((a, b) => a.seed - b.seed)
+  return first?.failure == null ? null : { seed: first.seed, invariant: first.failure.invariant }
 }

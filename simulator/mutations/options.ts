@@ -8,8 +8,9 @@ export type Options = {
 }
 
 export const HELP = `Plants each known bug in a copy of the code, one at a time, and runs the simulator on it until one of its runs fails.
+That seed must be sound without the bug, or the catch is false.
 For a bug that names a file of tests, it runs that instead: the file must pass without the bug, and fail with it.
-Exits with 1 if a bug escapes, or cannot be planted because the code has changed, or if its test fails without it.
+Exits with 1 if a bug escapes, or cannot be planted because the code has changed, or if its seed or its test fails without it.
 
 Usage: npm run mutate -- [OPTION ...] [PART ...]
 

@@ -1,14 +1,17 @@
 import type { Mutation } from './mutation.ts'
+import type { FailedSeed } from './seeds.ts'
 
-/** Result of a planted bug. */
-export type Outcome = {
-  readonly mutation: Mutation
+export type Verdict = {
   /** The invariant that caught it, or the name of the first test that failed. Null: it escaped. */
   readonly caught: string | null
   /** Null: its file of tests was run, and not the simulator. */
   readonly seeds: number | null
-  readonly seconds: number
+  /** The seed that has failed with the bug fails without it too, so it has caught nothing. */
+  readonly unsound?: FailedSeed
 }
+
+/** Result of a planted bug. */
+export type Outcome = Verdict & { readonly mutation: Mutation; readonly seconds: number }
 
 export function hasEscaped({ caught }: Outcome): boolean {
   return caught === null
@@ -20,7 +23,12 @@ export function lineOf(outcome: Outcome): string {
   return `${mutation.bugClass.padEnd(8)}${mutation.id.padEnd(83)} ${verdictOf(outcome)} (${seconds.toFixed(1)} s)`
 }
 
-function verdictOf({ mutation: { foundBy }, caught, seeds }: Outcome): string {
+function unsoundText({ seed, invariant }: FailedSeed): string {
+  return `seed ${seed} violates ${invariant} without the bug`
+}
+
+function verdictOf({ mutation: { foundBy }, caught, seeds, unsound }: Outcome): string {
+  if (unsound !== undefined) return `FALSE CATCH: ${unsoundText(unsound)}`
   if (foundBy !== undefined) return caught === null ? `ESCAPED ${foundBy}` : `test      ${foundBy}: ${caught}`
   return caught === null
     ? `ESCAPED ${seeds} seeds`
@@ -41,8 +49,10 @@ export function tablesOf(outcomes: readonly Outcome[], seedsMax: number): string
 }
 
 function table(outcomes: readonly Outcome[], seedsMax: number): string {
-  const rows = outcomes.map(({ mutation: { id, bugClass, foundBy }, caught, seeds }) => {
-    const bySeeds = caught === null ? `not within ${seedsMax} seeds | |` : `${caught} | ${seeds} |`
+  const rows = outcomes.map(({ mutation: { id, bugClass, foundBy }, caught, seeds, unsound }) => {
+    const missed =
+      unsound === undefined ? `not within ${seedsMax} seeds` : `not known: ${unsoundText(unsound)}`
+    const bySeeds = caught === null ? `${missed} | |` : `${caught} | ${seeds} |`
     const byTest = `${caught === null ? 'not by ' : ''}\`${foundBy}\` | |`
     return `| ${id} | ${bugClass} | ${foundBy === undefined ? bySeeds : byTest}\n`
   })
@@ -50,9 +60,9 @@ function table(outcomes: readonly Outcome[], seedsMax: number): string {
 }
 
 export function jsonOf(outcomes: readonly Outcome[], seedsMax: number): string {
-  const planted = outcomes.map(({ mutation, caught, seeds, seconds }) => {
+  const planted = outcomes.map(({ mutation, caught, seeds, seconds, unsound }) => {
     const { id, bugClass, foundBy = null } = mutation
-    return { name: id, case: bugClass, caughtBy: caught, seeds, seconds, foundBy }
+    return { name: id, case: bugClass, caughtBy: caught, seeds, seconds, foundBy, unsound }
   })
   const escaped = outcomes.filter(hasEscaped).length
   return `${JSON.stringify({ seedsMax, escaped, planted }, null, 2)}\n`

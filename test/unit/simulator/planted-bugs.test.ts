@@ -4,6 +4,7 @@ import { MUTATIONS } from '../../../simulator/mutations/all.ts'
 import { firstFailureIn } from '../../../simulator/mutations/named-test.ts'
 import { HELP, readOptions } from '../../../simulator/mutations/options.ts'
 import { hasEscaped, jsonOf, lineOf, summaryOf, tablesOf } from '../../../simulator/mutations/outcome.ts'
+import { bySeeds } from '../../../simulator/mutations/seeds.ts'
 
 const edits = [] as const
 const caught = { mutation: { id: 'a bug', bugClass: 'T1', edits }, caught: 'I3', seeds: 4, seconds: 1 }
@@ -86,6 +87,20 @@ test('a bug has escaped if its seeds or its named test have passed', () => {
     foundBy: null,
   })
   assert.deepEqual([planted[1].seeds, planted[1].foundBy], [null, 'test/gap.test.ts'])
+})
+
+test('a seed catches a bug only if it is sound without it', () => {
+  const failed = { seed: 7, invariant: 'Q18' }
+  assert.deepEqual(
+    bySeeds(failed, () => null),
+    { caught: 'Q18', seeds: 7 },
+  )
+  const falsely = { ...caught, ...bySeeds(failed, seed => ({ seed, invariant: 'Q6' })) }
+  assert.equal(hasEscaped(falsely), true)
+  assert.equal(summaryOf([falsely]), '0 of 1 planted bugs were caught')
+  assert.match(lineOf(falsely), /FALSE CATCH: seed 7 violates Q6 without the bug/)
+  assert.match(tablesOf([falsely], 300), /\| not known: seed 7 violates Q6 without the bug \|/)
+  assert.deepEqual(JSON.parse(jsonOf([falsely], 300)).planted[0].unsound, { seed: 7, invariant: 'Q6' })
 })
 
 test('a named test catches a bug by a test that fails, and not by a file that cannot be loaded', () => {
