@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { availableParallelism, cpus, totalmem } from 'node:os'
 
 /** Describes the machine, the Node version and the commit. A figure without them means nothing. */
@@ -14,6 +14,13 @@ export function machineLine(): string {
 /** CPU seconds a process has used so far, user and system (Linux). */
 export function cpuSeconds(pid: number): number {
   return ticksIn(readFileSync(`/proc/${pid}/stat`, 'utf8')) / 100
+}
+
+/** Returns the CPU milliseconds of the threads that a process has now. Unlike {@link cpuSeconds} it can time one request (Linux). */
+export function threadsCpuMs(pid: number): number {
+  const nanosecondsOf = (thread: string): number =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10)
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanosecondsOf(thread), 0) / 1e6
 }
 
 /** Hundredths of a second, from the `stat` file of a process or a thread. */
