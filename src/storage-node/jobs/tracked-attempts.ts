@@ -233,7 +233,7 @@ async function endTracked(
     // The job is removed, or has finished and was not to be kept.
     if (error?.code === 'UNKNOWN_JOB') return { ...one, type: 'accept' }
     if (error !== undefined) return 'lockLost'
-    const { type, delayMs, reason } = followUps.next().value as FollowUp
-    return { ...one, type: type as Acknowledgement['type'], delayMs, reason }
+    const { type, delayMs, reason, countsAs } = followUps.next().value as FollowUp
+    return { ...one, type: type as Acknowledgement['type'], delayMs, reason, countsAs }
   })
 }

@@ -1,12 +1,20 @@
 import { type Consumer, isHeldBy } from './job.ts'
 import type { SharePartition } from './share-partition.ts'
 
+/**
+ * The record of a tracked job is also accepted when its status decides how the job goes on. `none`: the attempt was postponed.
+ * `last`: it has failed for good.
+ */
+export type AcceptedEnd = 'success' | 'none' | 'failure' | 'last'
+
 /** What a holder says of a job. `gap`: the offset has no record. `giveBack`: a release that uses no attempt. */
 export type Outcome = {
   readonly type: 'gap' | 'accept' | 'release' | 'giveBack' | 'reject' | 'renew'
   /** Of a release or a giveBack; left out: the group's backoff after a release, and no wait after a giveBack. */
   readonly delayMs?: number | undefined
   readonly reason?: string | undefined
+  /** Of an acceptance. Left out: a success. */
+  readonly countsAs?: AcceptedEnd | undefined
 }
 
 /** Acknowledgements of a share consumer: one outcome for all these offsets, or one for each. */
@@ -86,7 +94,7 @@ export function acknowledgeClaim(
   else if (lock < job.firstLock || lock > job.lock) return 'lockLost'
   // The work is done, however late. To run it again would help nobody.
   else if (job.state === 'available') partition.acknowledge(offset, outcome, now)
-  else if (partition.rules.countsLateAcceptances) partition.acceptLate(offset)
+  else if (partition.rules.countsLateAcceptances) partition.acceptLate(offset, outcome.countsAs)
   else return 'lockLost'
   return 'applied'
 }

@@ -16,9 +16,6 @@ export class JobTimes {
   readonly waits = new Histogram(BOUNDS_MS)
   readonly runs = new Histogram(BOUNDS_MS)
 
-  /** Failed attempts of tracked jobs whose records were accepted. The queue takes them for successes. */
-  acceptedFailures = 0
-
   /** `since` 0: it is not known, and nothing is counted. A sender's clock may be ahead. */
   countWait(since: number, now: number): void {
     if (since > 0) this.waits.observe(Math.max(0, now - since))

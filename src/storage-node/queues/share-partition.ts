@@ -1,6 +1,6 @@
 import { assert } from '../../shared/base/assert.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
-import type { Outcome } from './acknowledgements.ts'
+import type { AcceptedEnd, Outcome } from './acknowledgements.ts'
 import { backoffMs } from './backoff.ts'
 import type { ConsumerEnd } from './consumer-ends.ts'
 import {
@@ -386,7 +386,7 @@ export class SharePartition {
   // The ends of attempts.
 
   /** Carries out the outcome of a job. The caller has checked that it comes from one who may say so. */
-  acknowledge(offset: number, { type, delayMs, reason = '' }: Outcome, now: number): void {
+  acknowledge(offset: number, { type, delayMs, reason = '', countsAs }: Outcome, now: number): void {
     const job = this.#table.job(offset)
     assert(job !== undefined && job.state !== 'dead', 'a job that is done or dead takes no acknowledgement')
     if (isFinal(job.cause) && type !== 'renew') return this.#table.set(offset, null)
@@ -398,7 +398,7 @@ export class SharePartition {
         return this.#countDeleted(1)
       case 'accept':
         this.#table.set(offset, null)
-        return this.#countAccepted()
+        return this.#countAccepted(countsAs)
       case 'reject':
         this.#counters.rejected += 1
         return this.#kill(offset, this.#failed(job, 'rejected', reason), now)
@@ -422,10 +422,10 @@ export class SharePartition {
    * Finishes a job that an earlier attempt has done, while another holds it. That one still runs: it must count towards the limits, and
    * Kafka's consumers would lose all their acknowledgements in the partition over one offset that they no longer hold.
    */
-  acceptLate(offset: number): void {
+  acceptLate(offset: number, countsAs?: AcceptedEnd): void {
     const job = this.#table.acquiredAt(offset)
     if (isFinal(job.cause)) return
-    this.#countAccepted()
+    this.#countAccepted(countsAs)
     const { runningPerKey, runningMax } = this.rules
     const holdsKey = runningPerKey > 0 && this.state.keyOf(offset) !== 0
     if (job.owner.isSession || holdsKey || runningMax > 0) this.#endWithAttempt(offset, job, 'accepted')
@@ -441,9 +441,15 @@ export class SharePartition {
     this.#table.set(offset, acquiredJob({ ...job, cause, reason: '' }, job.owner, job.lockExpiresAt))
   }
 
-  #countAccepted(): void {
-    this.#counters.accepted += 1
-    this.#finished += 1
+  #countAccepted(end: AcceptedEnd = 'success'): void {
+    if (end === 'success') {
+      this.#counters.accepted += 1
+      this.#finished += 1
+    } else if (end !== 'none') {
+      this.#counters[end === 'last' ? 'rejected' : 'released'] += 1
+      this.#counters.died += Number(end === 'last')
+      this.#failures += 1
+    }
   }
 
   /** Ends an attempt whose owner has fallen silent. */

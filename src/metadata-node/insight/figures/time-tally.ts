@@ -3,7 +3,7 @@ import type { TopicReport } from './topic-tally.ts'
 
 type ByQueue = ReadonlyMap<string, TimeSums>
 
-export const NO_TIMES: TimeSums = { waits: 0, waitMs: 0, runs: 0, runMs: 0, acceptedFailures: 0 }
+export const NO_TIMES: TimeSums = { waits: 0, waitMs: 0, runs: 0, runMs: 0 }
 
 /** Adds up how long jobs have waited and run. The counters of a storage node end when it stops leading a queue, and these go on. */
 export class TimeTally {
@@ -37,6 +37,5 @@ function grown(total: TimeSums, now: TimeSums, before = NO_TIMES): TimeSums {
     waitMs: sum('waitMs'),
     runs: sum('runs'),
     runMs: sum('runMs'),
-    acceptedFailures: sum('acceptedFailures'),
   }
 }

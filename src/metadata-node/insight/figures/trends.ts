@@ -55,9 +55,9 @@ export class Trends {
     for (const { name, lag, lagMs, members } of groups)
       this.#put(this.#groups, name, [lag, lagMs], members > 0 || (lag ?? 0) > 0)
     for (const { name, lag, isComplete, finished = null, failed = null } of queues) {
-      const { waits, waitMs, runs, runMs, acceptedFailures } = jobTimes.get(name) ?? NO_TIMES
-      const row = [isComplete ? lag : null, finished, failed, waits, waitMs, runs, runMs, acceptedFailures]
-      this.#put(this.#queues, name, row, true, [null, null, null, 0, 0, 0, 0, 0])
+      const { waits, waitMs, runs, runMs } = jobTimes.get(name) ?? NO_TIMES
+      const row = [isComplete ? lag : null, finished, failed, waits, waitMs, runs, runMs]
+      this.#put(this.#queues, name, row, true, [null, null, null, 0, 0, 0, 0])
     }
     this.#last = round
   }
@@ -80,13 +80,11 @@ export class Trends {
   ofQueue(name: string): TrendsView {
     const track = this.#queues.get(name)
     const rates = (column: number): (number | null)[] => this.#rates(this.#column(track, column))
-    // A tracked job that fails mostly has its record accepted, since its status decides on the retry.
-    const accepted = rates(7)
     return {
       times: [...this.#times],
       lag: this.#column(track, 0),
-      finishedRate: rates(1).map((rate, i) => rate && Math.max(0, rate - (accepted[i] ?? 0))),
-      failedRate: rates(2).map((rate, i) => (rate === null ? null : rate + (accepted[i] ?? 0))),
+      finishedRate: rates(1),
+      failedRate: rates(2),
       waitMs: meansOf(rates(4), rates(3)),
       runMs: meansOf(rates(6), rates(5)),
     }

@@ -2,6 +2,8 @@
 
 /** What a worker says of a job. */
 export const OUTCOMES = ['accept', 'release', 'giveBack', 'reject', 'renew'] as const
+/** How the attempt of a tracked job has ended whose record is accepted. */
+export const ACCEPTED_ENDS = ['success', 'none', 'failure', 'last'] as const
 /** What became of that. After `unknown` the request is repeated. */
 export const ACKNOWLEDGE_RESULTS = ['applied', 'lockLost', 'unknown'] as const
 /** `deleted`: the offset has no record any more, or another one. */

@@ -8,6 +8,7 @@ import {
 } from '../../metadata/features.ts'
 import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
 import {
+  ACCEPTED_ENDS,
   ACKNOWLEDGE_RESULTS,
   CHANGE_RESULTS,
   DROPPED_STATES,
@@ -122,6 +123,7 @@ export const acknowledgeJobs = binaryMessage({
         type: oneOf(OUTCOMES),
         delayMs: i32,
         reason: text,
+        countsAs: oneOf(ACCEPTED_ENDS).tagged(0, 0).omissible(),
       }),
     ),
   },

@@ -16,7 +16,7 @@ import {
   ReadAnswer,
   ReadBody,
 } from '../rest/tracked-schemas.ts'
-import { RUN_FATES } from './job-codes.ts'
+import { ACCEPTED_ENDS, RUN_FATES } from './job-codes.ts'
 import { binaryMessage, jsonMessage } from './message.ts'
 
 const number = Type.Number()
@@ -47,6 +47,7 @@ const FollowUp = Type.Object({
   lock: Type.Optional(number),
   delayMs: Type.Optional(number),
   reason: Type.Optional(Type.String()),
+  countsAs: Type.Optional(Type.Enum(ACCEPTED_ENDS)),
 })
 export type FollowUp = Static<typeof FollowUp>
 

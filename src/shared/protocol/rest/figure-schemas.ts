@@ -12,9 +12,6 @@ const timeSums = {
   waitMs: Type.Number({ description: 'the sum of their waits' }),
   runs: Type.Integer({ description: 'a counter of the attempts that workers have ended' }),
   runMs: Type.Number({ description: 'the sum of their durations' }),
-  acceptedFailures: Type.Integer({
-    description: 'a counter of the failed attempts of tracked jobs whose records were accepted',
-  }),
 }
 export type TimeSums = Readonly<Record<keyof typeof timeSums, number>>
 

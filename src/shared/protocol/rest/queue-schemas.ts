@@ -194,7 +194,7 @@ const limitsAndTotals = {
     ),
   ),
   heldUntil: Type.Optional(Nullable(count('epoch milliseconds at which a hold ends'))),
-  finished: Type.Optional(count('jobs that were accepted, since the last purge')),
+  finished: Type.Optional(count('jobs that have succeeded, since the last purge')),
   failed: Type.Optional(count('attempts that have failed, since the last purge')),
   oldestRunningMs: Type.Optional(count('how long the oldest attempt has been running; 0: there is none')),
   oldestBlockedMs: Type.Optional(count('the age of the oldest job that waits for its key; 0: there is none')),

@@ -414,8 +414,7 @@ export class TrackedJobs {
 
   #written(transaction: Transaction): void {
     const { store } = this
-    const { followUps, events, trims, acceptedFailures } = transaction
-    if (acceptedFailures > 0) this.#parts.times.of(store.queue).acceptedFailures += acceptedFailures
+    const { followUps, events, trims } = transaction
     for (const one of trims) this.#trims.set(`${one.list} ${one.count} ${one.ms}`, one)
     const hasFollowUps = followUps.length > 0 && !this.#ofRequests.has(transaction)
     if (hasFollowUps || events.length > 0)

@@ -59,8 +59,6 @@ export async function carryOut(transaction: Transaction, before: Status, command
   for (const event of step.events) transaction.emit(event)
   tellQueue(transaction, step)
   if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
-  if (command.type === 'end' && status.failures !== before.failures && status.ended?.type === 'accept')
-    transaction.acceptedFailures += 1
 
   if (!step.isKept) await forget(transaction, status)
   else if (isFinished(status)) {

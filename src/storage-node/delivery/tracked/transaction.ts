@@ -58,8 +58,6 @@ export class Transaction {
   /** What was found out about the markers of plain jobs before it began. */
   markerVerdicts: MarkerVerdicts = NO_VERDICTS
   readonly #takenIds: TakenId[] = []
-  /** Attempts that have failed, and whose records the queue is to accept. */
-  acceptedFailures = 0
   readonly #before: Counters
   readonly #records: NewRecord[] = []
   /** In the order of the changes. Null: it is removed. */
@@ -107,7 +105,7 @@ export class Transaction {
       this.trims,
     ]
     const lengths = lists.map(list => list.length)
-    const { counters, begins, acceptedFailures, isEmpty } = this
+    const { counters, begins, isEmpty } = this
     const bytes = this.#bytes
     return after(work(), () => {
       if (this.#bytes <= (isEmpty ? this.#bytesMax : Math.min(BYTES_USUAL, this.#bytesMax))) return true
@@ -116,7 +114,6 @@ export class Transaction {
       this.#bytes = bytes
       this.counters = counters
       this.begins = begins
-      this.acceptedFailures = acceptedFailures
       return false
     })
   }

@@ -144,6 +144,7 @@ function wireFormOf({
   type,
   delayMs = -1,
   reason = '',
+  countsAs,
 }: Acknowledgement) {
-  return { topicId, partition, offset, stateEpoch, lock, type, delayMs, reason }
+  return { topicId, partition, offset, stateEpoch, lock, type, delayMs, reason, countsAs }
 }

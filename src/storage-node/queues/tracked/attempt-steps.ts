@@ -114,10 +114,15 @@ function stepAfter(before: Queued | Active, claim: Claim, given: End, moment: Mo
 }
 
 /** Returns what the queue has to hear of the last attempt that has ended. */
-export function followUpOf({ ended, failures }: Status): FollowUp {
+export function followUpOf({ list, ended, failures }: Status): FollowUp {
   assert(ended !== undefined, 'an attempt has ended')
   const { partition, offset, stateEpoch, lock, type, delayMs = 0 } = ended
-  if (type === 'accept') return { partition, offset, stateEpoch, lock, type }
+  if (type === 'accept') {
+    if (list === 'completed') return { partition, offset, stateEpoch, lock, type }
+    const hasFailed = failures?.at(-1)?.at === ended.at
+    const countsAs = list === 'failed' ? 'last' : hasFailed ? 'failure' : 'none'
+    return { partition, offset, stateEpoch, lock, type, countsAs }
+  }
   const reason = type === 'giveBack' ? '' : (failures?.at(-1)?.reason.slice(0, REASON_LENGTH_MAX) ?? '')
   return { partition, offset, stateEpoch, lock, type, delayMs, reason }
 }

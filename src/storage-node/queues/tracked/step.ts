@@ -3,6 +3,7 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { FAILURE_LIMITS } from '../../../shared/base/failure-limits.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
+import type { AcceptedEnd } from '../acknowledgements.ts'
 import { type Position, tokenOf, type Verdict } from './attempt.ts'
 import {
   type Delayed,
@@ -32,7 +33,13 @@ export type LifeEvent = {
 /** What becomes of a record: it is removed, or the attempt that holds it ends. */
 export type FollowUp =
   | (Position & { readonly type: 'remove' })
-  | (Position & Verdict & { readonly stateEpoch: number; readonly lock: number; readonly reason?: string })
+  | (Position &
+      Verdict & {
+        readonly stateEpoch: number
+        readonly lock: number
+        readonly reason?: string
+        readonly countsAs?: AcceptedEnd
+      })
 
 /** All that a step may know beside its job. `sequence` and `run` are unused so far. */
 export type Moment = {

@@ -29,17 +29,13 @@ export const handleLedTopics = storageEndpoint(
         return { bytes, topics, next: topic }
     }
     context.figures.keep(id => image.topicById(id) !== undefined)
-    const jobTimes = Array.from(
-      context.jobs.timesByQueue(),
-      ([queue, { waits, runs, acceptedFailures }]) => ({
-        queue,
-        waits: waits.count,
-        waitMs: waits.sum,
-        runs: runs.count,
-        runMs: runs.sum,
-        acceptedFailures,
-      }),
-    )
+    const jobTimes = Array.from(context.jobs.timesByQueue(), ([queue, { waits, runs }]) => ({
+      queue,
+      waits: waits.count,
+      waitMs: waits.sum,
+      runs: runs.count,
+      runMs: runs.sum,
+    }))
     return { bytes, topics, ...(jobTimes.length > 0 && { jobTimes }) }
   },
 )

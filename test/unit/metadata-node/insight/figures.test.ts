@@ -4,7 +4,7 @@ import { diskUsedPercent } from '../../../../src/metadata-node/insight/figures/d
 import { GroupLags } from '../../../../src/metadata-node/insight/figures/group-lags.ts'
 import { sortedPage } from '../../../../src/metadata-node/insight/figures/listing.ts'
 import { type CommittedAt, NO_ROUND } from '../../../../src/metadata-node/insight/figures/round.ts'
-import { NO_TIMES, TimeTally } from '../../../../src/metadata-node/insight/figures/time-tally.ts'
+import { TimeTally } from '../../../../src/metadata-node/insight/figures/time-tally.ts'
 import { TopicTally } from '../../../../src/metadata-node/insight/figures/topic-tally.ts'
 import { Trends } from '../../../../src/metadata-node/insight/figures/trends.ts'
 import { spaceIn } from '../../../../src/shared/io/disk-space.ts'
@@ -201,7 +201,7 @@ test('the mean wait of a queue covers all brokers, and survives a silent one, a 
   const led = (waits: number, waitMs: number) => ({
     bytes: 0,
     topics: [],
-    jobTimes: [{ queue: 'mails', waits, waitMs, runs: waits, runMs: 7 * waits, acceptedFailures: 0 }],
+    jobTimes: [{ queue: 'mails', waits, waitMs, runs: waits, runMs: 7 * waits }],
   })
   const rounds = [
     [led(10, 9_000), led(10, 9_000)],
@@ -219,15 +219,4 @@ test('the mean wait of a queue covers all brokers, and survives a silent one, a 
   const { waitMs, runMs } = trends.ofQueue('mails')
   assert.deepEqual(rounded(waitMs), [null, 250, 40, null, 40, 10])
   assert.deepEqual(rounded(runMs), [null, 7, 7, null, 7, 7])
-})
-
-test('a failure of a tracked job is in the rate of failures, though the queue has accepted its record', () => {
-  const trends = new Trends()
-  for (const i of [0, 1]) {
-    const queues: any = [{ name: 'mails', lag: 0, isComplete: true, finished: 100 * i, failed: 20 * i }]
-    const jobTimes = new Map([['mails', { ...NO_TIMES, acceptedFailures: 40 * i }]])
-    trends.add({ ...NO_ROUND, time: 20_000 * i, queues, jobTimes })
-  }
-  const { finishedRate, failedRate } = trends.ofQueue('mails')
-  assert.deepEqual({ finishedRate, failedRate }, { finishedRate: [null, 3], failedRate: [null, 3] })
 })
