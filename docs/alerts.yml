@@ -310,29 +310,30 @@ groups:
         annotations:
           summary: The SQL mirror is behind or its database does not answer.
           runbook: Look at the database. The cluster does not need the mirror, and brings it up to date by itself.
+  # dmq_queue_info adds the name that its application gave a queue. A controller of release 0.6 lacks it, and raises no alert that has it.
   - name: dmq-queues
     rules:
       - alert: DmqQueueBehind
-        expr: max by (queue) (dmq_queue_oldest_available_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or dmq_queue_limited == 1)
+        expr: (max by (queue) (dmq_queue_oldest_available_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or dmq_queue_limited == 1)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: A job of the queue {{ $labels.queue }} is available, and older than 15 minutes.
-          runbook: dmq explain group {{ $labels.queue }} says whether workers are missing, or a limit is reached.
+          summary: A job of the queue {{ $labels.display_name }} is available, and older than 15 minutes.
+          runbook: dmq explain group '{{ $labels.display_name }}' says whether workers are missing, or a limit is reached.
       - alert: DmqQueueJobHangs
-        expr: max by (queue) (dmq_queue_oldest_running_seconds) > 900 and on (queue) (dmq_queue_at_max_running == 1 or dmq_queue_skipping_jobs > 0)
+        expr: (max by (queue) (dmq_queue_oldest_running_seconds) > 900 and on (queue) (dmq_queue_at_max_running == 1 or dmq_queue_skipping_jobs > 0)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: A job of the queue {{ $labels.queue }} has run for over 15 minutes, and others wait or are skipped.
-          runbook: dmq job list {{ $labels.queue }} --state running names its worker. If the job hangs, restart that, and give the handler a timeout.
+          summary: A job of the queue {{ $labels.display_name }} has run for over 15 minutes, and others wait or are skipped.
+          runbook: dmq job list '{{ $labels.display_name }}' --state running names its worker. If the job hangs, restart that, and give the handler a timeout.
       - alert: DmqQueueKeyBlocked
-        expr: max by (queue) (dmq_queue_oldest_blocked_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or dmq_queue_limited == 1)
+        expr: (max by (queue) (dmq_queue_oldest_blocked_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or dmq_queue_limited == 1)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: A job of the queue {{ $labels.queue }} waits for its key, and is older than 15 minutes.
-          runbook: dmq explain group {{ $labels.queue }} names the oldest unfinished job, and what it is doing.
+          summary: A job of the queue {{ $labels.display_name }} waits for its key, and is older than 15 minutes.
+          runbook: dmq explain group '{{ $labels.display_name }}' names the oldest unfinished job, and what it is doing.
       - alert: DmqQueueRunsSkipped
         expr: sum by (topic) (increase(dmq_schedule_skipped_runs_total[70m])) > 0
         for: 2h
@@ -341,26 +342,26 @@ groups:
           summary: The schedule {{ $labels.topic }} has been skipping runs of repeating jobs for two hours.
           runbook: dmq cron list, with the name of its queue, counts them. A run is skipped while the one before is unfinished.
       - alert: DmqQueueJobsDead
-        expr: max by (queue) (dmq_queue_jobs{state="dead"}) > 0
+        expr: (max by (queue) (dmq_queue_jobs{state="dead"}) > 0) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: The queue {{ $labels.queue }} has {{ $value }} dead jobs.
-          runbook: dmq job list {{ $labels.queue }} --state dead shows why. Fix that, and run dmq queue redrive {{ $labels.queue }}.
+          summary: The queue {{ $labels.display_name }} has {{ $value }} dead jobs.
+          runbook: dmq job list '{{ $labels.display_name }}' --state dead shows why. Fix that, and run dmq queue redrive '{{ $labels.display_name }}'.
       - alert: DmqQueueLettersUnwritten
-        expr: max by (queue) (dmq_queue_jobs{state="dying"}) > 0
+        expr: (max by (queue) (dmq_queue_jobs{state="dying"}) > 0) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Dead jobs of the queue {{ $labels.queue }} wait for their letters.
-          runbook: dmq explain group {{ $labels.queue }} says why they cannot be written.
+          summary: Dead jobs of the queue {{ $labels.display_name }} wait for their letters.
+          runbook: dmq explain group '{{ $labels.display_name }}' says why they cannot be written.
       - alert: DmqQueueJobsLost
-        expr: max by (queue) (dmq_queue_lost_jobs) > min by (queue) (min_over_time(dmq_queue_lost_jobs[1h]))
+        expr: (max by (queue) (dmq_queue_lost_jobs) > min by (queue) (min_over_time(dmq_queue_lost_jobs[1h]))) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Records of the queue {{ $labels.queue }} were deleted before their jobs were finished.
-          runbook: dmq explain group {{ $labels.queue }}. Look at retention.bytes, cleanup.policy and dmq.retention.wait.for of its topic.
+          summary: Records of the queue {{ $labels.display_name }} were deleted before their jobs were finished.
+          runbook: dmq explain group '{{ $labels.display_name }}'. Look at retention.bytes, cleanup.policy and dmq.retention.wait.for of its topic.
       - alert: DmqScheduleLate
         expr: max by (topic) (dmq_schedule_late_seconds) > 60 or max by (topic) (dmq_schedule_refused_jobs) > 0
         for: 5m

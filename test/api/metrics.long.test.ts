@@ -161,7 +161,10 @@ test('every alert has a severity, a summary and a line of what to do', () => {
   const { groups } = parse(readFileSync(join(root, 'docs/alerts.yml'), 'utf8'))
   const rules = groups.flatMap((group: any) => group.rules)
   assert.equal(new Set(rules.map(({ alert }: any) => alert)).size, rules.length)
-  for (const { alert, labels, annotations, for: pending } of rules) {
+  for (const { alert, expr, labels, annotations, for: pending } of rules) {
+    const texts = `${annotations.summary} ${annotations.runbook}`
+    assert.doesNotMatch(texts, /\$labels\.queue/, `${alert} shows the escaped name of a queue`)
+    if (texts.includes('$labels.display_name')) assert.match(expr, /group_left \(display_name\)/, alert)
     assert.match(alert, /^Dmq[A-Z][A-Za-z]+$/)
     assert.match(labels.severity, /^(critical|warning)$/)
     assert.match(pending, /^\d+[smh]$/)
