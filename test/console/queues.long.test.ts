@@ -202,6 +202,21 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     assert.equal((await scene.describe('hooks')).dead, 3_998)
   })
 
+  test('a change of all jobs counts none in the schedule of a topic that other queues read too', async () => {
+    await scene.create({ name: 'orders' })
+    await scene.create({ name: 'billing', topic: 'orders' })
+    await scene.schedule('orders', 'later', HOUR_MS)
+    await scene.send('orders', ['fails'])
+    const [job] = await scene.take('billing', 1)
+    await scene.acknowledge('billing', { release: [{ receipt: job!.receipt, delayMs: HOUR_MS }] })
+    await using visit = await Visit.open(browser, cluster.url, 'queues/billing?state=delayed')
+    await visit.rows('Jobs', rows => rows.length === 2)
+    await visit.press('Run all now')
+    await visit.sees(/This takes 1 scheduled or retrying job\./)
+    await visit.press('Run now')
+    await visit.sees(/1 job made due/)
+  })
+
   test('a selection, all matches and a whole state are changed, and no other job', async () => {
     await scene.create({ name: 'sms' })
     for (const id of ['de-1', 'de-2', 'de-3', 'fr-1', 'fr-2', 'it-1'])

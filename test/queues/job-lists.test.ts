@@ -11,6 +11,8 @@ import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queu
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
+import { DeadLetters } from '../../src/storage-node/delivery/shares/dead-letters.ts'
+import { JobSource } from '../../src/storage-node/delivery/shares/job-source.ts'
 import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
 import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
@@ -332,6 +334,110 @@ describe('the list of all jobs', () => {
     await shared.scene.take('again', 1)
     const { findings } = await shared.scene.write('GET', '/explain/group/again')
     assert.match(findings.at(-1).what, /w runs it, as attempt 2, .* Its last failure: busy$/)
+  })
+
+  test('a job is counted and listed as dead once, while it has its dead letter and is still in the topic', async t => {
+    const { add, send, list } = await newQueue('dying')
+    await send(['plain'])
+    await add({ id: 'tracked' })
+    const { write } = DeadLetters.prototype
+    // The writer stands still between the write of the letters and the end of their jobs.
+    const writes = t.mock.method(DeadLetters.prototype, 'write', async () => {})
+    const jobs = await shared.scene.take('dying', 2)
+    await shared.scene.acknowledge('dying', { reject: jobs.map(({ receipt }) => ({ receipt })) })
+    const { this: writer, arguments: given } = writes.mock.calls.at(-1)!
+    const [share] = given as unknown as Parameters<typeof write>
+    t.mock.method(share.partition, 'archive', () => assert.fail('it stands still'))
+    await assert.rejects(write.call(writer as DeadLetters, share), /it stands still/)
+
+    const { dead, dying, phases } = await shared.scene.describe('dying')
+    assert.deepEqual([dead, dying, phases!.dead], [2, 2, 2])
+    const listed = (await list({ state: 'dead' })).map(({ id, state }) => `${id} ${state}`)
+    assert.deepEqual(listed.sort(), ['plain dead', 'tracked dead'])
+  })
+
+  test('a failed job whose dead letter is deleted is still counted, listed and redriven', async () => {
+    const { add, get, list, post, phases } = await newQueue('expired')
+    for (const id of ['old', 'new']) {
+      await add({ id })
+      await shared.scene.kill('expired', 1)
+      await shared.scene.advance(120_000)
+    }
+    const deleteLetters = (offset: number) =>
+      shared.scene.atStorage('DELETE', `/records/dlq.expired?before=${offset}`)
+    const seen = async () => [
+      (await phases()).dead,
+      (await get('reasons', {})).count,
+      idsOf(await list({ state: 'dead', limit: 1 })),
+    ]
+    await deleteLetters(1)
+    assert.deepEqual(await seen(), [2, 2, ['new', 'old']])
+    await add(failed('bare', 'no'))
+    await deleteLetters(2)
+    assert.deepEqual(await seen(), [3, 3, ['bare', 'new', 'old']])
+    assert.equal((await redriveAll(next => post('redrive', next ? { next } : {}))).reopened, 3)
+    assert.deepEqual(await seen(), [0, 0, []])
+  })
+
+  test('a change of its status that retries or removes a failed job drops its dead letter', async () => {
+    const { add, change, list, phases } = await newQueue('changed')
+    const ids = ['a', 'b', 'c', 'd', 'e']
+    for (const id of ids) {
+      await add({ id })
+      await shared.scene.kill('changed', 1)
+    }
+    const changes: Change[] = [
+      { move: { id: 'a' } },
+      { remove: { id: 'b' } },
+      { moveAll: { state: 'failed', limit: 1 } },
+      { removeAll: { state: 'failed', limit: 1 } },
+    ]
+    for (const [i, one] of changes.entries()) {
+      await change([one])
+      assert.deepEqual(idsOf(await list({ state: 'dead' })).sort(), ids.slice(i + 1))
+      assert.equal((await phases()).dead, ids.length - i - 1)
+    }
+  })
+
+  test('a list has all jobs and their records, however many reads its leader needs for them', async t => {
+    const { send } = await newQueue('reads')
+    const ids = Array.from({ length: 1_001 }, (_, i) => `j${i}`)
+    await send(...ids.map((id): [string] => [id]))
+    await shared.scene.take('reads', 600)
+    // As if each record had a large batch of its own. A read finds its piece by the same method.
+    const { known, read } = JobSource.prototype
+    let reads = 0
+    t.mock.method(JobSource.prototype, 'known', function (this: JobSource, offset: number) {
+      return reads === 0 ? undefined : known.call(this, offset)
+    })
+    t.mock.method(JobSource.prototype, 'read', function (this: JobSource, ...given: Parameters<typeof read>) {
+      reads += 1
+      return read.apply(this, given).finally(() => (reads -= 1))
+    })
+    const { jobs, hasMore } = await shared.scene.write('GET', '/queues/reads/jobs?limit=1000')
+    assert.deepEqual([idsOf(jobs), hasMore], [ids.slice(0, 1_000), true])
+  })
+
+  test('the failed attempts of tracked jobs are counted as failures, and not as successes', async () => {
+    const { add, change } = await newQueue('outcomes', { backoff: 'fixed', backoffMs: HOUR_MS })
+    await add({ id: 'succeeds' }, { id: 'fails' }, { id: 'dies' }, { id: 'postponed' })
+    const [succeeds, fails] = await shared.scene.take('outcomes', 4)
+    await shared.scene.acknowledge('outcomes', {
+      accept: [succeeds!.receipt],
+      release: [{ receipt: fails!.receipt }],
+    })
+    await change([
+      { end: { id: 'dies', outcome: 'failed', hasNoLetter: true } },
+      { end: { id: 'postponed', outcome: 'postponed', delayMs: HOUR_MS } },
+    ])
+    const view = await until('the queue has heard of all', async () => {
+      const view = await shared.scene.describe('outcomes')
+      return view.running === 0 && view
+    })
+    assert.deepEqual([view.finished, view.failed], [1, 2])
+    const { accepted, released, rejected, died } =
+      shared.scene.cluster.nodes.running[0]!.jobs.delivery.counters.get('outcomes')!
+    assert.deepEqual([accepted, released, rejected, died], [1, 1, 1, 1])
   })
 
   test('a cursor that is not from a list is refused', async () => {

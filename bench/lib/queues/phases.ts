@@ -33,9 +33,10 @@ export async function queueIn(
   const options = phase === 'scheduled' ? { delayMs: MONTH_MS } : {}
   await inBulks(count, values => queue.sendMany(values.map(value => ({ value, ...options }))))
   const isFilled = async (): Promise<boolean> => {
-    const { phases, partitions } = (await request('GET', url)).body
-    // A job on its way to the dead-letter queue may be counted twice.
-    return phases?.[phase] === count && partitions.every(({ dying }: { dying: number }) => dying === 0)
+    const { phases, dying } = (await request('GET', url)).body
+    if (phases?.[phase] > count) throw new Error(`${phases[phase]} of ${count} jobs are counted as ${phase}`)
+    // The node must be at rest when it is measured.
+    return phases?.[phase] === count && dying === 0
   }
   await until(`${count} ${phase} jobs`, isFilled, FILL_MS)
   await worker?.stop()

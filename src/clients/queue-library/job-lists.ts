@@ -29,12 +29,17 @@ export class JobLists<Value> {
     return Object.assign(first, { [Symbol.asyncIterator]: () => this.#all(first, filter) })
   }
 
-  /** A job is left out until its dead letter is written. */
+  /** A job is left out until its dead letter is written. Unlike a list, it throws if the caller may not read the dead jobs. */
   async *dead(given: DeadFilter): AsyncGenerator<JobInfo<Value>> {
-    for await (const job of this.list({ ...given, state: 'dead' })) if (job.state === 'dead') yield job
+    const filter = { ...given, state: 'dead', needsContent: true } as const
+    for await (const job of this.#all(this.#page({ ...filter, limit: LISTED }), filter))
+      if (job.state === 'dead') yield job
   }
 
-  async *#all(first: Promise<JobPage<Value>>, filter: JobFilter): AsyncGenerator<JobInfo<Value>> {
+  async *#all(
+    first: Promise<JobPage<Value>>,
+    filter: JobFilter & Pick<PageFilter, 'needsContent'>,
+  ): AsyncGenerator<JobInfo<Value>> {
     let page = await first
     yield* page
     while (page.next !== null && filter.limit === undefined) {

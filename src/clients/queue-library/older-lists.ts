@@ -17,7 +17,7 @@ const IN_LETTERS = 'letters:'
 const TOPIC_STATES = ['available', 'running', 'waiting', 'blocked', 'dying'] as const
 
 export type ListedQueue = { readonly shared: Shared; readonly name: string; readonly schedule: string }
-export type PageFilter = JobFilter & { readonly limit: number }
+export type PageFilter = JobFilter & { readonly limit: number; readonly needsContent?: true }
 export type FoundPage = {
   readonly jobs: readonly FoundJob[]
   readonly next: string | null

@@ -1,5 +1,6 @@
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
 import { NAME_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
+import { idBeside } from '../queues/tracked/status.ts'
 
 type Position = { readonly partition: number; readonly offset: number }
 type Headers = readonly { readonly name: string; readonly value: unknown }[]
@@ -13,4 +14,9 @@ export function jobIdOf(headers: Headers, { partition, offset }: Position): stri
 export function jobNameOf(headers: Headers): string | null {
   const value = headers.findLast(({ name }) => name === NAME_HEADER)?.value
   return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : null
+}
+
+/** True if a status with `id` can be that of the record with `recordId` at this position. */
+export function isStatusIdOf(id: string, recordId: string, position: Position): boolean {
+  return id === recordId || id === idBeside(recordId, position)
 }

@@ -44,6 +44,8 @@ export async function mergedList(
   const jobs: Found[] = []
   // A job on its way into the topic is in two sources.
   const trackedIds = new Set<string>()
+  // So is one whose dead letter has just been written. The letter takes its place.
+  const dyingAt = new Map<string, number>()
   let isComplete = true
 
   while (cursor.phase < phases.length) {
@@ -59,9 +61,13 @@ export async function mergedList(
     for (const { found, isFiltered } of inOrder(phase, pages, cursor.after)) {
       const id = found.job.status?.id
       if (filter !== null && !isFiltered && !filter(searchedOf(found.job))) continue
-      if (id !== undefined && trackedIds.has(id)) continue
+      const shown = filter === null ? found : shortened(found)
+      const twin = found.letters.length > 0 ? dyingAt.get(recordNameOf(found)) : undefined
+      if (twin !== undefined) jobs[twin] = shown
+      if (twin !== undefined || (id !== undefined && trackedIds.has(id))) continue
       if (id !== undefined) trackedIds.add(id)
-      if (jobs.push(filter === null ? found : shortened(found)) === limit) break
+      if (found.job.state === 'dying') dyingAt.set(recordNameOf(found), jobs.length)
+      if (jobs.push(shown) === limit) break
     }
     if (cursor.after.every(own => own === false))
       Object.assign(cursor, { phase: cursor.phase + 1, after: atStart() })
@@ -69,6 +75,10 @@ export async function mergedList(
   }
   const next = cursor.phase < phases.length ? Buffer.from(JSON.stringify(cursor)).toString('base64url') : null
   return { jobs, next, isComplete }
+}
+
+function recordNameOf({ job, source, letters }: Found): string {
+  return `${job.partition}:${job.offset} ${letters[0]?.letter.topic ?? source.name}`
 }
 
 /** Yields the jobs of these pages, and moves `after` behind each. It ends where a page does whose source has more, since that may come first. */

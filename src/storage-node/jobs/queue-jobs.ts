@@ -7,6 +7,7 @@ import type { Topic } from '../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../shared/metadata/topic-config.ts'
 import type { RequestIn } from '../../shared/protocol/peers/message.ts'
 import type * as messages from '../../shared/protocol/peers/messages.ts'
+import type { LeftLetter } from '../../shared/protocol/peers/tracked-messages.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import { phaseOf } from '../../shared/protocol/rest/job-phases.ts'
 import type {
@@ -15,6 +16,7 @@ import type {
   FoundJob,
   WhichJob,
 } from '../../shared/protocol/rest/one-job-schemas.ts'
+import { ownPhasesOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type {
   CoordinatedPurgeBody,
   CoordinatedRedriveBody,
@@ -94,12 +96,12 @@ export class QueueJobs {
     this.dead = new DeadSet(access, topics, this.#statuses)
   }
 
-  /** It counts in the order in which jobs move, so one that moves meanwhile is counted twice, and not never. */
+  /** It counts in the order in which jobs move, so one that moves meanwhile may be counted in two states, and never in none. */
   async count(): Promise<QueueView> {
     const { queue } = this.topics
     const schedule = await this.#statuses.count()
-    const topic = await this.#topic.count()
-    const letters = await this.#letters.count()
+    const { dyingJobs, ...topic } = await this.#topic.count()
+    const letters = await this.#letters.count(dyingJobs)
     return queueViewOf(queue, shareRulesOf(this.#access.node.image.cluster, queue), {
       schedule,
       topic,
@@ -208,9 +210,7 @@ export class QueueJobs {
     { after, ...request }: Omit<ListRequest, 'limit'>,
   ): Promise<ChangedJobs> {
     const { broker } = this.#access
-    // The schedule of a topic with another name is for all who read that topic.
-    const isScheduleOwn = this.topics.schedule?.name === scheduleNameOf(this.topics.queue)
-    const phases = request.phases.filter(phase => phase !== 'scheduled' || isScheduleOwn)
+    const phases = ownPhasesOf(this.topics.queue, this.topics.schedule?.name, request.phases)
     const [, time, cursor] = /^(\d+)\.(.+)$/.exec(after ?? '') ?? [undefined, undefined, after]
     const began = Number(time ?? Math.ceil(broker.expiryClock.epoch()))
     const { jobs, next, isComplete } = await this.list({
@@ -231,6 +231,11 @@ export class QueueJobs {
       else if ((await found.owner.act(found, action)) === 'changed') done.changed += 1
     })
     return done
+  }
+
+  /** For a change of statuses that has not gone through {@link act}. */
+  dropLeftLetters(all: readonly LeftLetter[]): Promise<void> {
+    return this.#statuses.dropLeftLetters(all)
   }
 
   purge(body: CoordinatedPurgeBody): Promise<void> {

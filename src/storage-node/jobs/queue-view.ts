@@ -3,13 +3,14 @@ import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import { phaseCountsOf, totalsOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueView } from '../../shared/protocol/rest/queue-schemas.ts'
 import type { ScheduleFacts } from '../delivery/operators/schedule-side.ts'
+import type { LetterFacts } from './sources/letter-source.ts'
 import type { TopicFacts } from './sources/topic-source.ts'
 
 export type Counted = {
-  readonly topic: TopicFacts
+  readonly topic: Omit<TopicFacts, 'dyingJobs'>
   readonly schedule: ScheduleFacts
   /** Null: they are not known now. */
-  readonly letters: number | null
+  readonly letters: LetterFacts | null
 }
 
 /** Joins the counts of the sources. */
@@ -30,7 +31,8 @@ export function queueViewOf(
     isPaused: rules.isPaused,
     letterTopic: rules.letterTopic,
     ...schedule,
-    dead: isDeadKnown ? letters + (schedule.ofStatuses?.dead ?? 0) : null,
+    dead: isDeadKnown ? letters.count + (schedule.ofStatuses?.dead ?? 0) : null,
+    lettersOfDying: letters?.ofDying ?? 0,
     settings: {
       attempts: rules.deliveriesMax,
       lockMs: rules.lockMs,

@@ -1,8 +1,7 @@
 // Retries or removes all jobs that match. Dead jobs take a redrive, and the others a route of their own.
 
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { phaseCountsOf } from '../../../shared/protocol/rest/queue-counts.ts'
+import { ownPhasesOf, phaseCountsOf } from '../../../shared/protocol/rest/queue-counts.ts'
 import { type DeadFilter, LISTED_MAX, type Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
@@ -49,9 +48,7 @@ export async function countMatches(session: Session, matches: Matches): Promise<
   const queue = await session.client.call(routes.describeQueue, { params: { groupId } })
   const allNextRuns: Partial<Record<Phase, number>> = queue.ofStatuses?.nextRuns ?? {}
   const done: Changed = { changed: 0, spared: 0 }
-  for (const phase of phases) {
-    // The schedule of a topic with another name is for all who read that topic, and stays.
-    if (phase === 'scheduled' && queue.schedule?.topic !== scheduleNameOf(groupId)) continue
+  for (const phase of ownPhasesOf(queue.name, queue.schedule?.topic, phases)) {
     const known = filter === undefined ? phaseCountsOf(queue)[phase] : null
     const { count, nextRuns } =
       known === null

@@ -104,10 +104,11 @@ export function queueText(queue: QueueView): string {
 }
 
 function phaseRows(queue: QueueView): [string, string][] {
-  const { schedule, letterTopic, dying, isBullmq } = queue
+  const { schedule, letterTopic, isBullmq } = queue
+  const dying = queue.dying - (queue.lettersOfDying ?? 0)
   const counts = phaseCountsOf(queue)
   const next = schedule?.nextDueAt == null ? '' : `, the next at ${timeText(schedule.nextDueAt)}`
-  const unwritten = dying === 0 ? '' : `, ${dying} of them not written there yet`
+  const unwritten = dying <= 0 ? '' : `, ${dying} of them not written there yet`
   const remarks: Partial<Record<Phase, string>> = {
     scheduled: schedule === null ? '' : ` in ${schedule.topic}${next}`,
     // BullMQ's failed jobs have no dead letters.

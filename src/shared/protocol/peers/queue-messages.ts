@@ -23,10 +23,25 @@ function idempotent<Request extends TSchema, Response extends TSchema>(
 const subject = { group: Text, topic: Type.Optional(Text) }
 const Subject = Type.Object(subject)
 
+/** Each range ends before its second offset. */
+const Ranges = Type.Array(Type.Tuple([Offset, Offset]))
+
+/** The jobs of a partition that wait for their dead letters. `since`: when the first of them has died. */
+const DyingJobs = Type.Object({
+  topic: Text,
+  partition: Type.Integer(),
+  ranges: Ranges,
+  since: Type.Number(),
+})
+export type DyingJobs = Static<typeof DyingJobs>
+
 export const describeQueue = idempotent(
   'queue-describe',
   Subject,
-  Type.Pick(QueueView, ['coordinator', 'isCoordinatorFull', 'workers', 'partitions']),
+  Type.Object({
+    ...Type.Pick(QueueView, ['coordinator', 'isCoordinatorFull', 'workers', 'partitions']).properties,
+    dyingJobs: Type.Optional(Type.Array(DyingJobs)),
+  }),
 )
 
 export const listQueueTopics = idempotent('queue-topics', Subject, Type.Array(Text))
@@ -45,7 +60,7 @@ export const listJobs = idempotent(
   JobList,
 )
 
-/** For each partition of a topic: all from `next` on is unfinished but for `removed`, and before it only `ranges` are. Each range ends before its second offset. */
+/** For each partition of a topic: all from `next` on is unfinished but for `removed`, and before it only `ranges` are. */
 export const listUnfinished = idempotent(
   'queue-unfinished',
   Subject,
@@ -53,7 +68,7 @@ export const listUnfinished = idempotent(
     Type.Object({
       next: Offset,
       removed: Type.Array(Offset),
-      ranges: Type.Array(Type.Tuple([Offset, Offset])),
+      ranges: Ranges,
     }),
   ),
 )
@@ -102,7 +117,10 @@ export const inspectLogs = idempotent(
   Type.Array(Nullable(LogFacts)),
 )
 
-/** Asks for the records at `offsets`, and for the first `unmet` from `next` and `from` on that are not `removed`. */
+/**
+ * Asks for the records at `offsets`, and for the first `unmet` from `next` and `from` on that are not `removed`.
+ * With `mayPause`, a response may end with an offset that has no record: the leader has read enough for one request, and has come so far.
+ */
 export const peekRecords = idempotent(
   'queue-peek',
   Type.Array(
@@ -112,7 +130,8 @@ export const peekRecords = idempotent(
       from: Offset,
       unmet: Type.Integer(),
       removed: Type.Optional(Type.Array(Offset)),
+      mayPause: Type.Optional(Type.Boolean()),
     }),
   ),
-  Type.Array(Nullable(Type.Array(Type.Tuple([Offset, ShownRecord])))),
+  Type.Array(Nullable(Type.Array(Type.Tuple([Offset, Nullable(ShownRecord)])))),
 )

@@ -51,7 +51,15 @@ const FollowUp = Type.Object({
 })
 export type FollowUp = Static<typeof FollowUp>
 
-const Changed = Type.Object({ results: Type.Array(ChangeResult), followUps: Type.Array(FollowUp) })
+/** A failed job with a dead letter that has been retried or removed. It has the position of the job's record. */
+const LeftLetter = Type.Object({ id: Type.String(), ...position, failedAt: number })
+export type LeftLetter = Static<typeof LeftLetter>
+
+const Changed = Type.Object({
+  results: Type.Array(ChangeResult),
+  followUps: Type.Array(FollowUp),
+  leftLetters: Type.Optional(Type.Array(LeftLetter)),
+})
 export type Changed = Static<typeof Changed>
 
 export const changeTracked = toSchedule('tracked-change', { body: ChangesBody }, Changed)
@@ -109,6 +117,8 @@ export const listStatuses = toSchedule(
         phase: Type.Enum(['scheduled', 'retrying', 'available', 'completed', 'dead']),
         after: Nullable(Type.String()),
         limit: number,
+        /** The jobs that have failed before this time have lost their dead letters. */
+        lettersSince: Type.Optional(number),
       }),
     ]),
     valueBytes: number,
@@ -116,6 +126,8 @@ export const listStatuses = toSchedule(
   Type.Object({
     jobs: Type.Array(Type.Object({ status: JobStatus, record: ShownRecord, cursor: Type.String() })),
     next: Nullable(Type.String()),
+    /** How many jobs `lettersSince` adds to the dead ones. Only a first page has it. */
+    expiredLetters: Type.Optional(number),
   }),
 )
 

@@ -120,6 +120,12 @@ export const SearchJobsQuery = Type.Object(
     ...NameQuery.properties,
     state: Type.Optional(state),
     ...DeadFilter.properties,
+    needsContent: Type.Optional(
+      Type.Boolean({
+        description:
+          'true: a caller who may not read these jobs is refused, as with a filter. Left out: it gets them without their contents',
+      }),
+    ),
     after: Type.Optional(Cursor),
     limit: Type.Optional(
       Type.Integer({

@@ -53,7 +53,17 @@ export function totalsOf(
 }
 
 export function phaseCountsOf(queue: Omit<QueueRow, 'name'>): PhaseCounts {
-  const { available, running, waiting: retrying, blocked, dying, dead, schedule, tracked } = queue
+  const {
+    available,
+    running,
+    waiting: retrying,
+    blocked,
+    dying,
+    dead,
+    lettersOfDying = 0,
+    schedule,
+    tracked,
+  } = queue
   const scheduled = schedule === null ? 0 : schedule.count
   const completed = scheduled === null ? null : (tracked?.completed ?? 0)
   return {
@@ -63,7 +73,7 @@ export function phaseCountsOf(queue: Omit<QueueRow, 'name'>): PhaseCounts {
     retrying,
     blocked,
     completed,
-    dead: dead === null ? null : dead + dying,
+    dead: dead === null ? null : dead + dying - lettersOfDying,
   }
 }
 
@@ -73,19 +83,29 @@ export function purgedPhasesOf(state: PurgedState | undefined): readonly Phase[]
   return PHASES_OF[state === 'waiting' ? 'retrying' : (state ?? 'unfinished')]
 }
 
-/** Counts what a purge of these phases drops. The schedule of a topic with another name is for all who read that topic, and stays. */
+/** Returns those of these phases whose jobs a queue can change all at once. The schedule of a topic with another name is for all who read that topic. */
+export function ownPhasesOf(
+  queue: string,
+  scheduleTopic: string | undefined,
+  phases: readonly Phase[],
+): readonly Phase[] {
+  return scheduleTopic === scheduleNameOf(queue) ? phases : phases.filter(phase => phase !== 'scheduled')
+}
+
+/** Counts what a purge of these phases drops. */
 export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[]): Purged {
   const counts = phaseCountsOf(queue)
   const spared: Partial<Record<Phase, number>> = queue.ofStatuses?.nextRuns ?? {}
+  const own = ownPhasesOf(queue.name, queue.schedule?.topic, phases)
   const dropped = (phase: Phase): number =>
-    phases.includes(phase) ? Math.max(0, (counts[phase] ?? 0) - (spared[phase] ?? 0)) : 0
+    own.includes(phase) ? Math.max(0, (counts[phase] ?? 0) - (spared[phase] ?? 0)) : 0
   // A dead job whose dead letter is not written yet lies in the topic.
   const dying = phases === PHASES_OF.unfinished ? queue.dying : 0
   // A status may outlive its dead letter.
   const dead = Math.max(queue.dead ?? 0, (queue.tracked?.failed ?? 0) - queue.dying)
   return {
     jobs: dropped('available') + dropped('blocked') + dropped('retrying') + dropped('running') + dying,
-    scheduled: queue.schedule?.topic === scheduleNameOf(queue.name) ? dropped('scheduled') : 0,
+    scheduled: dropped('scheduled'),
     dead: phases.includes('dead') ? dead : 0,
     ...(phases.includes('completed') && { completed: dropped('completed') }),
   }

@@ -286,6 +286,9 @@ export const QueueRow = Type.Object({
   letterFault: QueuePartition.properties.letterFault,
   tracked: Type.Optional(described(TrackedSummary, 'its tracked jobs; left out if it never had one')),
   dead: Nullable(count('dead jobs that were not redriven yet, but for those in `dying`; null: not known')),
+  lettersOfDying: Type.Optional(
+    count('jobs that are in both `dying` and `dead`, since their dead letters have just been written'),
+  ),
   schedule: Nullable(
     Type.Object(
       {

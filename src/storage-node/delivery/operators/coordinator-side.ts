@@ -7,7 +7,7 @@ import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
+import type { DyingJobs, GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
 import type {
   JobList,
   JobState,
@@ -30,12 +30,13 @@ import { unknownQueue } from '../workers/receiver.ts'
 
 /** A leader that takes longer is left out. */
 const LEADER_TIMEOUT_MS = 3_000
-/** How long a list waits for records that are being loaded from the bucket. The node that has asked waits for 9 s. */
-const BUCKET_TIMEOUT_MS = 5_000
+/** How long a list reads records, or waits for those that are being loaded from the bucket. The node that has asked waits for 9 s. */
+const PEEK_TIMEOUT_MS = 5_000
 const BUCKET_RETRY_MS = 200
 const NO_JOBS = new ShareState({ progress: NO_PROGRESS, ranges: [] })
 
 type Subject = RequestIn<typeof messages.describeQueue>
+type Peek = RequestIn<typeof messages.peekRecords>[number]
 type JobsRequest = RequestIn<typeof messages.listJobs>
 
 type Share = GroupPosition & { readonly topic: string; readonly state: ShareState }
@@ -153,6 +154,7 @@ export class CoordinatorSide {
     const shares = this.#sharesOf(groups, subject)
     // Counted before the wait, so that they belong to the offsets from which the leaders count on.
     const censuses = shares.map(share => new Census(share.state, this.#moment(share)))
+    const dyingJobs = shares.filter((_, i) => censuses[i]!.counts.dying > 0).flatMap(dyingJobsOf)
     const starts = shares.map(({ state }) => state.start)
     const workers = workersIn(
       shares,
@@ -178,6 +180,7 @@ export class CoordinatorSide {
       isCoordinatorFull,
       workers: withIdle(workers, logs),
       partitions,
+      ...(dyingJobs.length > 0 && { dyingJobs }),
     }
   }
 
@@ -232,8 +235,9 @@ export class CoordinatorSide {
       from,
       unmet: (wanted ?? 'available') === 'available' ? max - jobs.size : 0,
       removed: [...state.progress.removed],
+      mayPause: true,
     }
-    for (const [offset, record] of await this.#peek(peek))
+    for (const [offset, record] of await this.#peek(topic, peek))
       jobs.set(offset, {
         ...(jobs.get(offset) ?? viewOf(offset, 'available')),
         sentAt: record.timestamp,
@@ -242,17 +246,39 @@ export class CoordinatorSide {
     return [...jobs.values()]
   }
 
-  /** Throws if the bucket hides jobs that the list should have. Those that the coordinator knows are shown without their records. */
-  async #peek(asked: RequestIn<typeof messages.peekRecords>[number]): Promise<[number, ShownRecord][]> {
+  /** Asks the leader again wherever it has paused. Throws if that cannot be done in time, since a short list passes for a whole one. */
+  async #peek(topic: string, first: Peek): Promise<[number, ShownRecord][]> {
     const { clock } = this.#broker
-    for (const end = clock.monotonic() + BUCKET_TIMEOUT_MS; ; await sleep(clock, BUCKET_RETRY_MS)) {
+    const end = clock.monotonic() + PEEK_TIMEOUT_MS
+    const found: [number, ShownRecord][] = []
+    for (let asked = first; ; ) {
+      const peeked = await this.#peekOnce(asked, end)
+      if (peeked === null && asked === first) return []
+      if (peeked === null)
+        throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${first.partition} has no leader now; try again`)
+      const records = peeked.filter((one): one is [number, ShownRecord] => one[1] !== null)
+      found.push(...records)
+      if (records.length === peeked.length) return found
+      asked = restOf(asked, records, peeked.at(-1)![0])
+      if (clock.monotonic() >= end)
+        throw new DmqError(
+          'SEARCH_INCOMPLETE',
+          `${topic}-${first.partition} was read only up to offset ${peeked.at(-1)![0]} in ${PEEK_TIMEOUT_MS} ms. List fewer jobs, or those from that offset on`,
+        )
+    }
+  }
+
+  /** Throws if the bucket hides jobs that the list should have. Null: those that the coordinator knows are shown without their records. */
+  async #peekOnce(asked: Peek, end: number): Promise<ResponseIn<typeof messages.peekRecords>[number]> {
+    const { clock } = this.#broker
+    for (; ; await sleep(clock, BUCKET_RETRY_MS)) {
       const [peeked] = await this.#askLeaders(messages.peekRecords, [asked])
       if (peeked != null) return peeked
       const trouble = await within(bucketTroubleOf(this.#broker, asked), LEADER_TIMEOUT_MS, clock, null)
       if (trouble?.isLoading && clock.monotonic() < end) continue
       if (trouble !== null && asked.unmet > 0) throw trouble.error
       // The records may have been loaded between the two requests.
-      return (trouble === null && (await this.#askLeaders(messages.peekRecords, [asked]))[0]) || []
+      return (trouble === null && (await this.#askLeaders(messages.peekRecords, [asked]))[0]) || null
     }
   }
 
@@ -286,6 +312,17 @@ export class CoordinatorSide {
   }
 }
 
+/** Returns what is left of a peek that has paused at an offset. Its `offsets` rise, and lie before all records that the group has not met. */
+function restOf(asked: Peek, records: readonly [number, ShownRecord][], pausedAt: number): Peek {
+  const named = new Set(asked.offsets)
+  return {
+    ...asked,
+    offsets: asked.offsets.filter(offset => offset >= pausedAt),
+    from: Math.max(asked.from, pausedAt),
+    unmet: asked.unmet - records.filter(([offset]) => !named.has(offset)).length,
+  }
+}
+
 export function rangesIn(offsets: Iterable<number>): [first: number, end: number][] {
   const ranges: [number, number][] = []
   for (const offset of Float64Array.from(offsets).sort()) {
@@ -294,6 +331,17 @@ export function rangesIn(offsets: Iterable<number>): [first: number, end: number
     else ranges.push([offset, offset + 1])
   }
   return ranges
+}
+
+function dyingJobsOf({ topic, partition, state }: Share): DyingJobs | [] {
+  const offsets: number[] = []
+  let since = Number.POSITIVE_INFINITY
+  for (const [offset, job] of state.jobs)
+    if (job.state === 'dead') {
+      offsets.push(offset)
+      since = Math.min(since, job.diedAt)
+    }
+  return offsets.length === 0 ? [] : { topic, partition, ranges: rangesIn(offsets), since }
 }
 
 function positionOf({ group, topicId, partition, next }: GroupPosition): GroupPosition {

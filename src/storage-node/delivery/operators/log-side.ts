@@ -1,6 +1,7 @@
 /** What the leaders of a queue's partitions add to the state at its coordinator: the records that the group has not met. */
 
 import { DmqError } from '../../../shared/base/errors.ts'
+import type { Clock } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -15,7 +16,9 @@ import { JobSource } from '../shares/job-source.ts'
 import { shownRecord } from '../shares/shown-record.ts'
 
 const READ_BYTES = 64 * 1024
+/** One peek reads so often and for so long. The coordinator waits 3 s for it. */
 const READS_MAX = 1_000
+const PEEK_MS = 1_000
 
 export function serveLogSide(delivery: Delivery): void {
   const { broker } = delivery
@@ -44,7 +47,9 @@ export function serveLogSide(delivery: Delivery): void {
   broker.peers.serve(messages.inspectLogs, items =>
     inEach(items, (item, log) => factsOf(delivery, item, log)),
   )
-  broker.peers.serve(messages.peekRecords, items => inEach(items, peek))
+  broker.peers.serve(messages.peekRecords, items =>
+    inEach(items, (item, log) => peek(item, log, broker.clock)),
+  )
 }
 
 type GroupLog = { readonly held: LocalPartition; readonly source: JobSource; readonly next: number }
@@ -75,16 +80,20 @@ async function factsOf(
   }
 }
 
+type Peeked = [offset: number, record: ShownRecord | null][]
+
 async function peek(
-  { offsets, from, unmet, removed = [] }: RequestIn<typeof messages.peekRecords>[number],
+  { offsets, from, unmet, removed = [], mayPause = false }: RequestIn<typeof messages.peekRecords>[number],
   { held, source, next }: GroupLog,
-): Promise<[offset: number, record: ShownRecord][]> {
-  const found: [number, ShownRecord][] = []
+  clock: Pick<Clock, 'monotonic'>,
+): Promise<Peeked> {
+  const found: Peeked = []
+  const end = clock.monotonic() + PEEK_MS
   let reads = 0
-  /** Resolves with the offset at which the next record may be. */
-  async function add(offset: number): Promise<number> {
+  /** Resolves with the offset at which the next record may be; null: this request reads no more. */
+  async function add(offset: number): Promise<number | null> {
     const known = source.known(offset)
-    if (known === undefined && reads++ >= READS_MAX) return source.end
+    if (known === undefined && (reads++ >= READS_MAX || (mayPause && clock.monotonic() >= end))) return null
     const piece = known ?? (await source.read(offset, 'scattered'))
     if (piece === null && offset < held.localStart)
       throw new DmqError('RECORDS_UNREADABLE', `offset ${offset} is in the bucket`)
@@ -95,10 +104,15 @@ async function peek(
     if (record !== null) found.push([offset, shownRecord(record)])
     return offset + 1
   }
+  // A coordinator of release 0.6 cannot go on.
+  const pausedAt = (offset: number): Peeked => (mayPause ? [...found, [offset, null]] : found)
 
-  for (const offset of offsets) await add(offset)
+  for (const offset of offsets) if ((await add(offset)) === null) return pausedAt(offset)
   const most = found.length + unmet
-  for (let offset = Math.max(next, from); offset < source.end && found.length < most; )
-    offset = removed.includes(offset) ? offset + 1 : await add(offset)
+  for (let offset = Math.max(next, from); offset < source.end && found.length < most; ) {
+    const following = removed.includes(offset) ? offset + 1 : await add(offset)
+    if (following === null) return pausedAt(offset)
+    offset = following
+  }
   return found
 }

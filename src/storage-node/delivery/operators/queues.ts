@@ -25,6 +25,9 @@ import { purgeTracked } from './purge-tracked.ts'
 import { clearSchedule } from './schedule-side.ts'
 import { serveSingleJobs } from './single-jobs.ts'
 
+/** `ends`: by partition, the offset before which it has counted. */
+export type LetterCount = { readonly count: number; readonly ends: readonly number[] }
+
 /** The queues of the cluster, for operators. Any storage node has them: it asks the coordinator, which asks the leaders. */
 export class Queues {
   /** A redrive takes over the letters that an earlier one holds, so their steps must not overlap. */
@@ -80,16 +83,18 @@ export class Queues {
     return this.#ask(messages.describeQueue, { group })
   }
 
-  /** Resolves with the number of dead letters that were not redriven yet; null: it is not known now. */
-  async countLetters(group: string, topic: string): Promise<number | null> {
+  /** Counts the dead letters that were not redriven yet. Null: that is not known now. */
+  async countLetters(group: string, topic: string): Promise<LetterCount | null> {
     const facts = await this.#ask(messages.describeQueue, { group: redriveGroupOf(group), topic }, 0).catch(
       error => {
         if (error instanceof DmqError) return null
         throw error
       },
     )
-    const totals = facts && totalsOf(facts.partitions)
-    return totals?.isComplete === true ? totals.lag : null
+    if (facts === null) return null
+    const totals = totalsOf(facts.partitions)
+    if (!totals.isComplete) return null
+    return { count: totals.lag, ends: facts.partitions.map(({ end }) => end!) }
   }
 
   topicsOf(group: string): Promise<string[]> {

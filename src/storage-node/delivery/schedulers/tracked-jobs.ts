@@ -149,16 +149,17 @@ export class TrackedJobs {
         changes.filter(({ add }) => add).length === 1
       const noRoom = isSuccessor ? () => null : this.#roomCheck()
       const results = await this.#applyAll(transaction, changes, (ifNotes ?? ifJobs) !== undefined, noRoom)
-      const followUps = [...transaction.followUps]
+      const { followUps, leftLetters } = transaction
+      const changed = { results, followUps: [...followUps], ...(leftLetters.length > 0 && { leftLetters }) }
       if (client !== undefined && !transaction.isEmpty) {
-        const stored: StoredRequest = { request: client.request, results, followUps }
+        const stored: StoredRequest = { request: client.request, ...changed }
         transaction.addRow(keyOf('client', client.id), stored, {
           list: 'notes',
           sortKey: transaction.now + CLIENT_MS,
           turn: client.request,
         })
       }
-      return { results, followUps }
+      return changed
     })
   }
 
@@ -462,8 +463,8 @@ export class TrackedJobs {
   }
 }
 
-function repeatOf({ request, results, followUps }: StoredRequest, asked: number): Changed {
-  if (request === asked) return { results, followUps }
+function repeatOf({ request, ...changed }: StoredRequest, asked: number): Changed {
+  if (request === asked) return changed
   return {
     results: [refusal('INVALID_REQUEST', `the client has sent request ${request} since; this is ${asked}`)],
     followUps: [],

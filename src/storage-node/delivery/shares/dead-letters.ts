@@ -15,7 +15,7 @@ import { failureText } from '../../queues/job.ts'
 import { recordOf } from './acquisition.ts'
 import type { SharePartitionLeader } from './share-partition-leader.ts'
 
-const LETTERS_AT_ONCE = 500
+export const LETTERS_AT_ONCE = 500
 const BATCH_BYTES = 900_000
 /** The lengths, the time and the offset of a record take at most this. */
 const RECORD_OVERHEAD = 32

@@ -31,6 +31,7 @@ import {
   dueAtOf,
   fieldsFault,
   isRefusal,
+  leaveLetter,
   logLineKey,
   type RoomCheck,
   refusal,
@@ -360,6 +361,7 @@ async function move(
   }
   if (before.list === 'active')
     return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
+  leaveLetter(transaction, before)
   const moved = await carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, given) })
   return { id, state: stateOf(moved) }
 }
@@ -371,6 +373,7 @@ export async function remove(
 ): Promise<ChangeResult> {
   if (status.list === 'active' && evenIfActive !== true)
     return wrongState(status, 'WRONG_JOB_STATE', 'and its worker holds it')
+  leaveLetter(transaction, status)
   await carryOut(transaction, status, { type: 'remove', isSilent: isSilent === true })
   return { id: status.id, state: stateOf(status) }
 }
@@ -383,6 +386,7 @@ function removeAll(transaction: Transaction, given: ChangeOf<'removeAll'>): Prom
       status.fields![given.unlessField] !== ''
     )
       return false
+    leaveLetter(transaction, status)
     await carryOut(transaction, status, SILENT_REMOVAL)
     return true
   })

@@ -64,6 +64,8 @@ type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
 
 export async function listStatuses(store: Store, { which, valueBytes }: Asked): Promise<Listed> {
   const listed: Listed = { jobs: [], next: null }
+  if ('phase' in which && which.lettersSince !== undefined && which.after === null)
+    listed.expiredLetters = countExpiredLetters(store.table, which.lettersSince)
   let bytes = 0
   let rows = 0
   for (const { row, cursor } of 'ids' in which ? rowsWith(store, which.ids) : rowsIn(store, which)) {
@@ -83,6 +85,17 @@ export async function listStatuses(store: Store, { which, valueBytes }: Asked): 
   return listed
 }
 
+/** Counts the jobs that had a dead letter, and have failed before a time. */
+function countExpiredLetters(table: StatusTable, lettersSince: number): number {
+  const count = table.countUpTo('failed', lettersSince - 1)
+  if (table.countMarked('failed', MARKS.noDeadLetter) === 0) return count
+  let letters = 0
+  for (let from = 0; from < count; from += ROWS_MAX)
+    for (const { turn } of table.slice('failed', from, Math.min(count, from + ROWS_MAX)))
+      letters += Number((marksIn(turn) & MARKS.noDeadLetter) === 0)
+  return letters
+}
+
 type Candidate = { readonly row: Row | undefined; readonly cursor: string }
 
 /** A cursor is the number of ids that were looked at. */
@@ -93,20 +106,24 @@ function* rowsWith(store: Store, ids: readonly string[]): Generator<Candidate> {
 /** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
 function* rowsIn(
   store: Store,
-  { phase, after, limit }: Exclude<Asked['which'], { ids: unknown }>,
+  { phase, after, limit, lettersSince }: Exclude<Asked['which'], { ids: unknown }>,
 ): Generator<Candidate> {
   const [first = 0, sortKey, turn] = after?.split(' ').map(Number) ?? []
   const isReversed = phase === 'completed' || phase === 'dead'
   // The dead-letter queue lists the others.
   const marks = phase === 'dead' && store.rules.letterTopic !== null ? MARKS.noDeadLetter : 0
-  if (marks > 0 && store.table.countMarked('failed', marks) === 0) return
+  const hasOnlyLetters = marks > 0 && store.table.countMarked('failed', marks) === 0
+  if (hasOnlyLetters && lettersSince === undefined) return
+  const start = hasOnlyLetters ? { sortKey: lettersSince! - 1, turn: Number.MAX_SAFE_INTEGER } : null
+  const isListed = (row: Row): boolean =>
+    (marksIn(row.turn) & marks) === marks || row.sortKey <= (lettersSince ?? 0) - 1
   for (const [i, list] of LISTS_OF[phase].entries()) {
-    let place: Place | null = i === first && turn !== undefined ? { sortKey: sortKey!, turn } : null
+    let place: Place | null = i === first && turn !== undefined ? { sortKey: sortKey!, turn } : start
     for (let hasMore = i >= first; hasMore; ) {
       const rows = store.table.following(list, place, limit, isReversed)
       for (const row of rows)
         yield {
-          row: (marksIn(row.turn) & marks) === marks ? row : undefined,
+          row: isListed(row) ? row : undefined,
           cursor: `${i} ${row.sortKey} ${row.turn}`,
         }
       place = rows.at(-1) ?? null

@@ -6,6 +6,7 @@ import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { advance, type Command } from '../../queues/tracked/life.ts'
+import { hasDeadLetter } from '../../queues/tracked/row-marks.ts'
 import { isFinished, type Status, stateOf } from '../../queues/tracked/status.ts'
 import type { Step } from '../../queues/tracked/step.ts'
 import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
@@ -73,6 +74,16 @@ export async function carryOut(transaction: Transaction, before: Status, command
 export function tellQueue(transaction: Transaction, { followUps, withdrawnRun }: Step): void {
   transaction.followUps.push(...followUps)
   if (withdrawnRun !== undefined) transaction.withdrawn.push(withdrawnRun)
+}
+
+/** Notes that the dead letter of a job is to go, if it has one, since a user retries or removes the job. */
+export function leaveLetter(transaction: Transaction, status: Status): void {
+  if (status.list !== 'failed' || !hasDeadLetter(status) || transaction.store.rules.letterTopic === null)
+    return
+  const left = { id: status.id, ...status.position!, failedAt: status.finishedAt }
+  transaction.leftLetters.push(left)
+  // The response is stored, for a repeat of its request.
+  transaction.reserve(Buffer.byteLength(JSON.stringify(left)) + 1)
 }
 
 /** Deletes all records of a job. */

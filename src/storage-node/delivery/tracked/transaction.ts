@@ -1,7 +1,7 @@
 import { after, type Soon } from '../../../shared/base/soon.ts'
 import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { FollowUp, LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { markedTurnOf } from '../../queues/tracked/row-marks.ts'
@@ -49,6 +49,7 @@ export class Transaction {
   counters: Counters
   /** What the queue has to hear once this is committed. */
   readonly followUps: FollowUp[] = []
+  readonly leftLetters: LeftLetter[] = []
   /** Runs that count no more, and may be on their way to the queue. */
   readonly withdrawn: string[] = []
   /** How many runs have begun, and which finished jobs are to go now. */
@@ -101,6 +102,7 @@ export class Transaction {
       this.#takenIds,
       this.events,
       this.followUps,
+      this.leftLetters,
       this.withdrawn,
       this.trims,
     ]

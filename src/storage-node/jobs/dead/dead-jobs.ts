@@ -55,6 +55,10 @@ export async function searchDead(
 
 export function isUnfinished({ next, removed, ranges }: Unfinished, offset: number): boolean {
   if (offset >= next) return removed[lowerBound(removed.length, i => removed[i]! < offset)] !== offset
+  return isInRanges(ranges, offset)
+}
+
+export function isInRanges(ranges: Unfinished['ranges'], offset: number): boolean {
   const range = ranges[lowerBound(ranges.length, i => ranges[i]![1] <= offset)]
   return range !== undefined && range[0] <= offset
 }

@@ -15,7 +15,12 @@ import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { DeadJob } from './dead-ids.ts'
 
 /** `failed`: with the ids of their statuses. `outdated`: their jobs have been retried since. The others have no status. */
-export type JudgedLetters<Job> = { readonly failed: Map<Job, string>; readonly outdated: Set<Job> }
+export type JudgedLetters<Job> = {
+  readonly failed: Map<Job, string>
+  readonly outdated: Set<Job>
+  /** The earliest time at which one of `failed` has failed. */
+  firstFailedAt?: number
+}
 
 export class LetterStatuses {
   readonly #records: JobAccess
@@ -45,9 +50,10 @@ export class LetterStatuses {
       if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
       for (const [i, status] of answer.jobs.entries()) {
         const { job, id } = open[i]!
-        if (status?.state === 'failed' && isAt(job.letter, status.position ?? undefined))
+        if (status?.state === 'failed' && isAt(job.letter, status.position ?? undefined)) {
           judged.failed.set(job, id)
-        else if (status != null && hasGoneOn(job, status)) judged.outdated.add(job)
+          judged.firstFailedAt = Math.min(judged.firstFailedAt ?? status.finishedAt!, status.finishedAt!)
+        } else if (status != null && hasGoneOn(job, status)) judged.outdated.add(job)
       }
       open = open.slice(answer.jobs.length)
     }

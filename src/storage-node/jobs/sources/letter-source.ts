@@ -1,6 +1,8 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import type { DyingJobs } from '../../../shared/protocol/peers/queue-messages.ts'
+import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
@@ -13,8 +15,9 @@ import { DeadIds } from '../dead/dead-ids.ts'
 import { deathsIn, SKEW_MS, searchDead } from '../dead/dead-jobs.ts'
 import type { Letter } from '../dead/letter.ts'
 import { letterIn, letterTestOf } from '../dead/letter.ts'
+import { countWrittenLetters } from '../dead/written-letters.ts'
 import { noRoom, unknownOutcome } from '../faults.ts'
-import { jobIdOf } from '../job-id.ts'
+import { isStatusIdOf, jobIdOf } from '../job-id.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type {
   Acted,
@@ -47,8 +50,11 @@ type LetterSearch = {
   readonly since?: number
 }
 
+/** `ofDying`: those among them whose jobs the topic has counted too. */
+export type LetterFacts = { readonly count: number; readonly ofDying: number }
+
 /** The dead jobs that have a dead letter. */
-export class LetterSource implements JobSource<number | null> {
+export class LetterSource implements JobSource<LetterFacts | null> {
   readonly #records: RecordAccess
   readonly #topics: QueueTopics
 
@@ -58,10 +64,18 @@ export class LetterSource implements JobSource<number | null> {
   }
 
   /** Null: it is not known now. */
-  async count(): Promise<number | null> {
+  async count(dyingJobs: readonly DyingJobs[] = []): Promise<LetterFacts | null> {
     const { queue } = this.#topics
     const { letterTopic } = shareRulesOf(this.#records.broker.clusterView.image.cluster, queue)
-    return letterTopic === null ? 0 : this.#records.jobs.queues.countLetters(queue, letterTopic)
+    if (letterTopic === null) return { count: 0, ofDying: 0 }
+    const counted = await this.#records.jobs.queues.countLetters(queue, letterTopic)
+    if (counted === null) return null
+    const { count, ends } = counted
+    if (count === 0 || dyingJobs.length === 0) return { count, ofDying: 0 }
+    return {
+      count,
+      ofDying: await countWrittenLetters(this.#records, { queue, letterTopic }, ends, dyingJobs),
+    }
   }
 
   async list(request: PageRequest): Promise<SourcePage> {
@@ -125,6 +139,18 @@ export class LetterSource implements JobSource<number | null> {
       newLookup(),
     ))
       await this.drop(found)
+  }
+
+  /** Drops the dead letters of tracked jobs that have been retried or removed. */
+  async dropLeft(all: readonly LeftLetter[]): Promise<void> {
+    const ids = new Map(all.map(({ id, partition, offset }) => [`${partition}:${offset}`, id]))
+    const isMeant: LetterSearch['isMeant'] = (letter, { headers }) => {
+      const id = ids.get(`${letter.partition}:${letter.offset}`)
+      return id !== undefined && isStatusIdOf(id, jobIdOf(headers, letter), letter)
+    }
+    const since = Math.min(...all.map(({ failedAt }) => failedAt)) - SKEW_MS
+    const found = await this.#search({ isMeant, max: ids.size, since }, newLookup())
+    if (found.length > 0) await this.drop({ letters: found.flatMap(({ letters }) => letters) })
   }
 
   /** Resolves with up to `max` jobs. No dead letter is older than its death, so the search ends at the oldest of theirs. */
@@ -212,7 +238,7 @@ export class LetterSource implements JobSource<number | null> {
     return { confirm: () => ids.confirm(letters) }
   }
 
-  async drop({ letters }: Found): Promise<void> {
+  async drop({ letters }: Pick<Found, 'letters'>): Promise<void> {
     const { queue, letters: source } = this.#topics
     const group = await this.#records.jobs.queues.openLetters(queue, source!.name)
     const positions = letters.map(({ partition, offset }) => ({ topicId: source!.id, partition, offset }))

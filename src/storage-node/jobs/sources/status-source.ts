@@ -4,6 +4,7 @@ import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
@@ -14,6 +15,7 @@ import { runHeaderIn } from '../../delivery/runs/run-record.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
+import { type ExpiredLetters, LetterExpiry } from '../dead/expired-letters.ts'
 import { statusesNotServed } from '../faults.ts'
 import type { JobAccess } from '../record-access.ts'
 import type { Acted, Found, JobSource, Lookup, PageRequest, QueueTopics, SourcePage } from '../source.ts'
@@ -21,7 +23,7 @@ import { NO_JOBS, newLookup, onlyTopicOf, VALUE_BYTES, valueBytesFor } from '../
 import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { LetterSource } from './letter-source.ts'
 import type { ScheduleSource } from './schedule-source.ts'
-import type { TopicSource } from './topic-source.ts'
+import type { TopicSource, TrackedRecord } from './topic-source.ts'
 
 type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
 
@@ -37,6 +39,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   readonly #access: JobAccess
   readonly #topics: QueueTopics
   readonly #others: Others
+  #expired: Promise<ExpiredLetters | null> | undefined
 
   constructor(access: JobAccess, topics: QueueTopics, others: Others) {
     this.#access = access
@@ -49,16 +52,27 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     return statusesOf(this.#access.node.image, this.#topics.queue)
   }
 
-  count(): Promise<ScheduleFacts> {
-    return this.#others.schedule.count()
+  async count(): Promise<ScheduleFacts> {
+    const facts = await this.#others.schedule.count()
+    const { tracked, ofStatuses } = facts
+    const schedule = this.#schedule
+    if (schedule === null || ofStatuses === undefined || tracked!.failed <= ofStatuses.dead) return facts
+    const expired = await this.#expiredLetters(schedule)
+    return { ...facts, ofStatuses: { ...ofStatuses, dead: ofStatuses.dead + (expired?.count ?? 0) } }
+  }
+
+  #expiredLetters(schedule: Topic): Promise<ExpiredLetters | null> {
+    this.#expired ??= new LetterExpiry(this.#access, this.#topics.queue, schedule).find()
+    return this.#expired
   }
 
   async list(request: PageRequest): Promise<SourcePage> {
     const { phase, after, limit } = request
     const schedule = this.#topics.schedule && this.#schedule
     if (schedule === null || phase === 'running' || phase === 'blocked') return NO_JOBS
+    const expired = phase === 'dead' ? await this.#expiredLetters(schedule) : null
     const listed = await this.#access.jobs.tracked.list(schedule, {
-      which: { phase, after, limit },
+      which: { phase, after, limit, ...(expired !== null && { lettersSince: expired.since }) },
       valueBytes: valueBytesFor(request),
     })
     if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
@@ -195,16 +209,25 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     return 'changed'
   }
 
-  /** A status is failed before the queue has heard of it. So the record is finished first, after which no dead letter can come. */
   async #lettersOf({ status, partition, offset }: FoundJob): Promise<Found | undefined> {
     if (partition === null || offset === null) return undefined
-    if (await this.#others.topic.isUnfinishedRecordOf(status!.id, partition, offset)) {
-      const topic = onlyTopicOf(this.#topics)
-      const position = { topicId: topic.id, partition, offset }
-      const [result] = await this.#access.jobs.leaders.change(this.#topics.queue, 'remove', [position])
-      if (result === UNKNOWN) throw statusesNotServed(topic, 'COMMIT_TIMEOUT')
-    }
+    await this.#finishRecords([{ id: status!.id, partition, offset }])
     return (await this.#others.letters.find({ partition, offset }, newLookup()))[0]
+  }
+
+  async dropLeftLetters(all: readonly LeftLetter[]): Promise<void> {
+    await this.#finishRecords(all)
+    await this.#others.letters.dropLeft(all)
+  }
+
+  /** A status is failed before the queue has heard of it. Once its record is finished, no dead letter can come any more. */
+  async #finishRecords(all: readonly TrackedRecord[]): Promise<void> {
+    const topic = onlyTopicOf(this.#topics)
+    const unfinished = await this.#others.topic.unfinishedAmong(all)
+    if (unfinished.length === 0) return
+    const positions = unfinished.map(({ partition, offset }) => ({ topicId: topic.id, partition, offset }))
+    const results = await this.#access.jobs.leaders.change(this.#topics.queue, 'remove', positions)
+    if (results.includes(UNKNOWN)) throw statusesNotServed(topic, 'COMMIT_TIMEOUT')
   }
 }
 

@@ -8,13 +8,12 @@ import type { JobList, JobState, JobView, ShownRecord } from '../../../shared/pr
 import { rangesIn } from '../../delivery/operators/coordinator-side.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
-import { idBeside } from '../../queues/tracked/status.ts'
 import type { Range } from '../../topics/records-from.ts'
 import { rangesFrom } from '../../topics/records-from.ts'
 import { TopicReader } from '../../topics/topic-reader.ts'
 import type { TopicRecord } from '../../topics/topic-record.ts'
 import { isUnfinished } from '../dead/dead-jobs.ts'
-import { jobIdOf } from '../job-id.ts'
+import { isStatusIdOf, jobIdOf } from '../job-id.ts'
 import { NewestRecords } from '../newest-records.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { Acted, Found, JobSource, Lookup, PageRequest, QueueTopics, SourcePage } from '../source.ts'
@@ -51,6 +50,9 @@ type WholeRecords = {
   readonly bytes: number
   readonly endsAt: number | null
 }
+
+/** The position that the status with this id names. */
+export type TrackedRecord = { readonly id: string; readonly partition: number; readonly offset: number }
 
 export type TopicFacts = ResponseIn<typeof messages.describeQueue>
 
@@ -213,21 +215,24 @@ export class TopicSource implements JobSource<TopicFacts> {
     return (await this.#unfinishedAt(partition, offset, undefined))?.job.state as JobState | undefined
   }
 
-  /**
-   * Resolves with whether the queue has yet to finish the record of a tracked job. A status outlives its record, so its position may be
-   * that of another job: the topic was created again, or an unclean election has cut it.
-   */
-  async isUnfinishedRecordOf(id: string, partition: number, offset: number): Promise<boolean> {
-    const state = (await this.#records.jobs.queues.unfinished(this.#topics.queue, this.#topic.name))[
-      partition
-    ]
-    if (state === undefined || !isUnfinished(state, offset)) return false
+  /** Resolves with those records of tracked jobs that the queue has yet to finish. */
+  async unfinishedAmong(all: readonly TrackedRecord[]): Promise<TrackedRecord[]> {
+    const states = await this.#records.jobs.queues.unfinished(this.#topics.queue, this.#topic.name)
+    const unfinished: TrackedRecord[] = []
+    for (const one of all) {
+      const state = states[one.partition]
+      if (state !== undefined && isUnfinished(state, one.offset) && (await this.#isOwnRecord(one)))
+        unfinished.push(one)
+    }
+    return unfinished
+  }
+
+  /** A status outlives its record, so its position may be that of another job: the topic was created again, or an unclean election has cut it. */
+  async #isOwnRecord({ id, partition, offset }: TrackedRecord): Promise<boolean> {
     // Its record may be in a bucket that does not answer, and that may be why its dead letter is late.
     if ((await this.stateAt(partition, offset)) === 'dying') return true
     const record = await this.#recordAt(partition, offset)
-    if (record === undefined) return false
-    const own = jobIdOf(record.headers, record)
-    return id === own || id === idBeside(own, record)
+    return record !== undefined && isStatusIdOf(id, jobIdOf(record.headers, record), record)
   }
 
   async #recordAt(partition: number, offset: number): Promise<TopicRecord | undefined> {

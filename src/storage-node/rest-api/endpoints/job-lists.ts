@@ -19,7 +19,7 @@ export const handleSearchJobs = storageEndpoint(
     const queue = await openToList(context, nameIn(params.groupId, query), caller)
     const phases = PHASES_OF[query.state ?? 'all']
     const filter = jobTestOf(query)
-    if (filter !== null) requireSearch(context, caller, queue.topics, phases)
+    if (filter !== null || query.needsContent === true) requireSearch(context, caller, queue.topics, phases)
     const { jobs, ...page } = await queue.list({
       phases,
       filter,

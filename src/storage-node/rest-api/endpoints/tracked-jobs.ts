@@ -1,11 +1,15 @@
 import { Ending } from '../../../shared/base/end-signal.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
+import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Change, ReadAnswer } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { statusesNotServed } from '../../jobs/faults.ts'
+import { QueueJobs } from '../../jobs/queue-jobs.ts'
+import type { JobAccess } from '../../jobs/record-access.ts'
 import { storageEndpoint } from '../context.ts'
 import { bareStatus, requireStatuses } from '../queues/tracked-queue.ts'
 import { nameLeader } from './leader-hint.ts'
@@ -36,9 +40,19 @@ export const handleChangeTrackedJobs = storageEndpoint(routes.changeTrackedJobs,
       audit.changed(caller, { action, resourceType: 'GROUP', resourceName: queue })
   const changed = await context.jobs.tracked.change(schedule, queue, body)
   if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+  if (changed.leftLetters !== undefined) await dropLeftLetters(context, queue, changed.leftLetters)
   nameLeader(context, call, schedule)
   return { results: changed.results }
 })
+
+async function dropLeftLetters(context: JobAccess, queue: string, all: readonly LeftLetter[]): Promise<void> {
+  try {
+    await (await QueueJobs.open(context, queue)).dropLeftLetters(all)
+  } catch (error) {
+    // The changes are committed, and not every caller can repeat them safely. So it gets their results, and the letters stay.
+    if (!(error instanceof DmqError)) throw error
+  }
+}
 
 export const handleReadTrackedJobs = storageEndpoint(
   routes.readTrackedJobsAtStorage,

@@ -68,8 +68,8 @@ export function requireSearch(
   { queue, topics, letters, schedule }: QueueTopics,
   phases: readonly Phase[],
 ): void {
-  // The statuses have dead jobs also for a caller who may not know of the dead-letter queue.
-  const ofDead = schedule === null ? letters : letterTopicOf(node.image, queue)
+  // The statuses have dead jobs also for a caller who may not know of the dead-letter queue. A search of only dead jobs would seem to find none.
+  const ofDead = schedule === null && phases.length > 1 ? letters : letterTopicOf(node.image, queue)
   const searched = new Set(
     phases.flatMap(phase => {
       if (phase === 'dead') return ofDead === null ? topics : [ofDead]

@@ -30,16 +30,17 @@ async function purge({ queue, phases: [state] }: Bulk, dryRun: boolean): Promise
   return jobs + scheduled + dead + completed
 }
 
-/** `inStates`: the count of all jobs in these states. */
+/** `phases`: those of the bulk whose jobs the queue can change. `inStates`: the count of all jobs in them. */
 export async function countAll(
   bulk: Bulk,
+  phases: readonly Phase[],
   inStates: number | null,
   signal: AbortSignal,
 ): Promise<number | null> {
   if (isPurge(bulk)) return purge(bulk, true)
   if (bulk.filter === undefined) return inStates
   let sum = 0
-  for (const phase of bulk.phases) {
+  for (const phase of phases) {
     let after: string | undefined
     do {
       const { found, next } = await countPage(bulk, phase, after, signal)

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { PHASES_OF, STATE_FILTERS } from '../../../../../shared/protocol/rest/job-phases.ts'
-import { phaseCountsOf } from '../../../../../shared/protocol/rest/queue-counts.ts'
+import { ownPhasesOf, phaseCountsOf } from '../../../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-schemas.ts'
 import { Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../../parts/dialog.tsx'
@@ -26,7 +26,9 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
   const counting = useWork()
   useEffect(() => {
     const left = new AbortController()
-    counting.start(() => countAll(bulk, sumOf(phaseCountsOf(queue), phases), left.signal).then(setFound))
+    const own = ownPhasesOf(queue.name, queue.schedule?.topic, phases)
+    const inStates = sumOf(phaseCountsOf(queue), own)
+    counting.start(() => countAll(bulk, own, inStates, left.signal).then(setFound))
     return () => left.abort()
   }, [])
   const name = queue.displayName ?? queue.name

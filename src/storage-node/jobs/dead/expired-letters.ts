@@ -1,0 +1,89 @@
+// A failed status may be kept for longer than its dead letter. Its job is still dead then, and is counted and listed by its status.
+
+import { DmqError } from '../../../shared/base/errors.ts'
+import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { JobView } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { LETTERS_AT_ONCE } from '../../delivery/shares/dead-letters.ts'
+import { rangesFrom } from '../../topics/records-from.ts'
+import type { JobAccess } from '../record-access.ts'
+import type { DeadJob } from './dead-ids.ts'
+import { letterIn } from './letter.ts'
+import { LetterStatuses } from './letter-statuses.ts'
+
+/** A status fails before its queue hears of that, which may take a new leader. */
+const FOLLOW_UP_MS = 60_000
+
+/** The jobs that have failed before `since` have lost their dead letters. */
+export type ExpiredLetters = { readonly since: number; readonly count: number }
+
+/** Dead letters are written in the order of the failures and deleted from the oldest on, so the first that are left tell which are gone. */
+export class LetterExpiry {
+  readonly #access: JobAccess
+  readonly #queue: string
+  readonly #schedule: Topic
+
+  constructor(access: JobAccess, queue: string, schedule: Topic) {
+    this.#access = access
+    this.#queue = queue
+    this.#schedule = schedule
+  }
+
+  /** Null: no status has outlived its dead letter, or that is not known now. */
+  async find(): Promise<ExpiredLetters | null> {
+    const { image } = this.#access.node
+    const letters = image.topic(shareRulesOf(image.cluster, this.#queue).letterTopic ?? '')
+    if (letters === undefined) return null
+    try {
+      return await this.#findIn(letters)
+    } catch (error) {
+      if (error instanceof DmqError) return null
+      throw error
+    }
+  }
+
+  async #findIn({ name, rows }: Topic): Promise<ExpiredLetters | null> {
+    const { client, broker, jobs } = this.#access
+    const ranges = await rangesFrom(client, name, [...rows.keys()], { kind: 'earliest' })
+    if (ranges.every(({ start }) => start === 0)) return null
+    // It looks in the order in which jobs move, so no letter is written unseen.
+    const now = broker.expiryClock.epoch()
+    const { dyingJobs = [] } = await jobs.queues.describeTopics(this.#queue)
+    const times = [Math.min(now, ...dyingJobs.map(({ since }) => since)) - FOLLOW_UP_MS]
+    for (const { partition } of ranges)
+      for (const { sentAt } of await this.#oldest(name, partition, 1)) times.push(sentAt ?? 0)
+    // Mostly the statuses go first, and the first letter is enough to show that.
+    if ((await this.#before(Math.min(...times))) === null) return null
+    for (const { partition } of ranges) times.push(await this.#firstFailureIn(name, partition))
+    return this.#before(Math.min(...times))
+  }
+
+  async #before(time: number): Promise<ExpiredLetters | null> {
+    const since = Math.floor(time)
+    const which = { phase: 'dead', after: null, limit: 1, lettersSince: since } as const
+    const listed = await this.#access.jobs.tracked.list(this.#schedule, { which, valueBytes: 0 })
+    const count = listed === UNKNOWN ? 0 : (listed.expiredLetters ?? 0)
+    return count === 0 ? null : { since, count }
+  }
+
+  async #oldest(topic: string, partition: number, limit: number): Promise<JobView[]> {
+    const asked = { group: redriveGroupOf(this.#queue), topic, topics: [topic], readable: [topic], partition }
+    return (await this.#access.jobs.queues.jobs({ ...asked, from: 0, limit })).jobs
+  }
+
+  /** A batch of dead letters is in the order of their records, so the first failure may be that of any in the first batch. */
+  async #firstFailureIn(topic: string, partition: number): Promise<number> {
+    const oldest = await this.#oldest(topic, partition, LETTERS_AT_ONCE)
+    const dead = oldest.flatMap(({ record }): DeadJob | [] => {
+      const headers = record?.headers.map(({ name, value }) => ({ name, value: bytesOf(value) })) ?? []
+      const letter = letterIn(this.#queue, headers)
+      return letter === null ? [] : { letter, headers }
+    })
+    const { firstFailedAt } = await new LetterStatuses(this.#access, this.#queue).judge(dead)
+    if (firstFailedAt !== undefined) return firstFailedAt
+    // None of these has a status, but a later letter may.
+    return (oldest[LETTERS_AT_ONCE - 1]?.sentAt ?? Number.POSITIVE_INFINITY) - FOLLOW_UP_MS
+  }
+}

@@ -1,0 +1,36 @@
+// A dead letter is written before its job is finished in the queue, so the job is in both for a moment.
+
+import { DmqError } from '../../../shared/base/errors.ts'
+import type { DyingJobs } from '../../../shared/protocol/peers/queue-messages.ts'
+import type { SearchBudget } from '../newest-records.ts'
+import type { RecordAccess } from '../record-access.ts'
+import { type DeadSearch, isInRanges, searchDead } from './dead-jobs.ts'
+import type { Letter } from './letter.ts'
+
+/** Counts are asked for every few seconds. The letters that are meant are the newest, so this is rarely used up. */
+const BUDGET: SearchBudget = { bytes: 32 * 1024 * 1024, ms: 2_000 }
+/** A new leader may write the letter of a death that another has timed. */
+const CLOCKS_MS = 250
+
+/** Counts the dead letters of these jobs. `ends`: by partition, the offset up to which all dead letters were counted. */
+export async function countWrittenLetters(
+  records: RecordAccess,
+  letters: Pick<DeadSearch, 'queue' | 'letterTopic'>,
+  ends: readonly number[],
+  dyingJobs: readonly DyingJobs[],
+): Promise<number> {
+  const rangesOf = new Map(dyingJobs.map(({ topic, partition, ranges }) => [`${partition} ${topic}`, ranges]))
+  const isWanted = ({ topic, partition, offset }: Letter): boolean =>
+    isInRanges(rangesOf.get(`${partition} ${topic}`) ?? [], offset)
+  const before = ends.map((end, partition) => `${partition}:${end}`).join()
+  const since = Math.min(...dyingJobs.map(jobs => jobs.since)) - CLOCKS_MS
+  let count = 0
+  try {
+    const search = await searchDead(records, { ...letters, isWanted, before }, BUDGET)
+    for await (const _ of search.read(() => since)) count += 1
+  } catch (error) {
+    // The other counts of a queue must not depend on a read of its dead letters.
+    if (!(error instanceof DmqError)) throw error
+  }
+  return count
+}
