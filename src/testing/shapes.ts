@@ -105,6 +105,7 @@ const SHAPES = {
     track: FLAG,
     historyMax: WHOLE,
     historyMs: WHOLE,
+    jobBytesMax: WHOLE,
     config: TEXTS,
   } satisfies Shape<QueueOptions>,
   record: {

@@ -94,6 +94,8 @@ export type QueueOptions = {
   readonly track?: boolean
   readonly historyMax?: number
   readonly historyMs?: number
+  /** The size of the largest job or result, up to 8 MiB. */
+  readonly jobBytesMax?: number
   /** Further configs of the share group. */
   readonly config?: Readonly<Record<string, string>>
 }

@@ -284,14 +284,16 @@ test('what is too large is refused, and nothing else is lost for it', async () =
   assert.equal((outcomes![0] as QueueError).code, 'MESSAGE_TOO_LARGE')
   const codes: string[] = []
   queue.work(async job => {
-    await job.log('x'.repeat(TRACKED_LIMITS.logLength))
-    for (const call of [job.log('more'), job.progress('x'.repeat(TRACKED_LIMITS.progressLength))])
+    for (const call of [
+      job.log('x'.repeat(TRACKED_LIMITS.logLength + 1)),
+      job.progress('x'.repeat(TRACKED_LIMITS.progressLength)),
+    ])
       codes.push((await failureOf(call)).code)
-    return 'x'.repeat(TRACKED_LIMITS.resultLength)
+    return 'x'.repeat(2 ** 20)
   }, QUIETLY)
   assert.match(
     (await failureOf(queue.result(outcomes![1] as string))).message,
-    /result cannot be stored.*limit is 131072/,
+    /result cannot be stored: the result has 1048578 bytes, and the queue \S+ takes 1044492. Raise its jobBytesMax/,
   )
   assert.deepEqual(codes, ['MESSAGE_TOO_LARGE', 'MESSAGE_TOO_LARGE'])
 })

@@ -3,7 +3,8 @@ import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, AcknowledgeBody } from '../../shared/protocol/rest/job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
-import { QueueError } from './errors.ts'
+import { unstoredResultReason } from '../../shared/protocol/rest/tracked-limits.ts'
+import { QueueError, textOf } from './errors.ts'
 import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
 import { isTooLarge, RequestSize } from './request-size.ts'
 import type { Verdict } from './verdicts.ts'
@@ -150,6 +151,10 @@ export class Acknowledger {
         else if (isTooLarge(error) && taken.length > 1) {
           this.#size.refused(taken.reduce((sum, one) => sum + lengthOf(one), 0))
           return this.putBack(taken)
+        } else if (isTooLarge(error) && taken[0]!.verdict.type === 'complete') {
+          const reason = unstoredResultReason(textOf(error))
+          report(new QueueError('MESSAGE_TOO_LARGE', reason))
+          return this.putBack([{ ...taken[0]!, verdict: { type: 'reject', reason } }])
         } else if (this.#dropHolds(taken, error)) return
         else {
           const { code, message } = queueErrorOf(error)

@@ -112,9 +112,14 @@ const SHAPES = {
   connect: CONNECT,
   dmqBackend: {
     ...CONNECT,
-    newQueues: { expected: '{ replicationFactor, historyMax, historyMs }', fits: isObject },
+    newQueues: { expected: '{ replicationFactor, historyMax, historyMs, jobBytesMax }', fits: isObject },
   },
-  newQueues: { replicationFactor: COUNT, historyMax: COUNT, historyMs: whole(0, Number.MAX_SAFE_INTEGER) },
+  newQueues: {
+    replicationFactor: COUNT,
+    historyMax: COUNT,
+    historyMs: whole(0, Number.MAX_SAFE_INTEGER),
+    jobBytesMax: whole(1, TRACKED_LIMITS.jobBytes),
+  },
   tls: { ca: PEM, cert: PEM, key: PEM } satisfies Shape<TlsOptions>,
   queue: QUEUE,
   createQueue: {
@@ -132,6 +137,7 @@ const SHAPES = {
     maxRunningPerKey: COUNT,
     historyMax: COUNT,
     historyMs: whole(0, Number.MAX_SAFE_INTEGER),
+    jobBytesMax: whole(1, TRACKED_LIMITS.jobBytes),
     ...QUEUE,
   } satisfies Shape<QueueSettings & QueueOptions<unknown>>,
   repeat: {

@@ -1,7 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
 import { WRITE_BYTES_MAX } from '../../shared/protocol/rest/record-writes.ts'
-import { NAME_HEADER, RUN_HEADER, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import {
+  NAME_HEADER,
+  RUN_HEADER,
+  TRACKED_BODY_BYTES_MAX,
+  TRACKED_LIMITS,
+} from '../../shared/protocol/rest/tracked-limits.ts'
 import { checked } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { jsonOf } from './job-value.ts'
@@ -61,7 +66,7 @@ export function listed(headers: Readonly<Record<string, string>>): { name: strin
 
 export function jobLine({ id, json: value, key, headers: named, due, unique, tracking }: CheckedJob): string {
   const headers = listed(named)
-  if (tracking !== null) return lineOf({ add: { id, key, value, headers, ...tracking, ...due } })
+  if (tracking !== null) return changeLine({ add: { id, key, value, headers, ...tracking, ...due } })
   if (unique !== undefined) return lineOf({ id, key, value, headers, unique, sendId: randomUUID(), ...due })
   if (due === null) {
     headers.push({ name: SCHEDULE_HEADERS.id, value: id })
@@ -82,9 +87,13 @@ function headerOf(due: Due): { name: string; value: string } {
     : { name: SCHEDULE_HEADERS.deliverAt, value: `${due.deliverAt}` }
 }
 
-export function lineOf(record: object): string {
+export function changeLine(change: object): string {
+  return lineOf(change, TRACKED_BODY_BYTES_MAX - 1_024)
+}
+
+function lineOf(record: object, bytesMax = WRITE_BYTES_MAX): string {
   const line = JSON.stringify(record)
-  if (3 * line.length <= WRITE_BYTES_MAX || Buffer.byteLength(line) <= WRITE_BYTES_MAX) return line
-  const message = `the job takes ${Buffer.byteLength(line)} bytes, and a request at most ${WRITE_BYTES_MAX}. Store large data elsewhere, and send its address`
+  if (3 * line.length <= bytesMax || Buffer.byteLength(line) <= bytesMax) return line
+  const message = `the job takes ${Buffer.byteLength(line)} bytes, and a request at most ${bytesMax}. Store large data elsewhere, and send its address`
   throw new QueueError('MESSAGE_TOO_LARGE', message)
 }

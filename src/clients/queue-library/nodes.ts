@@ -56,10 +56,13 @@ export class Nodes {
     brokerAt: url => this.#transport.brokerAt(url),
   })
   #hasAnswered = false
+  readonly #failsAtOnce: boolean
   /** The last time that a node lacked a leader, and was not left for it. `silent`: the others, until they respond to a ping. */
   #doubt: { readonly url: string; readonly at: number; readonly silent: ReadonlySet<string> } | null = null
 
-  constructor(options: ConnectOptions) {
+  /** `failsAtOnce`: a call does not wait for a cluster of which no node can be reached. */
+  constructor(options: ConnectOptions, failsAtOnce = false) {
+    this.#failsAtOnce = failsAtOnce
     this.timeoutMs = options.timeoutMs ?? TIMEOUT_MS
     this.answerMs = Math.round(Math.min(ANSWER_MS, Math.max(ANSWER_MS_MIN, this.timeoutMs / 3)))
     this.#login = loginOf(options, this.timeoutMs)
@@ -129,6 +132,7 @@ export class Nodes {
           // A search of a topic is refused while one of its partitions waits for a new leader.
           const mayPass = mayRetry(error) || (error as RequestFailed).code === 'LEADER_NOT_AVAILABLE'
           if (!mayPass || signal?.aborted || this.pauseMs(failures, error) >= leftMs()) throw error
+          if (this.givesUp(failures)) throw error
           await this.pauseAfter(failures, error, signal)
         }
       }
@@ -155,6 +159,12 @@ export class Nodes {
   silence(): RequestFailed {
     const message = `no answer from ${this.#urls[0]} within timeoutMs`
     return new RequestFailed('UNREACHABLE', message, undefined, { mayRetry: true, cause: new Error(message) })
+  }
+
+  givesUp(failures: number): boolean {
+    return (
+      this.#failsAtOnce && this.hasTriedAll(failures) && this.#urls.every(url => this.#unanswered.has(url))
+    )
   }
 
   hasTriedAll(failures: number): boolean {

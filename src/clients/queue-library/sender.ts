@@ -14,6 +14,7 @@ import { ChangeWriter } from './tracked/change-writer.ts'
 
 /** Sends are refused while this many characters wait, or an outage would use up the memory of the process. */
 const WAITING_LENGTH_MAX = 2 ** 27
+const YIELDING_MAX = { count: 20_000, length: 2 ** 24 }
 /** No attempt begins this close to a deadline. Cut short, it would turn "not stored" into "may be stored". */
 const LAST_ATTEMPT = { ms: 500, share: 1 / 4 }
 
@@ -27,7 +28,11 @@ type LineResult = WrittenLine | UniqueResult | ChangeResult
 type Outcome = WriteOutcome<LineResult>
 type Writer = TicketWriter | UniqueWriter | ChangeWriter
 
+/** `waits`: it outlasts any outage. `yields`: that too, but the oldest such sends fail with `OVERLOADED` when too many wait. */
+export type Patience = 'waits' | 'yields'
+
 type Send = {
+  readonly patience: Patience | undefined
   readonly line: string
   readonly since: number
   readonly signal: AbortSignal | undefined
@@ -60,6 +65,10 @@ export class Sender {
   )
   #waiting = new Set<Send>()
   #waitingLength = 0
+  /** Those that have been in no request yet, in their order. */
+  readonly #yielding = new Set<Send>()
+  #yieldingLength = 0
+  #toldAt = 0
   #write: Write | null = null
   /** Serves one write after the other until it is aborted: a new one for each is dear. */
   #hangUp = new AbortController()
@@ -70,6 +79,8 @@ export class Sender {
   #deadline: NodeJS.Timeout | undefined
   /** Null: nothing waits or is under way. */
   draining: Promise<void> | null = null
+  /** Hears why patient sends wait, once in each `timeoutMs`. */
+  onLongWait: ((error: QueueError) => void) | undefined
 
   /** `ifMissing`: the message for a topic that does not exist. */
   constructor(nodes: Nodes, topic: string, ifMissing: string, writer: Writer = new TicketWriter(topic)) {
@@ -86,10 +97,11 @@ export class Sender {
   }
 
   /** `hear` gets all that the node has said of the line. */
-  send(line: string, signal?: AbortSignal, hear?: Send['hear']): Promise<SendResult> {
+  send(line: string, signal?: AbortSignal, hear?: Send['hear'], patience?: Patience): Promise<SendResult> {
     return new Promise(settle => {
       const send = {
         line,
+        patience,
         signal,
         since: performance.now(),
         linesMax: Number.POSITIVE_INFINITY,
@@ -99,9 +111,23 @@ export class Sender {
       this.#waiting.add(send)
       this.#waitingLength += line.length
       this.draining ??= this.#drain()
-      if (this.#deadline === undefined) this.#watchDeadline()
+      if (this.#deadline === undefined && patience === undefined) this.#watchDeadline()
+      if (patience === 'yields') this.#makeRoomFor(send)
       if (signal !== undefined) this.#signals.add(signal, send)
     })
+  }
+
+  #makeRoomFor(send: Send): void {
+    this.#yielding.add(send)
+    this.#yieldingLength += send.line.length
+    for (const oldest of this.#yielding) {
+      if (this.#yielding.size <= YIELDING_MAX.count && this.#yieldingLength <= YIELDING_MAX.length) return
+      this.#end(oldest, new QueueError('OVERLOADED', `too much waits to be sent to ${this.#topic}`))
+    }
+  }
+
+  #stopYielding(send: Send): void {
+    if (send.patience === 'yields' && this.#yielding.delete(send)) this.#yieldingLength -= send.line.length
   }
 
   async #drain(): Promise<void> {
@@ -147,7 +173,10 @@ export class Sender {
       if (sends.length > 0 && (length > this.#size.max || sends.length >= countMax)) break
       sends.push(send)
     }
-    for (const send of sends) this.#waiting.delete(send)
+    for (const send of sends) {
+      this.#waiting.delete(send)
+      this.#stopYielding(send)
+    }
     return sends
   }
 
@@ -178,7 +207,9 @@ export class Sender {
       backOff: async failure => {
         if (signal.aborted) return false
         this.#failure = failure
-        await nodes.pauseAfter(++failures, failure, signal)
+        if (nodes.givesUp(++failures)) this.#failOverdue(Number.POSITIVE_INFINITY)
+        this.#tellOfWait(began, failure)
+        await nodes.pauseAfter(failures, failure, signal)
         this.#failOverdue(Math.min(LAST_ATTEMPT.ms, nodes.timeoutMs * LAST_ATTEMPT.share))
         return !signal.aborted
       },
@@ -191,6 +222,13 @@ export class Sender {
     if (isTooLarge(outcome.failure)) this.#size.refused(body.length)
     else this.#size.took(body.length, (performance.now() - began) / nodes.answerMs)
     return outcome
+  }
+
+  #tellOfWait(began: number, failure: unknown): void {
+    const now = performance.now()
+    if (this.onLongWait === undefined || now - Math.max(began, this.#toldAt) < this.#nodes.timeoutMs) return
+    this.#toldAt = now
+    this.onLongWait(queueErrorOf(this.#nodes.withAllTried(failure, began)))
   }
 
   /** The sends that stay open have to go again. */
@@ -223,6 +261,7 @@ export class Sender {
     if (!this.#write?.open.delete(send)) this.#waiting.delete(send)
     if (send.signal !== undefined) this.#signals.delete(send.signal, send)
     this.#waitingLength -= send.line.length
+    this.#stopYielding(send)
     send.settle(result)
   }
 
@@ -241,7 +280,7 @@ export class Sender {
   }
 
   #watchDeadline(): void {
-    const [oldest] = this.#write?.open.size ? this.#write.open : this.#waiting
+    const oldest = firstWithDeadline(this.#write?.open ?? []) ?? firstWithDeadline(this.#waiting)
     const look = (): void => {
       this.#failOverdue(0)
       this.#watchDeadline()
@@ -253,6 +292,7 @@ export class Sender {
     const end = performance.now() + aheadMs
     for (const sends of [this.#write?.open ?? [], this.#waiting])
       for (const send of sends) {
+        if (send.patience !== undefined) continue
         if (this.#deadlineOf(send) > end) return
         const began = this.#deadlineOf(send) - this.#nodes.timeoutMs
         this.#giveUp(send, this.#nodes.withAllTried(this.#failure ?? this.#nodes.silence(), began))
@@ -266,6 +306,11 @@ export class Sender {
     error.message += mayBeStored ? `. ${what} may be stored, or not` : `. ${what} is not stored`
     return error
   }
+}
+
+function firstWithDeadline(sends: Iterable<Send>): Send | undefined {
+  for (const send of sends) if (send.patience === undefined) return send
+  return undefined
 }
 
 function noTicket(): QueueError {

@@ -1,2 +1,2 @@
-/** A tracked job keeps so many of its last failures, and so many characters of the reason of each. */
-export const FAILURE_LIMITS = { failures: 10, reasonLength: 4_096 } as const
+/** A tracked job keeps so many of its last failures, and so many characters of the reason of each. Its event has more of the last. */
+export const FAILURE_LIMITS = { failures: 10, reasonLength: 4_096, eventReasonLength: 8_192 } as const

@@ -3,7 +3,8 @@ import { readInPlace } from './in-place-reads.ts'
 import { PooledFrames } from './pooled-frames.ts'
 import { freeChunk } from './socket-chunk.ts'
 
-export const FRAME_BYTES_MAX = 32 * 1024 * 1024
+/** It holds the JSON of a job and a result of the largest size, behind a page of others. */
+export const FRAME_BYTES_MAX = 48 * 1024 * 1024
 /** Most bytes that are queued on one stream; beyond it, frames are dropped and the sender is told. */
 const QUEUED_BYTES_MAX = 16 * 1024 * 1024
 /** Pieces are joined before they are written if they are shorter than this on average. */

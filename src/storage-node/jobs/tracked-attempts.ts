@@ -13,6 +13,7 @@ import { RETRY_TIMEOUT_MS, UNKNOWN } from '../broker/peer-client.ts'
 import { runHeaderIn } from '../delivery/runs/run-record.ts'
 import { idHash } from '../delivery/schedule/id-hash.ts'
 import { keyOf } from '../delivery/schedule/tracked-keys.ts'
+import { resultBytesMaxOf } from '../delivery/tracked/job-size.ts'
 import { areStatusesCopied, statusesOf } from '../delivery/tracked/statuses-of.ts'
 import type { Acknowledgement, AcknowledgeResult } from '../delivery/workers/leaders.ts'
 import { trackedReceipt } from '../delivery/workers/receipt.ts'
@@ -54,6 +55,7 @@ export async function beginTracked(
   const results = await decide(context, taker, all)
   const jobs: ReceivedJob[] = []
   const passed: Acknowledgement[] = []
+  const resultBytesMax = resultBytesMaxOf(context.node, group)
   for (const [i, { job, received }] of all.entries()) {
     const result = results[i]!
     const headers = received.headers.filter(({ name }) => name !== RUN_HEADER)
@@ -69,6 +71,7 @@ export async function beginTracked(
         headers,
         deliveryCount: status.attempts + 1,
         attemptsMax,
+        ...(resultBytesMax !== undefined && { resultBytesMax }),
         status,
       })
     } else {

@@ -6,7 +6,7 @@ import { printable } from '../../../shared/base/printable.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { duration, typedName, wholeNumber } from '../arguments.ts'
+import { amount, duration, typedName, wholeNumber } from '../arguments.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
 import { clusterOptions, inSession } from '../session.ts'
@@ -37,6 +37,7 @@ export function queue(program: Command): void {
 type CreateFlags = Omit<CreateQueueBody, 'name'> & {
   readonly lock?: number
   readonly history?: number
+  readonly jobSize?: number
   readonly backoffFirst?: number
   readonly backoffMax?: number
 }
@@ -100,6 +101,9 @@ function create(group: Command): void {
       wholeNumber,
     )
     .option('--history <duration>', 'how long a finished tracked job is kept (default: 7d)', duration)
+    .option('--job-size <size>', 'the largest job or result, up to 8MiB (default: about 1MiB)', text =>
+      amount(text, 'bytes'),
+    )
   limitOptions(command)
     .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configText, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configText, {})
@@ -126,6 +130,7 @@ function create(group: Command): void {
           track: flags.track,
           historyMax: flags.historyMax,
           historyMs: flags.history,
+          jobBytesMax: flags.jobSize,
           config,
           topicConfig,
         }

@@ -1,6 +1,11 @@
 // What the handler of a tracked job tells: its progress, log lines, new data, and at last its result.
 
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
+import {
+  resultFault,
+  TRACKED_LIMITS,
+  unstoredResultReason,
+} from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { shown } from '../checks.ts'
 import { invalid, QueueError, textOf } from '../errors.ts'
@@ -71,14 +76,15 @@ function within(what: string, text: string, lengthMax: number): string {
   )
 }
 
-/** Throws `Reject` for a result that cannot be stored: another attempt would do the work again, and return the same. */
-export function verdictOf(returned: unknown): Verdict {
+/** Throws `Reject` for a result that cannot be stored. */
+export function verdictOf(returned: unknown, queue: string, { resultBytesMax }: ReceivedJob): Verdict {
   try {
     const json: string | undefined = JSON.stringify(returned)
-    return json === undefined
-      ? { type: 'accept' }
-      : { type: 'complete', result: within('result', json, TRACKED_LIMITS.resultLength) }
+    if (json === undefined) return { type: 'accept' }
+    const fault = resultFault(queue, json, resultBytesMax)
+    if (fault !== null) throw new QueueError('MESSAGE_TOO_LARGE', fault)
+    return { type: 'complete', result: json }
   } catch (cause) {
-    throw new Reject(`the handler has returned, but its result cannot be stored: ${textOf(cause)}`)
+    throw new Reject(unstoredResultReason(textOf(cause)))
   }
 }

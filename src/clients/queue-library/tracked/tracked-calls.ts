@@ -12,9 +12,9 @@ import type {
   ReadBody,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../errors.ts'
-import { lineOf } from '../job-lines.ts'
+import { changeLine } from '../job-lines.ts'
 import type { Nodes } from '../nodes.ts'
-import { Sender } from '../sender.ts'
+import { type Patience, Sender } from '../sender.ts'
 import { ChangeWriter } from './change-writer.ts'
 
 /** A short wait, because a node that has gone silent is noticed only after it. */
@@ -41,12 +41,18 @@ export class TrackedCalls {
   }
 
   /** Resolves with what the cluster has said, also if that is a refusal. Throws if it has said nothing. */
-  async tryChange(change: Change): Promise<ChangeResult> {
+  async tryChange(change: Change, patience?: Patience, signal?: AbortSignal): Promise<ChangeResult> {
     let heard: ChangeResult | undefined
-    this.sender.requireRoom()
-    const result = await this.sender.send(lineOf(change), undefined, one => {
-      heard = one as ChangeResult
-    })
+    // A patient change is one of a job that runs, and so their number has a bound.
+    if (patience === undefined) this.sender.requireRoom()
+    const result = await this.sender.send(
+      changeLine(change),
+      signal,
+      one => {
+        heard = one as ChangeResult
+      },
+      patience,
+    )
     if (heard === undefined) throw result
     return heard
   }
@@ -71,6 +77,18 @@ export class TrackedCalls {
     const { results } = (await this.#nodes.retry(ask => ask({ ...request, isIdempotent: true }))).body
     this.#clients.push(client)
     return results.length === 0 ? null : results
+  }
+
+  /** Null: the cluster is below `metadata.version` 20, and does not tell. */
+  async jobBytesMax(): Promise<number | null> {
+    const request = requestOf(routes.changeTrackedJobs, { params: this.#params, body: { changes: [] } })
+    const asking = this.#nodes.retry(ask => ask({ ...request, isIdempotent: true }))
+    return asking.then(
+      ({ body }) => body.jobBytesMax ?? null,
+      // A node of 0.6 takes no request without changes, and wants the permission for all of them first.
+      error =>
+        /^(INVALID_REQUEST|TOPIC_AUTHORIZATION_FAILED)$/.test(error.code) ? null : Promise.reject(error),
+    )
   }
 
   async read(body: ReadBody): Promise<ReadAnswer> {

@@ -33,6 +33,8 @@ const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 const JOB_BYTES = 'max.message.bytes'
 /** Room for the headers that a dead letter has beyond its job. */
 const LETTER_EXTRA_BYTES = 16 * 1024
+/** Room for the headers of a job beside its value, and in the schedule for its status with all its failures. */
+const BESIDE_JOB_BYTES = { topic: 16 * 1024, schedule: 512 * 1024 }
 
 type Config = Readonly<Record<string, string>>
 
@@ -83,7 +85,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   const wanted: TopicRequest[] = []
   const add = (topicName: string, numPartitions: number, config: Config): void =>
     void wanted.push({ topicName, numPartitions, replicationFactor, config })
-  const given = configOf(body.topicConfig ?? {}) as Config
+  const given = withJobSize(configOf(body.topicConfig ?? {}) as Config, body, known?.config)
   /** A job that the queue takes must also fit into its schedule and its dead letter. Neither limit is lowered: jobs may wait. */
   const roomIn = (topicName: string, extraBytes: number): Config => {
     const other = image.topic(topicName)
@@ -102,7 +104,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   const schedule = image.topic(scheduleTopic)
   add(scheduleTopic, 1, {
     ...(schedule === undefined && scheduleTopicConfig(topic)),
-    ...roomIn(scheduleTopic, 0),
+    ...roomIn(scheduleTopic, body.jobBytesMax === undefined ? 0 : BESIDE_JOB_BYTES.schedule),
   })
   if (schedule !== undefined && scheduleTargetOf(schedule) !== topic)
     throw new DmqError(
@@ -138,6 +140,17 @@ export function planLimits(
     checkLimits(image, { name, config: { ...before, ...changes } }, topics.join(' and '), partitions.length)
   if (isPinned === undefined || isPinned === (before[LIMITS_PINNED] === 'true')) return changes
   return { ...changes, [LIMITS_PINNED]: `${isPinned}` }
+}
+
+function withJobSize(given: Config, { jobBytesMax }: CreateQueueBody, stored: Config = {}): Config {
+  if (jobBytesMax === undefined) return given
+  if (JOB_BYTES in given)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `${JOB_BYTES} is given as jobBytesMax and as a config; give it once`,
+    )
+  const bytes = Math.max(jobBytesMax + BESIDE_JOB_BYTES.topic, configNumber(stored, JOB_BYTES))
+  return { ...given, [JOB_BYTES]: `${bytes}` }
 }
 
 function checkNames(name: string, topic: string): void {

@@ -169,6 +169,12 @@ export const ReceivedJob = Type.Object({
   attemptsMax: Type.Optional(
     Type.Integer({ description: 'if the attempt with this deliveryCount fails, the job is dead' }),
   ),
+  resultBytesMax: Type.Optional(
+    Type.Integer({
+      description:
+        'with a larger result the job fails. Only a tracked job has it, from metadata.version 20 on',
+    }),
+  ),
   status: Type.Optional(Type.Object(JobStatus.properties, { description: 'only a tracked job has one' })),
 })
 export type ReceivedJob = Static<typeof ReceivedJob>

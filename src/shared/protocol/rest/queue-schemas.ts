@@ -4,6 +4,7 @@ import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fiel
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
 import { recordContent } from './record-schemas.ts'
+import { TRACKED_LIMITS } from './tracked-limits.ts'
 import { TrackedSummary } from './tracked-schemas.ts'
 
 /** What operators ask about queues, and do with them. `job-schemas.ts` has the requests of workers. */
@@ -116,6 +117,14 @@ export const CreateQueueBody = Type.Object(
     ),
     historyMs: Type.Optional(
       Type.Integer({ minimum: 0, description: 'how long a finished tracked job is kept. Left out: 7 days' }),
+    ),
+    jobBytesMax: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: TRACKED_LIMITS.jobBytes,
+        description:
+          'the queue takes jobs and results of this size. It raises max.message.bytes of its topics, and never lowers that. Left out: about 1 MiB',
+      }),
     ),
     config: Type.Optional(described(Config, 'further configs of the share group, by name')),
     topicConfig: Type.Optional(described(Config, 'configs of the topic, by name')),

@@ -1,13 +1,13 @@
 // Whose business a change of tracked jobs is. That follows from what it does: its fields may make an `add` a removal.
 
+import { deduplicationIdIn } from './bullmq-deduplication.ts'
+
 export type Kind = 'send' | 'work' | 'operate' | 'tellOfPause' | 'manage'
 /** Nothing has passed a schema yet. So a value of an unexpected type never counts as a harmless one. */
 export type Given = Readonly<Record<string, unknown>>
 
 /** A send with the id of a job in one of these states takes its place, as it does for jobs that are not tracked. */
 const REPLACED_BY_SENDERS: readonly unknown[] = ['delayed', 'completed', 'failed']
-/** `unless` returns the text of its note, or sets it. Other notes hold job schedulers, rate limits and the data of jobs. */
-const DEDUPLICATION_NOTE = /^deduplication /
 /** A job scheduler of BullMQ ends if its next job is replaced, or if the id of a later one is taken. */
 const ID_OF_SCHEDULER = /^repeat:.*:\d{13,}$/s
 /** With these a job passes for that of a scheduler, which `drain` and `clean` leave, and no stall fails. */
@@ -45,7 +45,8 @@ function onlySends({ id = '', replaces = [], unless, past, fields }: Given): boo
     past === undefined &&
     Array.isArray(replaces) &&
     replaces.every(state => REPLACED_BY_SENDERS.includes(state)) &&
-    (unless === undefined || (typeof note === 'string' && DEDUPLICATION_NOTE.test(note))) &&
+    // `unless` returns the text of its note, or sets it. Other notes hold job schedulers, rate limits and the data of jobs.
+    (unless === undefined || (typeof note === 'string' && deduplicationIdIn(note) !== null)) &&
     !(typeof id === 'object' || ID_OF_SCHEDULER.test(`${id}`)) &&
     !FIELDS_OF_SCHEDULER.some(name => Object.hasOwn(fieldsOf(fields), name))
   )

@@ -12,14 +12,23 @@ export const TRACKED_LIMITS = {
   idLength: 500,
   priority: 2_097_152,
   attempts: 1_000_000,
-  resultLength: 128 * 1024,
+  /** The most that `jobBytesMax` of a queue may be. */
+  jobBytes: 8 * 1024 * 1024,
+  /** No queue takes a longer one. That leaves room for its JSON in a request. */
+  resultLength: 9 * 1024 * 1024,
+  /** Below `metadata.version` 20 a result lies in its status, and in its event too. */
+  inlineResultLength: 128 * 1024,
   progressLength: 16 * 1024,
   fieldsLength: 64 * 1024,
+  notesAtOnce: 100,
   noteLength: 128 * 1024,
   ...FAILURE_LIMITS,
   logLines: 1_000,
   logLength: 256 * 1024,
 } as const
+
+/** Of a request with one result or job of the largest size, in which each character may be escaped. */
+export const TRACKED_BODY_BYTES_MAX = 20 * 1024 * 1024
 
 /** The record of a tracked job has its run in this header, and its name in the other. */
 export const RUN_HEADER = 'dmq-tracked'
@@ -30,3 +39,28 @@ export const NEXT_RUN = 'isNextRun'
 
 /** The notes of a rate limit with fixed windows. `full` expires with the window in which as many jobs have begun as may. */
 export const WINDOW_NOTES = { rule: 'window rule', count: 'window count', full: 'window full' } as const
+
+/** Returns why a result cannot be stored; null: it can. `bytesMax` undefined: the cluster is below `metadata.version` 20. */
+export function resultFault(queue: string, result: string, bytesMax: number | undefined): string | null {
+  const { inlineResultLength } = TRACKED_LIMITS
+  if (bytesMax === undefined)
+    return result.length <= inlineResultLength
+      ? null
+      : `the result has ${result.length} characters, and the limit is ${inlineResultLength} below metadata.version 20. Run: dmq features upgrade`
+  // No character takes more than three bytes.
+  const bytes = 3 * result.length <= bytesMax ? 0 : new TextEncoder().encode(result).length
+  return bytes <= bytesMax ? null : tooLargeFor(queue, 'the result', bytes, bytesMax)
+}
+
+export function tooLargeFor(queue: string, what: string, bytes: number, bytesMax: number): string {
+  const advice =
+    bytes <= TRACKED_LIMITS.jobBytes
+      ? `Raise its jobBytesMax (max.message.bytes of its topics) with: dmq queue create ${queue} --job-size ${Math.ceil(bytes / 2 ** 20)}MiB`
+      : `jobBytesMax can be ${TRACKED_LIMITS.jobBytes} at most: store large data elsewhere, and pass its address`
+  return `${what} has ${bytes} bytes, and the queue ${queue} takes ${bytesMax}. ${advice}`
+}
+
+/** Its job fails for good: another attempt would do the work again, and return the same. */
+export function unstoredResultReason(why: string): string {
+  return `the handler has returned, but its result cannot be stored: ${why}`
+}

@@ -13,7 +13,7 @@ export function needsOfChanges(access: Access, queue: string, body: Unchecked['b
   const { changes, ifNotes, ifJobs } = body
   const all = Array.isArray(changes) ? changes.flatMap(change => Object.entries(fieldsOf(change))) : []
   const kinds = new Set<Kind>(
-    all.length === 0 ? ['manage'] : all.map(([name, given]) => kindOfChange(name, fieldsOf(given))),
+    all.length === 0 ? ['send'] : all.map(([name, given]) => kindOfChange(name, fieldsOf(given))),
   )
   const read = onTopic('READ', scheduleNameOf(queue))
   const write = onTopic('WRITE', scheduleNameOf(queue))

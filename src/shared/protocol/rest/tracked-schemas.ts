@@ -29,7 +29,10 @@ const Fields = Type.Record(Type.String(), Type.String(), {
   description:
     'texts of the client, which the cluster only keeps. Those that are given replace the stored ones',
 })
-export const Result = text('what the handler has returned, usually as JSON', LIMITS.resultLength)
+export const Result = text(
+  'what the handler has returned, usually as JSON. It may be as large as a job',
+  LIMITS.resultLength,
+)
 const Lock = optional(
   whole("from the job's status, as its worker has got it. It counts only while that attempt does"),
 )
@@ -160,6 +163,10 @@ const End = object('ends the attempt of an active job', {
   hasNoLetter: flag('true: a failed job gets no dead letter'),
 })
 
+const skipsPriority = flag(
+  'true: this once it waits among the jobs without a priority. It needs metadata.version 20',
+)
+
 const many = {
   state: State,
   from: optional(whole('the number of the oldest to skip: the `passed` of the last response')),
@@ -184,7 +191,7 @@ export const Change = Type.Object(
       }),
     ),
     log: optional(
-      object("adds a line to a job's log, or shortens that", {
+      object("adds a line to a job's log, or shortens that. A full log drops its oldest lines", {
         id: TrackedId,
         lock: Lock,
         line: optional(text('the new line', LIMITS.logLength)),
@@ -197,6 +204,7 @@ export const Change = Type.Object(
         from: optional(Type.Array(State, { description: 'nothing is done in another state' })),
         ...when,
         priority: optional(Priority),
+        skipsPriority,
         resets: optional(
           Type.Array(Type.Enum(['attempts', 'starts']), { description: 'these counts begin at 0' }),
         ),
@@ -211,7 +219,11 @@ export const Change = Type.Object(
       }),
     ),
     moveAll: optional(
-      object('makes the oldest jobs of a state due now', { ...many, fields: optional(Fields) }),
+      object('makes the oldest jobs of a state due now', {
+        ...many,
+        skipsPriority,
+        fields: optional(Fields),
+      }),
     ),
     removeAll: optional(
       object('removes the oldest jobs of a state', {
@@ -251,7 +263,10 @@ export type ChangeOf<Name extends keyof Change> = NonNullable<Change[Name]>
 
 export const ChangesBody = Type.Object(
   {
-    changes: Type.Array(Change, { minItems: 1, maxItems: LIMITS.changes, description: 'in their order' }),
+    changes: Type.Array(Change, {
+      maxItems: LIMITS.changes,
+      description: 'in their order. None: only asks for `jobBytesMax`',
+    }),
     client: optional(
       object('with it a request is carried out once, however often it is sent', {
         id: Type.String({
@@ -312,6 +327,11 @@ export const ChangesAnswer = Type.Object({
     description:
       'for the first changes, as many as one write takes. Send the others again. Empty: a note or a job is not as it was read',
   }),
+  jobBytesMax: optional(
+    whole(
+      'the largest job or result that the queue takes. Only for a request without changes, from metadata.version 20 on',
+    ),
+  ),
 })
 
 const span = {
@@ -341,7 +361,7 @@ export const ReadBody = Type.Object(
     ),
     dueBy: optional(time('counts the delayed jobs that are due by then')),
     log: optional(object('the whole log of a job', { id: TrackedId })),
-    notes: optional(Type.Array(NoteName, { maxItems: 100, description: 'these notes' })),
+    notes: optional(Type.Array(NoteName, { maxItems: LIMITS.notesAtOnce, description: 'these notes' })),
     sortedNotes: optional(object('the notes with a sortKey', span)),
   },
   closed,

@@ -58,12 +58,19 @@ async function beginRun(
   if (rule === 'accept' || rule === 'reject') return rule
   if (rule === 'outdated') return 'unknown'
 
-  const heldMs = rule === 'begin' && window !== undefined ? await enterWindow(transaction, window) : 0
-  if (heldMs > 0) return { heldMs }
+  const { heldMs, windowEnd } =
+    rule === 'begin' && window !== undefined ? await enterWindow(transaction, window) : {}
+  if (heldMs !== undefined) return { heldMs }
 
   const data = status.revision === revision ? null : await transaction.record(status.dataAt)
   const active =
-    rule === 'repeat' ? status : await carryOut(transaction, status, { type: 'begin', claim, worker })
+    rule === 'repeat'
+      ? status
+      : await carryOut(transaction, status, {
+          type: 'begin',
+          claim: windowEnd === undefined ? claim : { ...claim, windowEnd },
+          worker,
+        })
   if (rule === 'begin') transaction.begins += 1
   // The leader of its partition has counted the wait of a record that was sent without a status.
   if (rule === 'begin' && job.run !== null) times.countWait(waitingSince(status), transaction.now)

@@ -1,7 +1,12 @@
 // Whose finished jobs go when a node lacks capacity for new ones.
 
-/** `size`: all ids of the schedule. */
-export type History = { readonly size: number; readonly completed: number; readonly failed: number }
+/** `size`: all ids of the schedule. `extraFailed`: those that only a worker's option keeps beyond the queue's history. */
+export type History = {
+  readonly size: number
+  readonly completed: number
+  readonly failed: number
+  readonly extraFailed: number
+}
 /** At most `count` jobs of a list go, the oldest first. */
 export type Eviction<Owner> = {
   readonly owner: Owner
@@ -11,7 +16,7 @@ export type Eviction<Owner> = {
 
 /**
  * Returns what may go, in its order. Each schedule has an equal share of `idsMax`. History beyond a share goes first. A schedule within
- * its share loses only completed jobs: a failed one may be the only copy of work that is still to be done.
+ * its share loses completed jobs, and at last its extra failed ones: a failed job may be the only copy of work that is still to be done.
  */
 export function evictionsOf<Owner extends History>(all: readonly Owner[], idsMax: number): Eviction<Owner>[] {
   const share = Math.floor(idsMax / Math.max(1, all.length))
@@ -19,9 +24,12 @@ export function evictionsOf<Owner extends History>(all: readonly Owner[], idsMax
   const beyond = ({ size }: History): number => Math.max(0, size - share)
   const each = (list: Eviction<Owner>['list'], countOf: (owner: Owner) => number): Eviction<Owner>[] =>
     largestFirst.map(owner => ({ owner, list, count: countOf(owner) })).filter(({ count }) => count > 0)
+  const failedBeyond = (one: History): number =>
+    Math.max(0, Math.min(one.failed, beyond(one) - one.completed))
   return [
     ...each('completed', one => Math.min(one.completed, beyond(one))),
-    ...each('failed', one => Math.min(one.failed, beyond(one) - one.completed)),
+    ...each('failed', failedBeyond),
     ...each('completed', one => one.completed - beyond(one)),
+    ...each('failed', one => one.extraFailed - failedBeyond(one)),
   ]
 }

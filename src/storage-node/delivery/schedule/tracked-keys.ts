@@ -17,8 +17,11 @@ const KINDS = {
   events: 'E',
   batch: 'B',
   counters: 'T',
+  /** The large result of a job that is not kept. It expires with its event. */
+  eventResult: 'R',
   data: 'd',
   logLine: 'l',
+  result: 'r',
   snapshotPart: 'p',
   snapshot: 's',
 } as const

@@ -163,5 +163,6 @@ function historyOf(scheduler: Scheduler): History & { readonly scheduler: Schedu
     size,
     completed: tracked.table.count('completed'),
     failed: tracked.table.count('failed'),
+    extraFailed: scheduler.trackedIfAny?.extraFailed ?? 0,
   }
 }

@@ -4,7 +4,7 @@ import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
-import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { NEXT_RUN, unstoredResultReason } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type {
   ChangeResult,
   ChangesBody,
@@ -37,7 +37,15 @@ import { freeId } from '../tracked/reservations.ts'
 import { carryOut, dueAtOf, type RoomCheck, refusal } from '../tracked/steps.ts'
 import { Store } from '../tracked/store.ts'
 import type { Transaction, Trim } from '../tracked/transaction.ts'
-import { expire, HISTORY_MS_MIN, markOldRows, needsSnapshot, trim, writeSnapshot } from '../tracked/upkeep.ts'
+import {
+  countBeyond,
+  expire,
+  HISTORY_MS_MIN,
+  markOldRows,
+  needsSnapshot,
+  trim,
+  writeSnapshot,
+} from '../tracked/upkeep.ts'
 import { countOf, countsOf, eventsAfter, read } from '../tracked/views.ts'
 
 /** A client's last request is remembered for longer than it is repeated. */
@@ -188,23 +196,26 @@ export class TrackedJobs {
       transaction.reserve(RESULT_BYTES + 6 * texts)
       results.push(result)
     }
-    const tooLarge = refusal(
-      'MESSAGE_TOO_LARGE',
-      `it does not fit into one write of the schedule, whose max.message.bytes is ${this.store.schedule.batchBytesMax}`,
-    )
     if (isWhole) {
       const fits = await transaction.ifItFits(async () => {
         while (results.length < changes.length && results.at(-1)?.error === undefined) await applyNext()
         // So that all of it is taken back.
         if (results.at(-1)!.error !== undefined) transaction.reserve(Number.POSITIVE_INFINITY)
       })
-      const refused = results.at(-1)!.error === undefined ? tooLarge : results.at(-1)!
+      const refused = results.at(-1)!.error === undefined ? this.#tooLarge : results.at(-1)!
       return fits ? results : changes.map(() => refused)
     }
     while (results.length < changes.length)
       if (!(await transaction.ifItFits(applyNext)))
-        return results.length === 1 ? [tooLarge] : results.slice(0, -1)
+        return results.length === 1 ? [this.#tooLarge] : results.slice(0, -1)
     return results
+  }
+
+  get #tooLarge(): ChangeResult {
+    return refusal(
+      'MESSAGE_TOO_LARGE',
+      `it does not fit into one write of the schedule, whose max.message.bytes is ${this.store.schedule.batchBytesMax}. A larger jobBytesMax of the queue raises that`,
+    )
   }
 
   #roomCheck(): RoomCheck {
@@ -250,25 +261,37 @@ export class TrackedJobs {
   async end(endings: readonly Ending[]): Promise<Changed> {
     const { store } = this
     const changed: Changed = {
-      results: endings.map(() => refusal('MESSAGE_TOO_LARGE', 'the status would not fit into the schedule')),
+      results: Array(endings.length).fill(this.#tooLarge),
       followUps: [],
     }
+    const followUpsOf: FollowUp[][] = []
     const since = store.schedule.held.end
-    await store.writeEach(
-      [...endings.keys()],
-      async (transaction, i) => {
-        const { hash, end: given, ...position } = endings[i]!
-        const status = await transaction.statusAt(store.table.get([hash[0]!, hash[1]!]))
-        const result = status
-          ? await end(transaction, status, { ...position, lock: given.lock ?? 0 }, given)
-          : refusal('UNKNOWN_JOB', '')
-        return { result, followUps: transaction.followUps.splice(0) }
-      },
-      (i, { result, followUps }) => {
-        changed.results[i] = result
-        changed.followUps.push(...followUps)
-      },
+    const endEach = (indexes: readonly number[], endOf: (given: Ending['end']) => Ending['end']) =>
+      store.writeEach(
+        indexes,
+        async (transaction, i) => {
+          const { hash, end: given, ...position } = endings[i]!
+          const status = await transaction.statusAt(store.table.get([hash[0]!, hash[1]!]))
+          const result = status
+            ? await end(transaction, status, { ...position, lock: given.lock ?? 0 }, endOf(given))
+            : refusal('UNKNOWN_JOB', '')
+          return { result, followUps: transaction.followUps.splice(0) }
+        },
+        (i, { result, followUps }) => {
+          changed.results[i] = result
+          followUpsOf[i] = followUps
+        },
+      )
+    await endEach([...endings.keys()], given => given)
+    // An acknowledgement has no refusal. So the job fails here.
+    const tooLarge = [...endings.keys()].filter(
+      i => changed.results[i]!.error?.code === 'MESSAGE_TOO_LARGE' && endings[i]!.end.result !== undefined,
     )
+    for (const i of tooLarge) {
+      const reason = unstoredResultReason(changed.results[i]!.error!.message)
+      await endEach([i], ({ result: _, ...given }) => ({ ...given, outcome: 'failed', reason }))
+    }
+    changed.followUps = followUpsOf.flat()
     await this.#afterRequest()
     await store.confirmed(since)
     return changed
@@ -386,6 +409,11 @@ export class TrackedJobs {
       }
     }
     return dropped
+  }
+
+  get extraFailed(): number {
+    const { store } = this
+    return countBeyond(store, { ...store.rules.history, list: 'failed' })
   }
 
   get #recentlyEvicted(): TrackedSummary['droppedEarly'] {

@@ -1,10 +1,10 @@
 // What clients can do with tracked jobs. Each change is judged before any of it is done.
 
 import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
-import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { TRACKED_LIMITS, tooLargeFor } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { logAfter, shownLineCount } from '../../queues/tracked/job-log.ts'
 import {
   endRule,
   isFinished,
@@ -20,8 +20,9 @@ import { NotNow } from '../schedule/not-now.ts'
 import { runIdOf } from '../schedule/run-id.ts'
 import { verdictOnId } from '../schedule/unique-rules.ts'
 import { end } from './end-attempt.ts'
+import { jobBytesMaxOf } from './job-size.ts'
 import { note, publish, removeNotes } from './notes.ts'
-import { isOwnHeader, RUN_BYTES } from './own-headers.ts'
+import { isOwnHeader } from './own-headers.ts'
 import { plainVerdictOf } from './plain-ids.ts'
 import { freeId, freeIds } from './reservations.ts'
 import {
@@ -65,6 +66,7 @@ export async function apply(
         !(
           await move(transaction, status, {
             id: status.id,
+            skipsPriority: change.moveAll!.skipsPriority ?? false,
             ...(change.moveAll!.fields && { fields: change.moveAll!.fields }),
           })
         ).error,
@@ -111,21 +113,12 @@ function timeFault(
   )
 }
 
-/** The data must fit into the queue with the headers of a run, and into the schedule beside its status. */
 function sizeFault({ store }: Transaction, data: KeyAndValue): ChangeResult | null {
-  const { image, brokerId } = store.broker.clusterView
-  const { target } = store
-  const bytesMax = Math.min(
-    store.schedule.batchBytesMax,
-    configNumber(target === undefined ? {} : image.configOf(target, brokerId), 'max.message.bytes'),
-  )
-  const bytes = contentBytes(data) + 2 * data.key!.length + RUN_BYTES
+  const bytesMax = jobBytesMaxOf(store.broker.clusterView, store.queue)
+  const bytes = contentBytes(data) + 2 * data.key!.length
   return bytes <= bytesMax
     ? null
-    : refusal(
-        'MESSAGE_TOO_LARGE',
-        `the job would have ${bytes} bytes with its status, and max.message.bytes of its queue is ${bytesMax}`,
-      )
+    : refusal('MESSAGE_TOO_LARGE', tooLargeFor(store.queue, 'the job', bytes, bytesMax))
 }
 
 /** Where keys matter, a job keeps its one record in the queue, and that has its order and counts its attempts. */
@@ -308,19 +301,8 @@ async function log(
   { line, keep }: ChangeOf<'log'>,
 ): Promise<ChangeResult> {
   const { id, log: before = { first: 0, end: 0, length: 0, lastAt: 0 } } = status
-  const end = before.end + (line === undefined ? 0 : 1)
-  const first = Math.max(before.first, end - (keep ?? end))
-  // The lengths of single lines are not kept, so those that go count as average ones.
-  const keptLength = Math.round(
-    (before.length * Math.max(0, before.end - first)) / Math.max(1, before.end - before.first),
-  )
-  const length = keptLength + (first < end ? (line?.length ?? 0) : 0)
-  if (end - first > TRACKED_LIMITS.logLines || length > TRACKED_LIMITS.logLength)
-    return refusal(
-      'MESSAGE_TOO_LARGE',
-      `the log of the job would have ${end - first} lines with ${length} characters; the limits are ${TRACKED_LIMITS.logLines} and ${TRACKED_LIMITS.logLength}`,
-    )
-
+  const span = logAfter(before, { lineLength: line?.length, keep }, TRACKED_LIMITS)
+  const { first, end } = span
   dropLogLines(transaction, status, Math.min(first, before.end))
   let { lastAt } = before
   if (line !== undefined && first < end) {
@@ -329,8 +311,8 @@ async function log(
       Buffer.from(JSON.stringify({ line, before: offsetAt(before.lastAt, base) } satisfies StoredLine))
     lastAt = transaction.add(base => ({ key, value: valueAt(base) }), key.length + valueAt(0).length)
   }
-  transaction.put({ ...status, log: first === end ? undefined : { first, end, length, lastAt } })
-  return { id, count: end - first }
+  transaction.put({ ...status, log: first === end ? undefined : { ...span, lastAt } })
+  return { id, count: shownLineCount(span) }
 }
 
 async function move(
@@ -344,10 +326,12 @@ async function move(
   const fielded =
     timeFault(transaction, given) ?? keyFault(transaction, given) ?? withFields(before, given.fields)
   if (isRefusal(fielded)) return fielded
-  const { priority = before.priority, resets = [] } = given
+  const { priority = before.skippedPriority ?? before.priority, resets = [] } = given
+  const isSkipped = given.skipsPriority === true && priority > 0
   const status = {
     ...fielded,
-    priority,
+    priority: isSkipped ? 0 : priority,
+    skippedPriority: isSkipped ? priority : undefined,
     attempts: resets.includes('attempts') ? 0 : before.attempts,
     starts: resets.includes('starts') ? 0 : before.starts,
   }

@@ -3,6 +3,9 @@
 
 const ERAS_KEPT = 8
 
+/** The jobs that had finished by `at` are kept as a worker has asked then, also beyond the history of their queue. */
+export type KeptByWorker = { readonly at: number; readonly ms?: number | undefined }
+
 export type Counters = {
   /** The last number that a run or a turn has got. */
   readonly lastTurn: number
@@ -14,6 +17,7 @@ export type Counters = {
   readonly failed: number
   /** The last leaders that have written, the oldest first, each with its first turn. */
   readonly eras: readonly (readonly [name: string, firstTurn: number])[]
+  readonly kept?: { readonly completed?: KeptByWorker; readonly failed?: KeptByWorker } | undefined
 }
 
 const NONE: Counters = { lastTurn: 0, lastId: 0, lastEvents: 0, completed: 0, failed: 0, eras: [] }

@@ -1,10 +1,13 @@
+import { resultFault } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { AttemptName } from '../../queues/tracked/attempt.ts'
 import { followUpOf } from '../../queues/tracked/attempt-steps.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { endRule, listsOf, stateOf } from '../../queues/tracked/status.ts'
 import type { StatusTable } from '../../queues/tracked/status-table.ts'
-import { carryOut, isRefusal, withFields, wrongState } from './steps.ts'
+import { resultBytesMaxOf } from './job-size.ts'
+import { leaveWindow } from './rate-window.ts'
+import { carryOut, isRefusal, refusal, withFields, wrongState } from './steps.ts'
 import type { Transaction } from './transaction.ts'
 
 export type End = Omit<ChangeOf<'end'>, 'id' | 'lock'>
@@ -23,15 +26,23 @@ export async function end(
     transaction.followUps.push(followUpOf(before))
     return { id, state: stateOf(before), at: before.ended!.at }
   }
+  const { store } = transaction
+  const fault =
+    given.result &&
+    resultFault(store.queue, given.result, resultBytesMaxOf(store.broker.clusterView, store.queue))
+  if (fault) return refusal('MESSAGE_TOO_LARGE', fault)
   const fielded = withFields(before, given.fields)
   if (isRefusal(fielded)) return fielded
-  const isOvertaken = isMoreUrgentWaiting(transaction.store.table, before)
+  const windowEnd = given.wasUnseen && given.outcome === 'postponed' ? before.claim?.windowEnd : undefined
+  if (windowEnd !== undefined) await leaveWindow(transaction, windowEnd)
+  const isOvertaken = isMoreUrgentWaiting(store.table, before)
   const status = await carryOut(transaction, fielded, { ...given, type: 'end', isOvertaken })
   return { id, state: stateOf(status), at: transaction.now }
 }
 
+/** Jobs without a priority go first. */
 function isMoreUrgentWaiting(table: StatusTable, { priority }: Status): boolean {
-  return (
-    priority > 0 && listsOf('prioritized').some(list => (table.first(list)?.sortKey ?? priority) < priority)
-  )
+  if (priority === 0) return false
+  const lists = [...listsOf('waiting'), ...listsOf('prioritized')]
+  return lists.some(list => (table.first(list)?.sortKey ?? priority) < priority)
 }

@@ -7,7 +7,7 @@ import type { JobList, Status } from '../../queues/tracked/status.ts'
 import type { Place, Row, StatusTable } from '../../queues/tracked/status-table.ts'
 import { shownRecord } from '../shares/shown-record.ts'
 import type { Store } from './store.ts'
-import { viewOf } from './views.ts'
+import { viewWithResult } from './views.ts'
 
 // The tracked jobs that only their statuses know of, by the phases in which users see them.
 
@@ -71,7 +71,11 @@ export async function listStatuses(store: Store, { which, valueBytes }: Asked): 
   for (const { row, cursor } of 'ids' in which ? rowsWith(store, which.ids) : rowsIn(store, which)) {
     const status = await store.statusAt(row && store.table.get(row.id))
     if (status !== undefined && ('ids' in which || status.list === row!.list)) {
-      const job = { status: viewOf(status), record: await recordOf(store, status, valueBytes), cursor }
+      const job = {
+        status: await viewWithResult(store, status),
+        record: await recordOf(store, status, valueBytes),
+        cursor,
+      }
       listed.jobs.push(job)
       bytes += JSON.stringify(job).length
     }

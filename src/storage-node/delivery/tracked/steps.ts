@@ -2,6 +2,7 @@
 
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { deduplicationIdIn, successorNoteName } from '../../../shared/protocol/rest/bullmq-deduplication.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
@@ -11,6 +12,7 @@ import { isFinished, type Status, stateOf } from '../../queues/tracked/status.ts
 import type { Step } from '../../queues/tracked/step.ts'
 import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
 import { reserve } from './reservations.ts'
+import { dropResult, withResultApart } from './results.ts'
 import type { Transaction } from './transaction.ts'
 
 /** Returns why nothing more can be stored now; null: it can. `isNew`: it would take another row. */
@@ -56,8 +58,8 @@ export function dueAtOf(
 /** Takes one step in the life of a job, and stores all that follows from it. Resolves with its next status. */
 export async function carryOut(transaction: Transaction, before: Status, command: Command): Promise<Status> {
   const step = advance(before, command, transaction.nextMoment())
-  const { status } = step
-  for (const event of step.events) transaction.emit(event)
+  const { status, events } = withResultApart(transaction, step)
+  for (const event of events) transaction.emit(event)
   tellQueue(transaction, step)
   if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
 
@@ -66,6 +68,11 @@ export async function carryOut(transaction: Transaction, before: Status, command
     if (status.note !== undefined) await dropNoteOf(transaction, status)
     transaction.put({ ...status, note: undefined })
     if (step.keep !== undefined) transaction.trims.push({ ...step.keep, list: status.list })
+    if (command.type === 'end' && command.keep !== undefined) {
+      const { counters, now } = transaction
+      const kept = { ...counters.kept, [status.list]: { at: now, ms: command.keep.ms } }
+      transaction.counters = { ...counters, kept }
+    }
   } else if (status.run === before.run) transaction.put(status)
   else transaction.put(reserve(transaction, status))
   return status
@@ -90,8 +97,10 @@ export function leaveLetter(transaction: Transaction, status: Status): void {
 export async function forget(transaction: Transaction, status: Status): Promise<void> {
   transaction.delete(status.id)
   transaction.add(tombstone(keyOf('data', status.id)))
+  dropResult(transaction, status)
   dropLogLines(transaction, status, status.log?.end ?? 0)
-  if (status.note !== undefined) await dropNoteOf(transaction, status)
+  if (status.note !== undefined && (await dropNoteOf(transaction, status)) && !isFinished(status))
+    await dropSuccessor(transaction, status.note)
 }
 
 export function logLineKey(id: string, number: number): Buffer {
@@ -103,9 +112,18 @@ export function dropLogLines(transaction: Transaction, { id, log }: Status, befo
     transaction.add(tombstone(logLineKey(id, number)))
 }
 
-async function dropNoteOf(transaction: Transaction, { id, note: name }: Status): Promise<void> {
+async function dropNoteOf(transaction: Transaction, { id, note: name }: Status): Promise<boolean> {
   const note = await transaction.note(name!)
-  if (note?.value === id && note.expiresAt === null) transaction.setNote(name!, null)
+  const isOwn = note?.value === id && note.expiresAt === null
+  if (isOwn) transaction.setNote(name!, null)
+  return isOwn
+}
+
+/** Only the end of a job adds the one that waits behind it. After a removal it would run behind a newer job. */
+async function dropSuccessor(transaction: Transaction, key: string): Promise<void> {
+  const id = deduplicationIdIn(key)
+  const name = id === null ? null : successorNoteName(id)
+  if (name !== null && (await transaction.note(name)) !== undefined) transaction.setNote(name, null)
 }
 
 /** Returns the status with these fields too, or their refusal. */

@@ -16,13 +16,15 @@ import type { Store } from './store.ts'
 
 /** The events of so many transactions are kept. Each takes the key of the one that many before it. */
 export const EVENT_RECORDS = 4_096
+export const EVENTS_MS = 3_600_000
 /** Consumers and copies fetch a megabyte at a time. */
 const BYTES_USUAL = 900_000
 /** For the counters, and for the keys and headers of the records that come last. */
 const RESERVED_BYTES = 2_048
 const ROW_OVERHEAD = RECORD_OVERHEAD + 96
 
-export type NewEvent = Omit<JobEvent, 'cursor' | 'at'>
+/** `resultAt`: the offset of a result that has its own record. */
+export type NewEvent = Omit<JobEvent, 'cursor' | 'at'> & { readonly resultAt?: number }
 export type StoredEvents = { readonly at: number; readonly events: readonly NewEvent[] }
 export type StoredNote = {
   readonly name: string
@@ -120,16 +122,16 @@ export class Transaction {
     })
   }
 
-  count(name: Exclude<keyof Counters, 'eras'>): number {
+  count(name: Exclude<keyof Counters, 'eras' | 'kept'>): number {
     this.counters = { ...this.counters, [name]: this.counters[name] + 1 }
     return this.counters[name]
   }
 
   /** Returns the moment of one step, which uses up a sequence number. */
   nextMoment(): Moment {
-    const { lastTurn, lastId, lastEvents, completed, failed, eras } = this.counters
+    const { lastTurn, lastId, lastEvents, completed, failed, eras, kept } = this.counters
     const sequence = lastTurn + 1
-    this.counters = { lastTurn: sequence, lastId, lastEvents, completed, failed, eras }
+    this.counters = { lastTurn: sequence, lastId, lastEvents, completed, failed, eras, kept }
     this.#rules ??= this.store.rules
     return { now: this.now, sequence, run: runOf(this.counters, sequence), rules: this.#rules }
   }
@@ -255,7 +257,10 @@ export class Transaction {
     }
     if (events.length > 0) {
       const number = this.count('lastEvents')
-      const json = JSON.stringify({ at: now, events } satisfies StoredEvents)
+      const placed = events.map(one =>
+        one.resultAt === undefined ? one : { ...one, resultAt: offsetAt(one.resultAt, base) },
+      )
+      const json = JSON.stringify({ at: now, events: placed } satisfies StoredEvents)
       records.push(
         rowRecord(keyOf('events', number % EVENT_RECORDS), json, {
           list: 'events',
@@ -279,11 +284,12 @@ export class Transaction {
 }
 
 function placedAt(status: Status, base: number): Status {
-  const { dataAt, log } = status
-  if (dataAt >= 0 && (log?.lastAt ?? 0) >= 0) return status
+  const { dataAt, log, resultAt } = status
+  if (dataAt >= 0 && (resultAt ?? 0) >= 0 && (log?.lastAt ?? 0) >= 0) return status
   return {
     ...status,
     dataAt: offsetAt(dataAt, base),
+    resultAt: resultAt && offsetAt(resultAt, base),
     log: log && { ...log, lastAt: offsetAt(log.lastAt, base) },
   }
 }

@@ -8,31 +8,41 @@ import type { Snapshot } from '../schedule/tracked-index.ts'
 import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
 import { forget } from './steps.ts'
 import type { Store } from './store.ts'
-import type { Trim } from './transaction.ts'
+import { EVENTS_MS, type Trim } from './transaction.ts'
 
 /** A finished job is kept this long at least, so that its sender can read its result. Only a job itself can ask for less. */
 export const HISTORY_MS_MIN = 60_000
-const EVENTS_MS = 3_600_000
 const AT_ONCE = 2_000
 /** The key and the batch of a snapshot's part take no more. */
 const PART_OVERHEAD = 256
 
-/** Removes the oldest finished jobs, a few thousand at most. Resolves with their number. `keptMs`: younger ones stay in any case. */
-export async function trim(
-  store: Store,
+/** Counts the finished jobs that are too many or too old, among those from one rank on. */
+export function countBeyond(
+  { table, schedule }: Store,
   { list, count = Number.POSITIVE_INFINITY, ms }: Trim,
-  keptMs = 0,
-): Promise<number> {
+  from = 0,
+): number {
+  const tooOld = ms === undefined ? 0 : table.countUpTo(list, schedule.now - ms)
+  return Math.max(0, Math.max(table.count(list) - count, tooOld) - from)
+}
+
+/**
+ * Removes the oldest finished jobs, a few thousand at most. Resolves with their number. `keptMs`: younger ones stay in any case.
+ * `from`: so many of the oldest are left alone, and do not count.
+ */
+export async function trim(store: Store, rule: Trim, keptMs = 0, from = 0): Promise<number> {
   const { table } = store
-  const { now } = store.schedule
-  const tooOld = ms === undefined ? 0 : table.countUpTo(list, now - ms)
-  const wanted = Math.max(table.count(list) - count, tooOld)
-  const going = wanted <= 0 || keptMs === 0 ? wanted : Math.min(wanted, table.countUpTo(list, now - keptMs))
+  const { list } = rule
+  const wanted = countBeyond(store, rule, from)
+  const going =
+    wanted === 0 || keptMs === 0
+      ? wanted
+      : Math.min(wanted, table.countUpTo(list, store.schedule.now - keptMs) - from)
   if (going <= 0) return 0
   // One whose removal fits into no write stays. If it counted, the callers would try it for ever.
   let gone = 0
   await store.writeEach(
-    table.slice(list, 0, Math.min(going, AT_ONCE)),
+    table.slice(list, from, from + Math.min(going, AT_ONCE)),
     async (transaction, row) => {
       const status = isCurrent(store, row) ? await transaction.statusAt(row) : undefined
       if (status !== undefined) await forget(transaction, status)
@@ -48,7 +58,7 @@ function isCurrent({ table }: Store, { id, offset }: Row): boolean {
 
 /** Deletes what has expired. Resolves with whether there is more of that. */
 export async function expire(store: Store): Promise<boolean> {
-  const { table, rules } = store
+  const { table } = store
   const { now } = store.schedule
   const rows = [
     ...table.slice('notes', 0, Math.min(AT_ONCE, table.countUpTo('notes', now))),
@@ -61,11 +71,18 @@ export async function expire(store: Store): Promise<boolean> {
     const key = isCurrent(store, row) ? (await store.recordAt(row.offset))?.key : undefined
     if (key != null) transaction.add(tombstone(Buffer.from(key)))
   })
-  const more = [
-    await trim(store, { ...rules.history, list: 'completed' }, HISTORY_MS_MIN),
-    await trim(store, { ...rules.history, list: 'failed' }, HISTORY_MS_MIN),
-  ]
-  return rows.length >= AT_ONCE || more.includes(AT_ONCE)
+  const gone = (await trimHistory(store, 'completed')) + (await trimHistory(store, 'failed'))
+  return rows.length >= AT_ONCE || gone >= AT_ONCE
+}
+
+async function trimHistory(store: Store, list: Trim['list']): Promise<number> {
+  const { history } = store.rules
+  const kept = (await store.counters()).kept?.[list]
+  if (kept === undefined) return trim(store, { ...history, list }, HISTORY_MS_MIN)
+  const ms = Math.max(history.ms, kept.ms ?? 0)
+  const tooOld = kept.ms === undefined ? 0 : await trim(store, { list, ms }, HISTORY_MS_MIN)
+  const from = store.table.countUpTo(list, kept.at)
+  return tooOld + (await trim(store, { ...history, list }, HISTORY_MS_MIN, from))
 }
 
 /** Writes the delayed and failed jobs again that release 0.6 has stored without marks, so that they are counted rightly. */

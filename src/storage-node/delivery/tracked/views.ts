@@ -2,6 +2,7 @@
 
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type {
   EventsAnswer,
   JobEvent,
@@ -11,8 +12,10 @@ import type {
   ReadBody,
   TrackedCounts,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { droppedNotice, shownLineCount } from '../../queues/tracked/job-log.ts'
 import { listsOf, type State, type Status, stateOf } from '../../queues/tracked/status.ts'
 import type { List, Row, StatusTable } from '../../queues/tracked/status-table.ts'
+import { resultIn } from './results.ts'
 import type { Store } from './store.ts'
 import type { StoredEvents, StoredNote } from './transaction.ts'
 
@@ -31,7 +34,7 @@ export function viewOf(status: Status, lock: number | null = null): JobStatus {
     id,
     name,
     state: stateOf(status),
-    priority,
+    priority: status.skippedPriority ?? priority,
     addedAt,
     dueAt: status.dueAt ?? null,
     startedAt: status.startedAt ?? null,
@@ -46,9 +49,16 @@ export function viewOf(status: Status, lock: number | null = null): JobStatus {
     progress: status.progress ?? null,
     result: status.result ?? null,
     failures: (status.failures ?? []) as JobStatus['failures'],
-    logLines: log === undefined ? 0 : log.end - log.first,
+    logLines: shownLineCount(log),
     fields: status.fields ?? {},
   }
+}
+
+export async function viewWithResult(store: Store, status: Status): Promise<JobStatus> {
+  const view = viewOf(status)
+  return status.resultAt === undefined
+    ? view
+    : { ...view, result: (await resultIn(store, status.resultAt)) ?? null }
 }
 
 export function countOf(table: StatusTable, state: State): number {
@@ -112,7 +122,10 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
   for (const row of rows) {
     // Compaction may remove a record that has been replaced during this read.
     const status = await store.statusAt(row && table.get(row.id))
-    const view = status && { ...viewOf(status), ...(body.withData && { data: await dataOf(store, status) }) }
+    const view = status && {
+      ...(await viewWithResult(store, status)),
+      ...(body.withData && { data: await dataOf(store, status) }),
+    }
     if (view !== undefined || body.page === undefined) answer.jobs.push(view ?? null)
     bytes += view === undefined ? 0 : JSON.stringify(view).length
     if (bytes >= LISTED_BYTES) break
@@ -145,7 +158,7 @@ async function dataOf(store: Store, { dataAt }: Status): Promise<NonNullable<Job
 }
 
 export async function logOf(store: Store, status: Status | undefined): Promise<string[]> {
-  const { first = 0, end = 0, lastAt = 0 } = status?.log ?? {}
+  const { first = 0, end = 0, lastAt = 0, dropped } = status?.log ?? {}
   const lines: string[] = []
   for (let offset = lastAt; lines.length < end - first; ) {
     const value = (await store.recordAt(offset))?.value
@@ -154,6 +167,7 @@ export async function logOf(store: Store, status: Status | undefined): Promise<s
     lines.push(stored.line)
     offset = stored.before
   }
+  if (dropped !== undefined) lines.push(droppedNotice(dropped, TRACKED_LIMITS))
   return lines.reverse()
 }
 
@@ -200,8 +214,16 @@ export async function eventsAfter(store: Store, cursor: string | null): Promise<
     if (value == null) continue
     if (row.sortKey > Math.max(expected, number + 1)) answer.hasGap = true
     const { at, events }: StoredEvents = JSON.parse(value.toString())
-    const all = events.map((event, i): JobEvent => ({ cursor: `${row.sortKey}-${i}`, at, ...event }))
-    answer.events.push(...(row.sortKey === number && !isForeign ? all.slice(index + 1) : all))
+    const first = row.sortKey === number && !isForeign ? index + 1 : 0
+    for (let i = first; i < events.length; i++) {
+      const { resultAt, ...facts } = events[i]!
+      const event: JobEvent = { cursor: `${row.sortKey}-${i}`, at, ...facts }
+      const result = resultAt === undefined ? undefined : await resultIn(store, resultAt)
+      // Without its result the event would tell of a handler that has returned nothing.
+      if (resultAt !== undefined && result === undefined) answer.hasGap = true
+      else answer.events.push(result === undefined ? event : { ...event, result })
+      length += result?.length ?? 0
+    }
     answer.next = `${row.sortKey}`
     expected = row.sortKey + 1
     length += value.length

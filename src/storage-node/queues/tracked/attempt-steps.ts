@@ -47,6 +47,8 @@ export function begin(before: Status, { claim: locked, worker }: Begin, { now, s
     list: 'active',
     turn: sequence,
     isNew: undefined,
+    priority: before.skippedPriority ?? before.priority,
+    skippedPriority: undefined,
     position: { partition: locked.partition, offset: locked.offset },
     claim: locked.lock > lastToken ? locked : { ...locked, token: lastToken + 1 },
     lostToken: undefined,

@@ -9,6 +9,8 @@ export type Claim = Position & {
   readonly deliveryCount: number
   /** Left out if it equals `lock`. See {@link tokenOf}. */
   readonly token?: number | undefined
+  /** The end of the window of a rate limit that has counted it. */
+  readonly windowEnd?: number | undefined
 }
 
 /** How a worker names its attempt: by its receipt, or by the token that it got with the status. */

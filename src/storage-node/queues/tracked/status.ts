@@ -13,6 +13,7 @@
 
 import type { Backoff } from '../../../shared/metadata/share-config.ts'
 import { type AttemptName, type Claim, type EndedAttempt, isAt, isAttempt, type Position } from './attempt.ts'
+import type { LogSpan } from './job-log.ts'
 import type { List } from './status-table.ts'
 
 export type JobList = Extract<
@@ -29,6 +30,8 @@ export type JobFacts = {
   /** A sequence number, which orders jobs with one sort key. No two have the same. */
   readonly turn: number
   readonly priority: number
+  /** Its priority, while it waits once without that. */
+  readonly skippedPriority?: number | undefined
   readonly addedAt: number
   /** When its first attempt was due, unless that is `addedAt`. */
   readonly firstDueAt?: number | undefined
@@ -59,10 +62,10 @@ export type JobFacts = {
   readonly keepFailed?: Keep | undefined
   readonly progress?: string | undefined
   readonly failures?: readonly Failure[] | undefined
-  /** Its lines have the numbers from `first` up to `end`. `lastAt`: the offset of the last one. */
-  readonly log?:
-    | { readonly first: number; readonly end: number; readonly length: number; readonly lastAt: number }
-    | undefined
+  /** `lastAt`: the offset of its last line. */
+  readonly log?: (LogSpan & { readonly lastAt: number }) | undefined
+  /** The offset of its result, if that is too large to lie in its status. */
+  readonly resultAt?: number | undefined
   readonly fields?: Readonly<Record<string, string>> | undefined
   /** The note that is deleted when the job is finished or removed. */
   readonly note?: string | undefined

@@ -117,11 +117,17 @@ export function withFailure<Job extends Status>(status: Job, reason: string, now
 }
 
 /** `keep` left out: as the job was sent. */
+type Outcome = {
+  readonly result?: string | undefined
+  readonly reason?: string | undefined
+  readonly keep?: Keep | undefined
+}
+
 export function finished(
   status: Status,
   list: Finished['list'],
   { now, sequence }: Moment,
-  { result, keep }: { readonly result?: string | undefined; readonly keep?: Keep | undefined } = {},
+  { result, reason, keep }: Outcome = {},
 ): Step {
   assert(!isFinished(status), 'a finished job is not finished again')
   const { id, attempts, attemptsMax } = status
@@ -132,7 +138,10 @@ export function finished(
       : {
           attempts,
           ...(attemptsMax !== undefined && { attemptsMax }),
-          reason: status.failures?.at(-1)?.reason ?? '',
+          reason:
+            reason?.slice(0, FAILURE_LIMITS.eventReasonLength).toWellFormed() ??
+            status.failures?.at(-1)?.reason ??
+            '',
         }
   return {
     status: { ...status, list, turn: sequence, finishedAt: now, dueAt: undefined, result },

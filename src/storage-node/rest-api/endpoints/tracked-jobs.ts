@@ -1,5 +1,6 @@
 import { Ending } from '../../../shared/base/end-signal.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
+import { RESULTS_HAVE_RECORDS, supports } from '../../../shared/metadata/features.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -7,6 +8,7 @@ import type { Change, ReadAnswer } from '../../../shared/protocol/rest/tracked-s
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { jobBytesMaxOf } from '../../delivery/tracked/job-size.ts'
 import { statusesNotServed } from '../../jobs/faults.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import type { JobAccess } from '../../jobs/record-access.ts'
@@ -28,6 +30,10 @@ export const handleChangeTrackedJobs = storageEndpoint(routes.changeTrackedJobs,
   const { params, body, caller } = call
   const queue = params.groupId
   const schedule = requireStatuses(context, queue)
+  if (body.changes.length === 0) {
+    const isTold = supports(context.node.image.cluster, RESULTS_HAVE_RECORDS)
+    return { results: [], ...(isTold && { jobBytesMax: jobBytesMaxOf(context.node, queue) }) }
+  }
   const client = context.client.as(caller)
   await awaitQuota(client, produce, call, brokerId => brokerId === context.node.brokerId)
   client.countProduced(call.rawBody?.length ?? 0)

@@ -12,9 +12,7 @@ import {
 import { NameQuery } from '../named-path.ts'
 import { groupRight, nameOf, rights, textIn } from '../needs.ts'
 import { storageRoute } from '../route.ts'
-
-/** A thousand releases and a thousand rejections, each with its reason. */
-const BODY_BYTES_MAX = 8 * 1024 * 1024
+import { TRACKED_BODY_BYTES_MAX } from '../tracked-limits.ts'
 
 export const receiveJobs = storageRoute({
   name: 'receiveJobs',
@@ -26,7 +24,7 @@ export const receiveJobs = storageRoute({
   }),
   nameInQuery: 'groupId',
   audit: 'use',
-  bodyBytesMax: BODY_BYTES_MAX,
+  bodyBytesMax: TRACKED_BODY_BYTES_MAX,
   isIdempotent: true,
   schema: {
     summary: 'Locks jobs of a queue for a worker, and returns them.',
@@ -67,7 +65,7 @@ export const acknowledgeJobs = storageRoute({
   needs: groupRight('READ'),
   nameInQuery: 'groupId',
   audit: 'use',
-  bodyBytesMax: BODY_BYTES_MAX,
+  bodyBytesMax: TRACKED_BODY_BYTES_MAX,
   isIdempotent: true,
   schema: {
     summary: 'Accepts, releases, rejects or renews jobs, by their receipts.',

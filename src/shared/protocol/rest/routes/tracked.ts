@@ -3,6 +3,7 @@ import { onTopic } from '../../../security/acl.ts'
 import { QueueParams } from '../job-schemas.ts'
 import { rights, textIn } from '../needs.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
+import { TRACKED_BODY_BYTES_MAX } from '../tracked-limits.ts'
 import { needsOfChanges, onStatuses } from '../tracked-needs.ts'
 import {
   ChangesAnswer,
@@ -13,19 +14,17 @@ import {
   ReadBody,
 } from '../tracked-schemas.ts'
 
-const BODY_BYTES_MAX = 16 * 1024 * 1024
-
 const CHANGE = {
   name: 'changeTrackedJobs',
   method: 'POST',
   path: '/queues/:groupId/tracked/change',
   needs: rights(({ params, body }, access) => needsOfChanges(access, textIn(params.groupId), body)),
   audit: 'use',
-  bodyBytesMax: BODY_BYTES_MAX,
+  bodyBytesMax: TRACKED_BODY_BYTES_MAX,
   schema: {
     summary: 'Adds tracked jobs, and changes their statuses.',
     description:
-      "To add needs WRITE on the queue's schedule. A change that names a lock needs what a worker needs. All else needs READ and WRITE on the schedule. So does an add that has `past`, replaces a job that waits or runs, names a note in `unless` that does not begin with `deduplication `, or has the id or the fields of a job scheduler of BullMQ. `ifNotes` and `ifJobs` need READ on the schedule. To publish `paused` or `resumed`, ALTER_CONFIGS on the group stands in for READ.",
+      "To add, or to send no changes, needs WRITE on the queue's schedule. A change that names a lock needs what a worker needs. All else needs READ and WRITE on the schedule. So does an add that has `past`, replaces a job that waits or runs, names a note in `unless` that does not begin with `deduplication `, or has the id or the fields of a job scheduler of BullMQ. `ifNotes` and `ifJobs` need READ on the schedule. To publish `paused` or `resumed`, ALTER_CONFIGS on the group stands in for READ.",
     params: QueueParams,
     body: ChangesBody,
     response: { 200: ChangesAnswer },
