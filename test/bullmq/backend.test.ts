@@ -161,7 +161,7 @@ test('what is left out fails at once, by its name, and the jobs beside it are ad
     queue.add('good', {}),
   ])
   for (const [i, { message }] of errors.entries()) assert.match(message, calls[i]![1])
-  assert.throws(() => queue.getBackend().client, /not support Redis's client/)
+  assert.equal('client' in queue.getBackend(), false)
   assert.equal(await queue.count(), 1)
 })
 
@@ -448,9 +448,9 @@ test('a job whose outcome cannot be stored for a while is not failed for that', 
     runRetryDelay: 10,
   })
   relay.fate = ({ body }) => (body.includes('"end"') ? 'drop' : 'pass')
-  await until('the worker has given up once', async () =>
-    relay.bodiesOf('/change').some(({ client }) => client.request > 1),
-  )
+  const errors: string[] = []
+  worker.on('error', ({ code }: any) => errors.push(code))
+  await until('the worker has told of its wait', async () => errors.includes('UNREACHABLE'))
   relay.fate = () => 'pass'
   assert.equal(await library(name).result(id), 'done')
   await worker.close()

@@ -1,10 +1,12 @@
-// The same seeded, random calls of BullMQ on Redis and on DMQ.
+// The same seeded, random calls of BullMQ on Redis and on DMQ: from several clients, with clocks that are off, and near DMQ's limits.
+// Only DMQ has outages, and they must not show.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { crc32 } from 'node:zlib'
 import { Chance } from '../../harness/chance.ts'
 import { peerClient } from '../../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../../harness/redis.ts'
@@ -47,6 +49,11 @@ after(async () => {
   rmSync(folder, { recursive: true })
 })
 
+function shortened(value: unknown): unknown {
+  const json = JSON.stringify(value) ?? ''
+  return json.length < 200 ? value : `${json.slice(0, 40)}, of ${json.length}: ${crc32(json)}`
+}
+
 /** Without times, which differ. */
 function shown(job: any): unknown {
   if (job == null) return null
@@ -67,13 +74,13 @@ function shown(job: any): unknown {
   return {
     id,
     name,
-    data,
+    data: shortened(data),
     priority,
-    progress,
+    progress: shortened(progress),
     attemptsMade,
     attemptsStarted,
-    returnvalue,
-    failedReason,
+    returnvalue: shortened(returnvalue),
+    failedReason: shortened(failedReason),
     stacks: stacktrace?.length,
     deduplicationId,
     times,
@@ -82,19 +89,25 @@ function shown(job: any): unknown {
 
 /** Jobs are fetched by hand, and no delay ends by itself, so both systems must do exactly the same. */
 async function play(
-  app: Application,
+  apps: readonly Application[],
+  beforeStep: (chance: Chance) => void,
   name: string,
   seed: number,
 ): Promise<{ steps: unknown[]; events: string[] }> {
   const chance = new Chance(seed)
-  const queue = app.queue(name)
-  const worker = app.worker(name, null, { lockDuration: HOUR_MS })
-  await queue.waitUntilReady()
-  const reader = await app.events(name, { lastEventId: '0' })
+  const outages = new Chance(-seed)
+  const queues = apps.map(app => app.queue(name))
+  const workers = apps.map(app => app.worker(name, null, { lockDuration: HOUR_MS }))
+  await Promise.all(queues.map(one => one.waitUntilReady()))
+  const [watched] = queues
+  let queue = watched
+  const reader = await apps[0]!.events(name, { lastEventId: '0' })
   const events: string[] = []
   for (const event of EVENTS)
     reader.on(event, ({ delay: _, ...facts }: any) =>
-      events.push(`${event} ${event === 'drained' ? '' : JSON.stringify(Object.entries(facts).sort())}`),
+      events.push(
+        `${event} ${event === 'drained' ? '' : JSON.stringify(shortened(Object.entries(facts).sort()))}`,
+      ),
     )
 
   const ids = ['unknown']
@@ -107,6 +120,7 @@ async function play(
   let hours = 0
   const later = () => ++hours * HOUR_MS
   const nextMs = (now = Date.now()) => until('the next millisecond', async () => Date.now() > now + 1)
+  const ballast = (...lengths: number[]) => (chance.happens(0.1) ? '"é'.repeat(chance.pick(lengths) / 4) : '')
   const options = () => ({
     ...(chance.happens(0.3) && { priority: chance.between(1, 3) }),
     ...(chance.happens(0.25) && { delay: later() }),
@@ -124,27 +138,40 @@ async function play(
     }),
   })
   const add = async () =>
-    ids.push((await queue.add(chance.pick(['a', 'b']), { n: ids.length }, options())).id) && ids.at(-1)
+    ids.push(
+      (
+        await queue.add(
+          chance.pick(['a', 'b']),
+          { n: ids.length, text: ballast(2_000, 1_000_000) },
+          options(),
+        )
+      ).id,
+    ) && ids.at(-1)
   const take = async () => {
-    const job = await worker.getNextJob(`token-${ids.length}`, { block: false })
+    const job = await chance.pick(workers).getNextJob(`token-${ids.length}`, { block: false })
     if (job !== undefined) held.push(job)
     return shown(job)
   }
-  const complete = onHeld(job => job.moveToCompleted({ of: job.id }, job.token, false).then(() => nextMs()))
+  const complete = onHeld(job =>
+    job
+      .moveToCompleted({ of: job.id, text: ballast(2_000, 200_000, 1_000_000) }, job.token, false)
+      .then(() => nextMs()),
+  )
   const fail = onHeld(job =>
-    job.moveToFailed(new Error(`no ${job.id}`), job.token, false).then(() => nextMs()),
+    job.moveToFailed(new Error(`no ${job.id}${ballast(12_000)}`), job.token, false).then(() => nextMs()),
   )
   const calls: Record<string, () => unknown> = {
     postpone: onHeld(job => job.moveToDelayed(Date.now() + later(), job.token)),
     giveBack: onHeld(job => job.moveToWait(job.token)),
-    progress: onSome(job => job?.updateProgress({ at: ids.length })),
-    log: onSome(job => job?.log(`line ${ids.length}`)),
+    progress: onSome(job => job?.updateProgress({ at: ids.length, text: ballast(20_000) })),
+    log: onSome(job => job?.log(`line ${ids.length}${ballast(40_000)}`)),
     logs: () => queue.getJobLogs(someId(), 0, chance.pick([-1, 0]), chance.happens(0.5)),
     update: onSome(job => job?.updateData({ changed: ids.length })),
     promote: onSome(job => job?.promote()),
     changeDelay: onSome(job => job?.changeDelay(later())),
     changePriority: onSome(job => job?.changePriority({ priority: chance.between(0, 3) })),
-    retry: onSome(job => job?.priority === 0 && job.retry(chance.pick(['failed', 'completed']))),
+    retry: onSome(job => job?.retry(chance.pick(['failed', 'completed']))),
+    retryAll: () => chance.happens(0.2) && queue.retryJobs({ state: chance.pick(['failed', 'completed']) }),
     remove: () => queue.remove(someId()),
     state: () => queue.getJobState(someId()),
     key: () => queue.getDeduplicationJobId(`key-${chance.between(1, 2)}`),
@@ -163,29 +190,52 @@ async function play(
   const steps: unknown[] = []
   for (let step = 0; step < STEPS; step++) {
     const [what, call] = chance.pick(all)
-    const outcome = await Promise.try(call).catch(error => `${error.message}`)
+    queue = chance.pick(queues)
+    beforeStep(outages)
+    const outcome = await Promise.try(call).catch(error => `${error.code} ${error.message}`)
     const jobs = await Promise.all(
-      STATES.map(async state => [state, (await queue.getJobs([state], 0, -1, true)).map(shown)]),
+      STATES.map(async state => [state, (await watched.getJobs([state], 0, -1, true)).map(shown)]),
     )
-    steps.push({ step, what, outcome, counts: await queue.getJobCounts(), ...Object.fromEntries(jobs) })
+    steps.push({ step, what, outcome, counts: await watched.getJobCounts(), ...Object.fromEntries(jobs) })
   }
   await queue.getBackend().publishEvent({ event: 'end' }, 100_000)
   await until('all events are read', async () => events.at(-1)?.startsWith('end') === true)
-  await app.close()
+  for (const app of apps) await app.close()
   return { steps, events }
 }
 
 for (const version of ['bullmq', 'bullmq-oldest'] as const)
   describe(`${version} does the same on Redis and on DMQ`, () => {
     for (let seed = 1; seed <= SEEDS; seed++)
-      test(`seed ${seed}`, async () => {
+      test(`seed ${seed}`, async t => {
         const bullmq = peerClient(version)
-        const backend = dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs })
-        const apps = [
-          new Application(bullmq, undefined, { connection: redis.connection }),
-          new Application(bullmq, backend),
-        ]
-        const [theirs, ours] = await Promise.all(apps.map(app => play(app, `${version}-${seed}`, seed)))
+        // The cluster has a thread of its own, and keeps its time.
+        const { now } = Date
+        Date.now = () => now() + [0, -60_000, 60_000][seed % 3]!
+        t.after(() => Object.assign(Date, { now }))
+        t.after(() => scene.clear())
+
+        const relay = await scene.relay()
+        let losses = 0
+        let losesAnswers = false
+        relay.fate = ({ answer }) =>
+          losesAnswers === (answer !== undefined) && losses-- > 0 ? 'drop' : 'pass'
+        const beginOutage = (chance: Chance) => {
+          if (!chance.happens(0.1)) return
+          losses = chance.between(1, 4)
+          losesAnswers = chance.happens(0.5)
+        }
+        const onRedis = [1, 2, 3].map(
+          () => new Application(bullmq, undefined, { connection: redis.connection }),
+        )
+        const onDmq = [scene.cluster.urls, relay.url, relay.url].map(
+          urls => new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs })),
+        )
+        const name = `${version}-${seed}`
+        const [theirs, ours] = await Promise.all([
+          play(onRedis, () => {}, name, seed),
+          play(onDmq, beginOutage, name, seed),
+        ])
         for (const [i, step] of theirs!.steps.entries()) assert.deepEqual(ours!.steps[i], step)
         assert.deepEqual(ours!.events, theirs!.events)
       })

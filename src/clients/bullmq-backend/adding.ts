@@ -1,29 +1,23 @@
-// Adding jobs, with BullMQ's modes of deduplication. The key of a deduplication is a note that has the id of its job.
+// Adding jobs, with BullMQ's modes of deduplication.
 
 import type { DeduplicationOptions, IQueueBackend, JobJson } from 'bullmq'
-import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { Change, ChangeOf, Note } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { deduplicationNoteName, successorNoteName } from '../../shared/protocol/rest/bullmq-deduplication.ts'
+import { TRACKED_LIMITS, tooLargeFor } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { Change, ChangeOf } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../queue-library/errors.ts'
 import { addOf, delayMsOf, type NewJob, within } from './job-json.ts'
-import type { Conditions, Link } from './link.ts'
+import type { Conditions, Link, ReadNote } from './link.ts'
 import { Turns } from './turns.ts'
 
-const KEY = 'deduplication '
 const ID_LENGTH = 900
+/** The limit of a queue is asked for only before a bulk with a larger job. */
+const SMALL_JOB_BYTES = 8 * 1024
 
 type Add = ChangeOf<'add'>
 type Step = { readonly conditions: Conditions; readonly changes: Change[] }
 
 export function keyOf(deduplicationId: string): string {
-  return `${KEY}${within('deduplication id', `${deduplicationId}`, ID_LENGTH)}`
-}
-
-export function deduplicationIdIn(note: string): string | null {
-  return note.startsWith(KEY) ? note.slice(KEY.length) : null
-}
-
-/** Has the job that is added when the active one with this key has finished. */
-export function successorOf(deduplicationId: string): string {
-  return `successor ${deduplicationId}`
+  return deduplicationNoteName(within('deduplication id', `${deduplicationId}`, ID_LENGTH))
 }
 
 export function withKey(add: Add, { id, ttl, keepLastIfActive }: DeduplicationOptions): Add {
@@ -41,19 +35,22 @@ export function adding(link: Link) {
   const turns = new Turns()
 
   /** Returns a function that adds the job. So all of a bulk are checked before any is added. */
-  function prepared(job: JobJson, id: string | undefined): () => Promise<string> {
+  function prepared(job: JobJson, plain: Add): () => Promise<string> {
     const rule = job.opts.deduplication
-    const add = rule ? withKey(addOf(job, id), rule) : addOf(job, id)
+    const add = rule ? withKey(plain, rule) : plain
     if (rule && (rule.extend || rule.replace || rule.keepLastIfActive || rule.reschedule))
       return () => turns.take(rule.id, () => addByRule(link, job, add, rule))
     return async () => (await link.change('send', { add })).id!
   }
 
   return {
-    addJob: async (job, id) => prepared(job, id)(),
+    addJob: async (job, id) => prepared(job, addOf(job, id))(),
 
     async addJobs(entries, onJobAdded) {
-      const all = entries.map(({ job, jobId }) => prepared(job, jobId))
+      const adds = entries.map(({ job, jobId }) => addOf(job, jobId))
+      const all = entries.map(({ job }, i) => prepared(job, adds[i]!))
+      const sizes = adds.map(bytesOf)
+      if (sizes.some(bytes => bytes > SMALL_JOB_BYTES)) await requireFit(link, sizes)
       const settled = await Promise.allSettled(
         all.map(async (add, i) => {
           const id = await add()
@@ -78,20 +75,43 @@ export function adding(link: Link) {
   } satisfies Partial<IQueueBackend>
 }
 
+/** Returns no less than what the cluster counts for a job. */
+export function bytesOf({ id = '', name = '', value, fields }: Add): number {
+  return 64 + 3 * Buffer.byteLength(id) + Buffer.byteLength(`${name}${value}${fields?.opts ?? ''}`)
+}
+
+async function requireFit(link: Link, sizes: readonly number[]): Promise<void> {
+  const bytesMax = await link.jobBytesMax(sizes.reduce((a, b) => Math.max(a, b)))
+  const i = bytesMax === null ? -1 : sizes.findIndex(bytes => bytes > bytesMax)
+  if (i < 0) return
+  const fault = tooLargeFor(
+    link.queue,
+    `no job of the bulk is added, since the one at index ${i}`,
+    sizes[i]!,
+    bytesMax!,
+  )
+  throw new QueueError('MESSAGE_TOO_LARGE', fault)
+}
+
 export async function removeKey(link: Link, id: string, jobId: string): Promise<number> {
-  const changes = [keyOf(id), successorOf(id)].map(name => ({ note: { name, value: null } }))
+  const changes = [keyOf(id), successorNoteName(id)].map(name => ({ note: { name, value: null } }))
   return (await link.changeIf('manage', { ifNotes: [{ name: keyOf(id), value: jobId }] }, changes)) === null
     ? 0
     : 1
 }
 
 async function addByRule(link: Link, job: JobJson, add: Add, rule: DeduplicationOptions): Promise<string> {
+  // One that an earlier job with this key has left would run behind this newer job.
+  const noSuccessor = { note: { name: successorNoteName(rule.id), value: null } }
   for (;;) {
     const key = await link.note(keyOf(rule.id))
     const isKnown = key !== null && add.id !== undefined && (await link.status(add.id)) !== null
     const { conditions, changes } =
       key === null || isKnown
-        ? { conditions: {}, changes: [{ add }] }
+        ? {
+            conditions: {},
+            changes: [...(key === null && rule.keepLastIfActive ? [noSuccessor] : []), { add }],
+          }
         : await stepFor(link, key, job, add, rule)
     const results = await link.changeIf(
       'manage',
@@ -105,23 +125,23 @@ async function addByRule(link: Link, job: JobJson, add: Add, rule: Deduplication
 /** Says what to do with a job whose key another one has. The last change is its add, which tells of a duplicate. */
 async function stepFor(
   link: Link,
-  key: Note,
+  key: ReadNote,
   job: NewJob,
   add: Add,
   rule: DeduplicationOptions,
 ): Promise<Step> {
-  const { name, value: id, expiresAt } = key
+  const { name, value: id, leftMs: keyLeftMs } = key
   const state = (await link.status(id))?.state ?? null
   const conditions = { ifJobs: [{ id, state }] }
   const { forMs } = add.unless!
   if (rule.replace && state === 'delayed') {
     // Unless it is extended, the key keeps its end.
     const leftMs =
-      expiresAt === null || forMs === undefined || rule.extend
+      keyLeftMs === null || forMs === undefined || rule.extend
         ? forMs
-        : Math.max(1, Math.min(forMs, expiresAt - Date.now()))
+        : Math.max(1, Math.min(forMs, keyLeftMs))
     const unless = { note: name, ...(leftMs !== undefined && { forMs: leftMs }) }
-    const gone = [name, successorOf(rule.id)].map(one => ({ note: { name: one, value: null } }))
+    const gone = [name, successorNoteName(rule.id)].map(one => ({ note: { name: one, value: null } }))
     const eventFields = { deduplicationId: `${rule.id}`, deduplicatedJobId: id }
     return { conditions, changes: [{ remove: { id } }, ...gone, { add: { ...add, unless, eventFields } }] }
   }
@@ -130,7 +150,7 @@ async function stepFor(
     const { name: jobName, data, opts } = job
     changes.push({
       note: {
-        name: successorOf(rule.id),
+        name: successorNoteName(rule.id),
         value: within(
           'job that waits for the active one',
           JSON.stringify({ name: jobName, data, opts }),

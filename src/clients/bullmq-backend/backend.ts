@@ -4,12 +4,15 @@ import { USUAL_PREFIX } from '../../shared/base/bullmq-names.ts'
 import { isOutage, throughOutages } from '../queue-library/tracked/tracked-calls.ts'
 import { adding } from './adding.ts'
 import { Claims } from './claims.ts'
+import type { Use } from './connection.ts'
 import { EventReader, publishing } from './events.ts'
 import { Fetcher } from './fetcher.ts'
 import { jobChanges } from './job-changes.ts'
-import type { Link } from './link.ts'
-import { lookups } from './lookups.ts'
-import { FLOWS, unsupported } from './refusals.ts'
+import { Link } from './link.ts'
+import { finishedLookup, lookups } from './lookups.ts'
+import { OpenCalls } from './open-calls.ts'
+import { FLOWS } from './refusals.ts'
+import { reports } from './reports.ts'
 import { schedulers } from './schedulers.ts'
 import { settings } from './settings.ts'
 import { working } from './working.ts'
@@ -41,22 +44,13 @@ const KEYS = [
 export type BackendParts = {
   readonly name: string
   readonly options: Partial<QueueBaseOptions & WorkerOptions>
-  readonly link: Link
-  readonly readsEvents: boolean
+  readonly role: 'queue' | 'worker' | 'events'
+  readonly use: Use
   readonly backendFor: (name: string, prefix: string) => IQueueBackend
-  /** Called once. */
-  readonly closed: () => void
 }
 
 /** Returns the backend of one Queue, Worker or QueueEvents. */
-export function backendOf({
-  name,
-  options,
-  link,
-  readsEvents,
-  backendFor,
-  closed,
-}: BackendParts): IQueueBackend {
+export function backendOf({ name, options, role, use, backendFor }: BackendParts): IQueueBackend {
   const { prefix = USUAL_PREFIX } = options
   const qualifiedName = `${prefix}:${name}`
   const toKey = (type: string): string => `${qualifiedName}:${type}`
@@ -65,19 +59,28 @@ export function backendOf({
   const report = (error: unknown): void =>
     void (emitter.listenerCount('error') > 0 && emitter.emit('error', error))
   const closing = new AbortController()
+  const givingUp = new AbortController()
+  const link = new Link(use.queue, role === 'worker' ? givingUp.signal : undefined)
+  if (role === 'worker') link.calls.sender.onLongWait = report
+  const calls = new OpenCalls(link.patience)
   const claims = new Claims(link)
   const fetcher = new Fetcher(link, options, () => claims.size)
   const events = new EventReader(link, closing.signal)
   let closingAll: Promise<void> | undefined
+  let hasBeenReady = false
 
   async function close(isForced = false): Promise<void> {
     closing.abort()
     claims.close()
+    const deadline = setTimeout(() => givingUp.abort(), link.nodes.timeoutMs).unref()
     await fetcher.interrupt()
-    const ending = fetcher
-      .release()
+    const ending = Promise.all([calls.close(), fetcher.release()])
       .then(() => link.calls.sender.draining)
-      .then(closed)
+      .then(() => {
+        clearTimeout(deadline)
+        givingUp.abort()
+        use.end()
+      })
     if (!isForced) await ending
     emitter.emit('close')
   }
@@ -97,29 +100,39 @@ export function backendOf({
 
     async waitUntilReady() {
       // A FlowProducer has no queue. It is refused when it adds a flow.
-      if (name === '') return
+      if (name === '' || (role === 'queue' && options.skipWaitingForReady)) return
       // As with Redis, it waits for as long as the cluster is away, and each failure is an event.
       const attempt = (): Promise<unknown> =>
-        (readsEvents ? events.begin() : link.ready()).catch(error => {
+        (role === 'events' ? events.begin() : link.ready()).catch(error => {
           if (isOutage(error) && !closing.signal.aborted) report(error)
           throw error
         })
       await throughOutages(attempt, closing.signal).catch(
         error => closing.signal.aborted || Promise.reject(error),
       )
+      if (hasBeenReady || closing.signal.aborted) return
+      hasBeenReady = true
+      emitter.emit('ready')
     },
     close: (isForced?: boolean) => (closingAll ??= close(isForced)),
     disconnect: () => (closingAll ??= close(true)),
     disconnectBlocking: () => fetcher.interrupt(),
     reconnectBlocking: () => fetcher.release(),
 
-    ...adding(link),
     ...working({ link, options, fetcher, claims, report, closing: closing.signal }),
-    ...jobChanges(link, claims),
-    ...lookups(link, clientName(), qualifiedName, closing.signal),
-    ...settings(link),
-    ...schedulers(link),
-    ...publishing(link),
+    ...(role === 'worker' ? reports(link, claims, report) : calls.guard(reports(link, claims, null), true)),
+    ...calls.guard(
+      {
+        ...adding(link),
+        ...jobChanges(link),
+        ...settings(link),
+        ...schedulers(link, report),
+        ...publishing(link),
+      },
+      true,
+    ),
+    ...calls.guard(lookups(link, clientName()), false),
+    ...finishedLookup(link, qualifiedName, closing.signal),
     readEvents: events.read,
     ...FLOWS,
   } satisfies Omit<IQueueBackend, 'closing' | 'on' | 'once' | 'removeListener'>
@@ -127,13 +140,5 @@ export function backendOf({
   return Object.defineProperties(Object.assign(emitter, members), {
     [LINK]: { value: link },
     closing: { get: () => closingAll },
-    client: {
-      get() {
-        throw unsupported(
-          "Redis's client (getBackend().client)",
-          'Open a connection to Redis of your own for what is not a job',
-        )
-      },
-    },
   }) as unknown as IQueueBackend
 }

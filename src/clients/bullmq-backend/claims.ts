@@ -4,7 +4,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { ownerOf } from './fetcher.ts'
 import { workerIn } from './job-json.ts'
 import type { Link } from './link.ts'
-import { missingJob, missingLock, notInState, otherLock } from './refusals.ts'
+import { isAboutJob, missingJob, missingLock, notInState, otherLock } from './refusals.ts'
 
 /** With this token, or with none, BullMQ means whichever attempt runs. */
 const ANY_TOKEN = '0'
@@ -16,6 +16,8 @@ export type Claim = {
   readonly receipt: string
   readonly lockMs: number
   readonly stalls: number
+  /** Null: the cluster is below `metadata.version` 20. */
+  readonly resultBytesMax?: number | null
 }
 
 /** The jobs that one worker has begun, by their tokens. */
@@ -81,7 +83,7 @@ export class Claims {
     const claims = await Promise.all(
       ids.map((id, i) =>
         this.find(id, tokens[i], 'extendLock').catch(error =>
-          /^(UNKNOWN_JOB|LOCK_LOST|WRONG_JOB_STATE)$/.test(error.code) ? undefined : Promise.reject(error),
+          isAboutJob(error) ? undefined : Promise.reject(error),
         ),
       ),
     )

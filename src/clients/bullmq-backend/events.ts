@@ -1,9 +1,9 @@
 // The events of tracked jobs, as BullMQ's QueueEvents expects them.
 
 import type { IQueueBackend } from 'bullmq'
+import { deduplicationIdIn } from '../../shared/protocol/rest/bullmq-deduplication.ts'
 import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../shared/protocol/rest/tracked-schemas.ts'
-import { deduplicationIdIn } from './adding.ts'
 import { type Fields, within } from './job-json.ts'
 import type { Link } from './link.ts'
 import { Waits } from './waits.ts'

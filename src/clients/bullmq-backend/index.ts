@@ -1,8 +1,7 @@
 import type { BackendFactory, IQueueBackend } from 'bullmq'
 import { checked } from '../queue-library/checks.ts'
-import { Nodes } from '../queue-library/nodes.ts'
 import { type BackendParts, backendOf } from './backend.ts'
-import { Link } from './link.ts'
+import { Connection } from './connection.ts'
 import { queueNameOf } from './names.ts'
 import type { BackendOptions } from './types.ts'
 
@@ -20,24 +19,27 @@ export type * from './types.ts'
 export function dmqBackend(options: BackendOptions): BackendFactory {
   const { newQueues = {}, ...connection } = checked('dmqBackend', options)
   checked('newQueues', newQueues)
-  // Wrong options are refused here, and not at the first queue. No socket is opened yet.
-  let shared = { nodes: new Nodes(connection), users: 0 }
+  const usual = new Connection(connection, newQueues, false)
+  const impatient = new Connection(connection, newQueues, true)
 
-  function make(name: string, own: BackendParts['options'], readsEvents: boolean): IQueueBackend {
-    const mine = shared
-    mine.users += 1
+  function make(name: string, own: BackendParts['options'], role: BackendParts['role']): IQueueBackend {
+    const shared = role === 'queue' && failsAtOnce(own) ? impatient : usual
     return backendOf({
       name,
       options: own,
-      readsEvents,
-      link: new Link(mine.nodes, queueNameOf(name, own.prefix), newQueues),
-      backendFor: (other, prefix) => make(other, { ...own, prefix }, false),
-      closed() {
-        if (--mine.users > 0) return
-        mine.nodes.close()
-        shared = { nodes: new Nodes(connection), users: 0 }
-      },
+      role,
+      use: shared.use(queueNameOf(name, own.prefix)),
+      backendFor: (other, prefix) => make(other, { ...own, prefix }, 'queue'),
     })
   }
-  return (name, own, { blocking = false } = {}) => make(name, own ?? {}, blocking)
+  return (name, own, { blocking, withBlockingConnection } = {}) =>
+    make(name, own ?? {}, withBlockingConnection ? 'worker' : blocking ? 'events' : 'queue')
+}
+
+/** With these a program asks BullMQ not to wait for a Redis that is away. */
+function failsAtOnce({ skipWaitingForReady, connection }: BackendParts['options']): boolean {
+  return (
+    skipWaitingForReady === true ||
+    (connection as { enableOfflineQueue?: boolean })?.enableOfflineQueue === false
+  )
 }

@@ -2,36 +2,17 @@
 
 import type { IQueueBackend } from 'bullmq'
 import { NEXT_RUN, TRACKED_LIMITS, type TrackedState } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { Change, ChangeOf, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
-import { QueueError } from '../queue-library/errors.ts'
+import type { ChangeOf } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { removeKey } from './adding.ts'
-import type { Claims } from './claims.ts'
-import { delayMsOf, jobJsonOf, priorityOf, within } from './job-json.ts'
-import { isPossibleId, type Link } from './link.ts'
+import { delayMsOf, jobJsonOf, priorityOf } from './job-json.ts'
+import type { Link } from './link.ts'
 import { stateNamed } from './lookups.ts'
-import { missingJob, noLifo, notInState } from './refusals.ts'
+import { missingJob, noLifo, notInState, ofScheduler } from './refusals.ts'
 
 /** What a retry by hand clears. A completed job keeps the reason of an earlier attempt. */
 const RETRIED = { failed: { processedOn: '', failedReason: '' }, completed: { processedOn: '' } }
 
-export function jobChanges(link: Link, claims: Claims) {
-  /** With its lock a worker needs no further permission. But BullMQ also lets it tell of a job whose attempt has ended. */
-  async function tell(
-    id: string,
-    command: string,
-    changeOf: (job: { id: string; lock?: number }) => Change,
-  ): Promise<ChangeResult> {
-    if (!isPossibleId(id)) throw missingJob(id, command)
-    const lock = claims.own(id)?.lock
-    const locked = lock === undefined ? null : await link.tryChange('work', changeOf({ id, lock }))
-    const result =
-      locked === null || locked.error?.code === 'LOCK_LOST'
-        ? await link.tryChange('manage', changeOf({ id }))
-        : locked
-    if (result.error !== undefined) throw missingJob(id, command)
-    return result
-  }
-
+export function jobChanges(link: Link) {
   async function move(command: string, given: ChangeOf<'move'>): Promise<void> {
     const { id, from } = given
     const { error } = await link.tryChange('manage', { move: given })
@@ -41,35 +22,16 @@ export function jobChanges(link: Link, claims: Claims) {
         : notInState(id, from![0]!, command)
   }
 
+  /** On Redis, a job that is retried by hand waits among those without a priority. */
+  async function unranked(): Promise<{ skipsPriority?: true }> {
+    return (await link.jobBytesMax()) === null ? {} : { skipsPriority: true }
+  }
+
   async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
-    return (await link.change('manage', { moveAll: given })).count! > 0 ? 1 : 0
+    return (await link.change('manage', { moveAll: { ...given, ...(await unranked()) } })).count! > 0 ? 1 : 0
   }
 
   return {
-    async updateData({ id }, data) {
-      await tell(id!, 'updateData', job => ({ update: { ...job, value: JSON.stringify(data) ?? '{}' } }))
-    },
-
-    async updateProgress(id, given) {
-      const progress = within('progress', JSON.stringify(given) ?? 'null', TRACKED_LIMITS.progressLength)
-      await tell(id, 'updateProgress', job => ({ update: { ...job, progress } }))
-    },
-
-    async addLog(id, row, keepLogs) {
-      const line = within('line of the log', `${row}`, TRACKED_LIMITS.logLength)
-      return (
-        await tell(id, 'addLog', job => ({
-          log: { ...job, line, ...(keepLogs && { keep: linesOf(keepLogs) }) },
-        }))
-      ).count!
-    },
-
-    async clearLogs(id, keepLogs = 0) {
-      await tell(id, 'clearLogs', job => ({ log: { ...job, keep: linesOf(keepLogs) } })).catch(
-        error => error.code === 'UNKNOWN_JOB' || Promise.reject(error),
-      )
-    },
-
     changeDelay: async (id, delay) =>
       move('changeDelay', {
         id,
@@ -85,22 +47,24 @@ export function jobChanges(link: Link, claims: Claims) {
 
     promote: id => move('promote', { id, from: ['delayed'] }),
 
-    retryFinishedJob({ id }, state, { resetAttemptsMade, resetAttemptsStarted } = {}) {
+    async retryFinishedJob({ id }, state, { resetAttemptsMade, resetAttemptsStarted } = {}) {
       const resets = [
         ...(resetAttemptsMade ? ['attempts' as const] : []),
         ...(resetAttemptsStarted ? ['starts' as const] : []),
       ]
-      return move('reprocessJob', { id: id!, from: [state], resets, fields: RETRIED[state] })
+      return move('reprocessJob', {
+        id: id!,
+        from: [state],
+        resets,
+        fields: RETRIED[state],
+        ...(await unranked()),
+      })
     },
 
     async remove(id) {
       const status = await link.status(id)
       if (status === null) return 1
-      if (status.fields[NEXT_RUN])
-        throw new QueueError(
-          'WRONG_JOB_STATE',
-          `Job ${id} belongs to a job scheduler and cannot be removed directly. removeJob`,
-        )
+      if (status.fields[NEXT_RUN]) throw ofScheduler(id)
       if ((await link.tryChange('manage', { remove: { id: status.id } })).error?.code === 'WRONG_JOB_STATE')
         return 0
       const { deduplicationId } = jobJsonOf(status, status.data!.value)
@@ -111,7 +75,7 @@ export function jobChanges(link: Link, claims: Claims) {
     // All are done in one call, up to a fixed time: jobs that fail again meanwhile must not keep it going.
     async retryFinishedJobs(state = 'failed', count = TRACKED_LIMITS.page, timestamp) {
       const [newest] = (await link.read({ page: { state, limit: 1, isReversed: true } })).jobs
-      const before = Math.floor(timestamp ?? newest?.finishedAt ?? 0)
+      const before = timestamp === undefined ? (newest?.finishedAt ?? 0) : await link.clusterTimeOf(timestamp)
       while (await moveAll({ state, before, limit: pageOf(count), fields: RETRIED[state] }));
       return 0
     },
@@ -131,7 +95,8 @@ export function jobChanges(link: Link, claims: Claims) {
       const state = stateNamed(name)
       const isFinished = state === 'completed' || state === 'failed'
       const filter = {
-        before: Math.max(0, Math.floor(timestamp)),
+        // A job is added at the time of its sender, and finishes at that of the cluster.
+        before: isFinished ? await link.clusterTimeOf(timestamp) : Math.max(0, Math.floor(timestamp)),
         ...(!isFinished && { unlessField: NEXT_RUN }),
       }
       // BullMQ leaves the active jobs that have a lock, and here all have one.
@@ -147,10 +112,6 @@ export function jobChanges(link: Link, claims: Claims) {
     removeOrphanedJobs: async () => 0,
     removeDeprecatedPriorityKey: async () => 0,
   } satisfies Partial<IQueueBackend>
-}
-
-function linesOf(count: number): number {
-  return Math.max(0, Math.min(TRACKED_LIMITS.logLines, Math.floor(count) || 0))
 }
 
 function pageOf(count: number): number {

@@ -15,8 +15,8 @@ import { noFlows, noLifo, refuseRepeat, unsupported } from './refusals.ts'
 
 /** The rest of the fields is left to the options. */
 const STACKS_LENGTH = 32 * 1024
-const REASON_LENGTH = 8 * 1024
 const NAME_LENGTH = 1_000
+const OPTS_LENGTH = TRACKED_LIMITS.fieldsLength - 64
 
 export type Fields = Record<string, string>
 export type NewJob = Pick<JobJson, 'name' | 'data' | 'opts' | 'timestamp' | 'repeatJobKey'>
@@ -57,6 +57,9 @@ export function addOf(
   if (!(Number.isSafeInteger(addedAt) && addedAt >= 0))
     throw invalid(`the timestamp is ${shown(timestamp)}; expected epoch milliseconds`)
   const sentAt = Date.now()
+  const optsJson = JSON.stringify(opts)
+  // As a field it is escaped once more.
+  if (2 * optsJson.length > OPTS_LENGTH) within('text of the options', JSON.stringify(optsJson), OPTS_LENGTH)
   const delay = opts.delay ? delayMsOf(addedAt + Number(opts.delay) - sentAt) : 0
   return {
     ...(id && { id: `${id}` }),
@@ -67,7 +70,7 @@ export function addOf(
     attempts: Math.min(TRACKED_LIMITS.attempts, Math.max(1, Math.ceil(opts.attempts ?? 0) || 1)),
     ...(delay > 0 && { deliverAt: Math.max(0, Math.ceil(addedAt + Number(opts.delay))), sentAt }),
     fields: {
-      opts: JSON.stringify(opts),
+      opts: optsJson,
       ...(delay > 0 && { delay: `${opts.delay}` }),
       ...(repeatJobKey && { scheduler: repeatJobKey }),
     },
@@ -94,7 +97,7 @@ export function failureFields({ failedReason, stacktrace, tm }: Record<string, u
   )
   while (JSON.stringify(stacks).length > STACKS_LENGTH) stacks.shift()
   return {
-    failedReason: `${failedReason ?? ''}`.slice(0, REASON_LENGTH),
+    failedReason: `${failedReason ?? ''}`.slice(0, TRACKED_LIMITS.eventReasonLength),
     stacktrace: JSON.stringify(stacks),
     ...(typeof tm === 'string' && { tm }),
   }
@@ -106,7 +109,6 @@ export function jobJsonOf(status: JobStatus, value: Content): JobJson {
   const opts: JobsOptions =
     fields.opts === undefined ? { attempts: attemptsMax ?? 0 } : JSON.parse(fields.opts)
   const fault = fields.opts === undefined ? faultIn(value) : undefined
-  const lastFailure = status.failures.at(-1)?.reason
   const json = {
     id,
     name: status.name ?? '',
@@ -126,10 +128,7 @@ export function jobJsonOf(status: JobStatus, value: Content): JobJson {
           : status.finishedAt,
     delay: state === 'delayed' ? Number(fields.delay ?? status.dueAt! - status.addedAt) : 0,
     priority: status.priority,
-    failedReason:
-      state === 'failed'
-        ? fields.failedReason || lastFailure
-        : (fields.failedReason ?? lastFailure) || undefined,
+    failedReason: failedReasonOf(status),
     stacktrace: fields.stacktrace,
     returnvalue: state === 'completed' ? (status.result ?? 'null') : undefined,
     repeatJobKey: fields.scheduler,
@@ -138,6 +137,11 @@ export function jobJsonOf(status: JobStatus, value: Content): JobJson {
     processedBy: workerIn(status.worker).name,
   }
   return json as JobJson
+}
+
+export function failedReasonOf({ state, fields, failures }: JobStatus): string | undefined {
+  const last = failures.at(-1)?.reason
+  return state === 'failed' ? fields.failedReason || last : (fields.failedReason ?? last) || undefined
 }
 
 function faultIn(value: Content): string | undefined {

@@ -1,9 +1,5 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
-import { BULLMQ_DELIVERIES } from '../../shared/base/bullmq-names.ts'
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
-import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
+import type { RestRequest } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
-import * as routes from '../../shared/protocol/rest/routes.ts'
 import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type {
   Change,
@@ -16,97 +12,69 @@ import type {
 } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../queue-library/errors.ts'
 import type { Nodes } from '../queue-library/nodes.ts'
-import { TrackedCalls } from '../queue-library/tracked/tracked-calls.ts'
-import type { NewQueueSettings } from './types.ts'
+import type { Patience } from '../queue-library/sender.ts'
+import { TrackedCalls, throughOutages } from '../queue-library/tracked/tracked-calls.ts'
+import { LookupBatch } from './lookup-batch.ts'
+import { isRefusal } from './refusals.ts'
+import { mayBeMissing, type SharedQueue } from './shared-queue.ts'
 
-/** The controller makes a queue and its changes, and waits for the storage nodes. */
-export const CHANGE_MS = 35_000
-const MISSING = /reads a topic of another name|has no schedule/
 const FLAGS = { send: '--send', work: '--work', manage: '--manage' }
 
 /** What a call needs. `configure`: ALTER_CONFIGS on the queue's group. */
 export type Need = keyof typeof FLAGS | 'configure'
 export type Conditions = Pick<ChangesBody, 'ifNotes' | 'ifJobs'>
+/** `leftMs` null: it does not expire. */
+export type ReadNote = Note & { readonly leftMs: number | null }
 
-type Lookup = { readonly id: string } & Deferred<JobStatus | null>
-
-/** The way to one queue. It creates the queue if that is missing, and says which permission a refused call lacks. */
+/** The way of one Queue, Worker or QueueEvents to its queue. It says which permission a refused call lacks. */
 export class Link {
   readonly nodes: Nodes
   readonly queue: string
   readonly params: { readonly groupId: string }
   readonly calls: TrackedCalls
-  readonly #settings: NewQueueSettings
-  #ready: Promise<void> | null = null
-  #isReady = false
-  #creating: Promise<void> | null = null
-  #lookups: Lookup[] = []
+  /** Only a worker has it. Until it aborts, its changes outlast any outage, as they do on Redis. */
+  readonly patience: AbortSignal | undefined
+  readonly #shared: SharedQueue
+  readonly #statuses = new LookupBatch(
+    TRACKED_LIMITS.page,
+    async ids => (await this.read({ ids, withData: true })).jobs,
+  )
+  readonly #notes = new LookupBatch<ReadNote | null>(TRACKED_LIMITS.notesAtOnce, async names => {
+    const { notes = names.map(() => null), now } = await this.read({ notes: names })
+    return notes.map(note => note && { ...note, leftMs: note.expiresAt && note.expiresAt - now })
+  })
 
-  constructor(nodes: Nodes, queue: string, settings: NewQueueSettings) {
-    this.nodes = nodes
-    this.queue = queue
-    this.params = { groupId: queue }
-    this.calls = new TrackedCalls(nodes, queue)
-    this.#settings = settings
+  constructor(shared: SharedQueue, patience?: AbortSignal) {
+    this.nodes = shared.nodes
+    this.queue = shared.name
+    this.params = { groupId: shared.name }
+    this.calls = new TrackedCalls(shared.nodes, shared.name)
+    this.patience = patience
+    this.#shared = shared
   }
 
   /** Resolves when the cluster has answered, and has the queue as far as this user can tell. */
-  ready(): Promise<void> {
-    this.#ready ??= this.calls
-      .read({})
-      .catch(error =>
-        isRefusal(error) ? undefined : isMissing(error) ? this.#create() : Promise.reject(error),
-      )
-      .then(
-        () => {
-          this.#isReady = true
-        },
-        error => {
-          this.#ready = null
-          throw error
-        },
-      )
-    return this.#ready
-  }
-
-  #create(): Promise<void> {
-    const body = { name: this.queue, attempts: BULLMQ_DELIVERIES, track: true, ...this.#settings }
-    const create = async (partitions?: number): Promise<void> =>
-      void (await this.nodes.retry(
-        ask => ask(requestOf(routes.createQueueAtStorage, { body: { ...body, partitions } })),
-        CHANGE_MS,
-      ))
-    // With one partition jobs begin in their order. A topic that Kafka's clients have made keeps its own number.
-    this.#creating ??= create(1)
-      .catch(error => (error.code === 'TOPIC_ALREADY_EXISTS' ? create() : Promise.reject(error)))
-      .catch(error => {
-        if (!isRefusal(error)) throw error
-        const command = `dmq queue create ${this.queue} --track --attempts ${BULLMQ_DELIVERIES}`
-        throw new QueueError(
-          error.code,
-          `the queue ${this.queue} does not exist, and cannot be created: ${error.message}. An administrator creates it with: ${command}`,
-        )
-      })
-      .finally(() => {
-        this.#creating = null
-      })
-    return this.#creating
+  async ready(): Promise<void> {
+    if (!this.#shared.isReady) await this.#shared.open()
   }
 
   /** Calls that are made in one order are carried out in it, also while the queue is being created. */
   async call<T>(need: Need, work: () => Promise<T>): Promise<T> {
-    if (!this.#isReady) await this.ready()
+    if (!this.#shared.isReady) await this.#shared.open()
     try {
-      return await work().catch(error =>
-        isMissing(error) ? this.#create().then(work) : Promise.reject(error),
-      )
+      return await work()
     } catch (error) {
-      throw this.#advised(error as QueueError, need)
+      const advised = (failure: unknown): Promise<never> =>
+        Promise.reject(this.#advised(failure as QueueError, need))
+      if (!mayBeMissing(error as QueueError)) return advised(error)
+      await ((error as QueueError).code === 'UNKNOWN_GROUP' ? this.#shared.create() : this.#shared.open())
+      // Also if the queue was there: somebody may have created it since. A request that has failed so has stored nothing.
+      return work().catch(advised)
     }
   }
 
   #advised(error: QueueError, need: Need): QueueError {
-    if (!isRefusal(error) || error.message.includes('dmq queue create')) return error
+    if (!isRefusal(error)) return error
     const user = /User:(\S+)/.exec(error.message)?.[1] ?? 'USER'
     const rights =
       need === 'configure'
@@ -128,19 +96,26 @@ export class Link {
   }
 
   /** Resolves also if the job is missing or in another state. Throws any other refusal. */
-  tryChange(need: Need, change: Change): Promise<ChangeResult> {
-    return this.call(need, async () => aboutJob(await this.calls.tryChange(change)))
+  tryChange(need: Need, change: Change, patience: Patience = 'waits'): Promise<ChangeResult> {
+    const send = (): Promise<ChangeResult> =>
+      this.call(need, async () =>
+        aboutJob(await this.calls.tryChange(change, this.patience && patience, this.patience)),
+      )
+    return this.patience === undefined ? send() : throughOutages(send, this.patience)
   }
 
-  change(need: Need, change: Change): Promise<ChangeResult> {
-    return this.call(need, () => this.calls.change(change))
+  async change(need: Need, change: Change): Promise<ChangeResult> {
+    const result = await this.tryChange(need, change)
+    if (result.error !== undefined) throw new QueueError(result.error.code, result.error.message)
+    return result
   }
 
   /** Makes all changes or none. Null: a note or a job has changed since it was read. */
   changeIf(need: Need, conditions: Conditions, changes: Change[]): Promise<ChangeResult[] | null> {
     return this.call(
       need,
-      async () => (await this.calls.changeIf(conditions, changes))?.map(aboutJob) ?? null,
+      async () =>
+        (await this.#shared.inTurn(() => this.calls.changeIf(conditions, changes)))?.map(aboutJob) ?? null,
     )
   }
 
@@ -152,30 +127,29 @@ export class Link {
   }
 
   read(body: ReadBody): Promise<ReadAnswer> {
-    return this.call('manage', () => this.calls.read(body))
+    return this.call('manage', () => this.#shared.read(body))
   }
 
-  async note(name: string): Promise<Note | null> {
-    return (await this.read({ notes: [name] })).notes?.[0] ?? null
+  note(name: string): Promise<ReadNote | null> {
+    return this.#notes.get(name)
   }
 
-  /** With its data. The look-ups of one turn share their requests: BullMQ lists jobs by asking for each. */
+  /** With its data. */
   status(id: string): Promise<JobStatus | null> {
-    const lookup = { id: `${id}`, ...deferred<JobStatus | null>() }
-    if (!isPossibleId(lookup.id)) return Promise.resolve(null)
-    if (this.#lookups.push(lookup) === 1) void nextTurn().then(() => this.#lookUp(this.#lookups.splice(0)))
-    return lookup.promise
+    return isPossibleId(`${id}`) ? this.#statuses.get(`${id}`) : Promise.resolve(null)
   }
 
-  async #lookUp(all: readonly Lookup[]): Promise<void> {
-    try {
-      for (let next = 0; next < all.length; ) {
-        const ids = all.slice(next, next + TRACKED_LIMITS.page).map(({ id }) => id)
-        for (const job of (await this.read({ ids, withData: true })).jobs) all[next++]!.resolve(job)
-      }
-    } catch (error) {
-      for (const { reject } of all) reject(error)
-    }
+  /** Null: the cluster is below `metadata.version` 20. A remembered limit counts only if it is `needed` at least. */
+  jobBytesMax(needed = 0): Promise<number | null> {
+    return this.call('send', () => this.#shared.jobBytesMax(needed))
+  }
+
+  /** Resolves with what the cluster's clock has shown, at most, when that of this process showed `at`. */
+  async clusterTimeOf(at: number): Promise<number> {
+    const askedAt = Date.now()
+    const { now } = await this.read({})
+    const areAlike = askedAt <= now && now <= Date.now()
+    return Math.max(0, Math.floor(areAlike ? at : at + now - askedAt))
   }
 }
 
@@ -188,13 +162,4 @@ function aboutJob(result: ChangeResult): ChangeResult {
   if (error === undefined || ['UNKNOWN_JOB', 'WRONG_JOB_STATE', 'LOCK_LOST'].includes(error.code))
     return result
   throw new QueueError(error.code, error.message)
-}
-
-export function isRefusal(error: unknown): boolean {
-  return /_AUTHORIZATION_FAILED$/.test((error as QueueError).code)
-}
-
-/** Another process may be in the middle of creating it. */
-function isMissing({ code, message }: QueueError): boolean {
-  return code === 'UNKNOWN_GROUP' || (code === 'INVALID_REQUEST' && MISSING.test(message))
 }

@@ -25,7 +25,7 @@ export function rangeOf(start: number, end: number, length: number): readonly [f
   return [Math.max(0, indexOf(start)), Math.max(0, Math.min(length, indexOf(end) + 1))]
 }
 
-export function lookups(link: Link, clientName: string, qualifiedName: string, closing: AbortSignal) {
+export function lookups(link: Link, clientName: string) {
   async function idsIn(
     state: TrackedState,
     start: number,
@@ -57,29 +57,6 @@ export function lookups(link: Link, clientName: string, qualifiedName: string, c
 
     isJobInState: async (name, id) => (await stateOf(id)) === stateNamed(name),
 
-    async isFinished(id, withValue) {
-      // Before the status is read, so that no gap falls between the two.
-      const takeBack = withValue ? announceWait(link.queue, `${id}`) : null
-      // `waitUntilFinished` asks where no error is caught, and one would end the process. -1 fails only that wait.
-      const status = await (withValue
-        ? throughOutages(() => link.status(id), closing).catch(textOf)
-        : link.status(id))
-      if (typeof status === 'string' || status === null || ['completed', 'failed'].includes(status.state))
-        takeBack?.()
-      if (typeof status === 'string') return [-1, status]
-      const { returnvalue = '', failedReason = '' } =
-        status === null ? {} : jobJsonOf(status, status.data!.value)
-      const outcomes: Record<string, [number, string]> = {
-        completed: [1, returnvalue],
-        failed: [2, failedReason],
-      }
-      const outcome: [number, string] =
-        status === null
-          ? [-1, `Missing key for job ${qualifiedName}:${id}. isFinished`]
-          : (outcomes[status.state] ?? [0, ''])
-      return withValue ? outcome : outcome[0]
-    },
-
     async getJobLogs(id, start, end, isAscending) {
       const { log = [] } = isPossibleId(`${id}`) ? await link.read({ log: { id: `${id}` } }) : {}
       return {
@@ -90,7 +67,7 @@ export function lookups(link: Link, clientName: string, qualifiedName: string, c
 
     async getCounts(types, dueBy) {
       const { counts, due, sortedNoteCount } = await link.read(
-        dueBy === undefined ? {} : { dueBy: Math.max(0, dueBy) },
+        dueBy === undefined ? {} : { dueBy: await link.clusterTimeOf(dueBy) },
       )
       const all = { ...counts, delayed: due ?? counts.delayed }
       return types.map(type =>
@@ -124,6 +101,33 @@ export function lookups(link: Link, clientName: string, qualifiedName: string, c
         return `id=${owner?.replace(/\s/g, '_')} name=${clientName}${name === undefined ? '' : `:w:${name.replace(/\s/g, '_')}`}`
       })
       return [lines.join('\n')]
+    },
+  } satisfies Partial<IQueueBackend>
+}
+
+export function finishedLookup(link: Link, qualifiedName: string, closing: AbortSignal) {
+  return {
+    async isFinished(id, withValue) {
+      // Before the status is read, so that no gap falls between the two.
+      const takeBack = withValue ? announceWait(link.queue, `${id}`) : null
+      // `waitUntilFinished` asks where no error is caught, and one would end the process. -1 fails only that wait.
+      const status = await (withValue
+        ? throughOutages(() => link.status(id), closing).catch(textOf)
+        : link.status(id))
+      if (typeof status === 'string' || status === null || ['completed', 'failed'].includes(status.state))
+        takeBack?.()
+      if (typeof status === 'string') return [-1, status]
+      const { returnvalue = '', failedReason = '' } =
+        status === null ? {} : jobJsonOf(status, status.data!.value)
+      const outcomes: Record<string, [number, string]> = {
+        completed: [1, returnvalue],
+        failed: [2, failedReason],
+      }
+      const outcome: [number, string] =
+        status === null
+          ? [-1, `Missing key for job ${qualifiedName}:${id}. isFinished`]
+          : (outcomes[status.state] ?? [0, ''])
+      return withValue ? outcome : outcome[0]
     },
   } satisfies Partial<IQueueBackend>
 }

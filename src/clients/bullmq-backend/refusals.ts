@@ -36,20 +36,71 @@ export function refuseRepeat(name: string, opts: JobsOptions): void {
   )
 }
 
-export function missingJob(id: string, command: string): QueueError {
-  return new QueueError('UNKNOWN_JOB', `Missing key for job ${id}. ${command}`)
+/** Those of BullMQ's `ErrorCode`. This package loads nothing of BullMQ. */
+const CODES = {
+  JobNotExist: -1,
+  JobLockNotExist: -2,
+  JobNotInState: -3,
+  JobLockMismatch: -6,
+  JobBelongsToJobScheduler: -8,
+  SchedulerJobIdCollision: -10,
+  SchedulerJobSlotsBusy: -11,
+} as const
+
+type BullmqError = Error & { readonly code: number }
+
+function bullmqError(name: keyof typeof CODES, message: string): BullmqError {
+  return Object.assign(new Error(message), { code: CODES[name] })
 }
 
-export function missingLock(id: string, command: string): QueueError {
-  return new QueueError('LOCK_LOST', `Missing lock for job ${id}. ${command}`)
+export function missingJob(id: string, command: string): BullmqError {
+  return bullmqError('JobNotExist', `Missing key for job ${id}. ${command}`)
 }
 
-export function otherLock(id: string, command: string): QueueError {
-  return new QueueError('LOCK_LOST', `Lock mismatch for job ${id}. Cmd ${command} from active`)
+export function missingLock(id: string, command: string): BullmqError {
+  return bullmqError('JobLockNotExist', `Missing lock for job ${id}. ${command}`)
 }
 
-export function notInState(id: string, state: string, command: string): QueueError {
-  return new QueueError('WRONG_JOB_STATE', `Job ${id} is not in the ${state} state. ${command}`)
+export function otherLock(id: string, command: string): BullmqError {
+  return bullmqError('JobLockMismatch', `Lock mismatch for job ${id}. Cmd ${command} from active`)
+}
+
+export function notInState(id: string, state: string, command: string): BullmqError {
+  return bullmqError('JobNotInState', `Job ${id} is not in the ${state} state. ${command}`)
+}
+
+export function ofScheduler(id: string): BullmqError {
+  const message = `Job ${id} belongs to a job scheduler and cannot be removed directly. removeJob`
+  return bullmqError('JobBelongsToJobScheduler', message)
+}
+
+export function schedulerTimeTaken(hasTriedOthers: boolean): BullmqError {
+  const why = hasTriedOthers ? 'current and next time slots already have jobs' : 'job ID already exists'
+  const name = hasTriedOthers ? 'SchedulerJobSlotsBusy' : 'SchedulerJobIdCollision'
+  return bullmqError(name, `Cannot create job scheduler iteration - ${why}. addJobScheduler`)
+}
+
+/** BullMQ tells by this name that a job is not to be retried. */
+export function unrecoverable(code: string, message: string): Error {
+  return Object.assign(new QueueError(code, message), { name: 'UnrecoverableError' })
+}
+
+export function isMissingJob(error: unknown): boolean {
+  return (error as BullmqError).code === CODES.JobNotExist
+}
+
+/** True if it says what has become of a job, and not that a call has failed. */
+export function isAboutJob(error: unknown): boolean {
+  return typeof (error as BullmqError).code === 'number'
+}
+
+/** True if a permission is lacking. */
+export function isRefusal(error: unknown): boolean {
+  return /_AUTHORIZATION_FAILED$/.test((error as QueueError).code)
+}
+
+export function isTooLarge(error: unknown): boolean {
+  return /^(MESSAGE_TOO_LARGE|BODY_TOO_LARGE|HTTP_413)$/.test((error as QueueError).code)
 }
 
 const refusing = (what: string) => (): Promise<never> => Promise.reject(noFlows(what))

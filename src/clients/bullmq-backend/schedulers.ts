@@ -1,6 +1,7 @@
 // BullMQ's job schedulers. Each is a sorted note, and has one delayed job. The worker that takes that job adds the next.
 
 import type { IQueueBackend, JobsOptions } from 'bullmq'
+import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
 import {
   type JobScheduler,
   releaseOf,
@@ -12,10 +13,10 @@ import {
 } from '../../shared/protocol/rest/bullmq-schedulers.ts'
 import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeResult, JobStatus } from '../../shared/protocol/rest/tracked-schemas.ts'
-import { QueueError } from '../queue-library/errors.ts'
 import { addOf, within } from './job-json.ts'
 import type { Conditions, Link } from './link.ts'
 import { rangeOf } from './lookups.ts'
+import { schedulerTimeTaken, unsupported } from './refusals.ts'
 import { Turns } from './turns.ts'
 
 const SLOTS_TRIED = 32
@@ -45,7 +46,7 @@ function runOf(id: string, { next, fields }: JobScheduler, given: JobsOptions, n
   return { add: { ...add, fields: { ...add.fields, [NEXT_RUN]: '1' } } }
 }
 
-export function schedulers(link: Link) {
+export function schedulers(link: Link, report: (error: unknown) => void) {
   async function find(id: string): Promise<{
     readonly scheduler: JobScheduler | null
     readonly ifNotes: NonNullable<Conditions['ifNotes']>
@@ -57,28 +58,19 @@ export function schedulers(link: Link) {
 
   const asRead = (id: string, job: JobStatus | null) => ({ id, state: job?.state ?? null })
 
-  /** Resolves with the first time from this one on that no job has. `removed`: the job that the new one replaces. */
+  /** Resolves with the first time from this one on that no job has; null: there is none. `removed`: the job that the new one replaces. */
   async function freeTime(
     id: string,
     first: number,
     every: number,
     removed: string | undefined,
-  ): Promise<number> {
+  ): Promise<number | null> {
     // A pattern's time is taken if its job was promoted. Redis then overwrites that job, even while it runs. Here both stay.
     const stepMs = every || (removed === undefined ? 0 : 1)
     for (let at = first, tried = 0; ; at += stepMs, tried++) {
       if (schedulerJobId(id, at) === removed || (await link.status(schedulerJobId(id, at))) === null)
         return at
-      if (stepMs === 0)
-        throw new QueueError(
-          'JOB_ID_TAKEN',
-          'Cannot create job scheduler iteration - job ID already exists. addJobScheduler',
-        )
-      if (tried === SLOTS_TRIED)
-        throw new QueueError(
-          'JOB_ID_TAKEN',
-          'Cannot create job scheduler iteration - current and next time slots already have jobs. addJobScheduler',
-        )
+      if (stepMs === 0 || tried === SLOTS_TRIED) return null
     }
   }
 
@@ -99,6 +91,11 @@ export function schedulers(link: Link) {
               ? sameRhythm
               : nextOf(timing, sameRhythm, now)
         const next = await freeTime(id, wanted, every, isReplaced ? last.id : undefined)
+        if (next === null) {
+          // The job in the way may be that of another process, which has declared the scheduler since it was read.
+          if ((await find(id)).ifNotes[0]!.value !== ifNotes[0]!.value) continue
+          throw schedulerTimeTaken(every > 0)
+        }
 
         const { name, tz, limit, pattern, startDate, endDate } = given
         const offset = timing.offset || (isReplaced ? before!.fields.offset : wanted % every || 0)
@@ -143,6 +140,13 @@ export function schedulers(link: Link) {
           every === undefined
             ? ofPattern
             : nextOf({ every: +every, offset: +offset, startDate: +startDate }, before.next, now)
+        if (next - now > DELAY_MS_MAX) {
+          // An error would keep the present job from running.
+          report(
+            unsupported(`a next run in over a year, as the job scheduler ${id} has`, 'It ends with this run'),
+          )
+          return null
+        }
         const scheduler = { next, fields: { ...before.fields, ic: `${+ic + 1}` } }
         const [last, known] = await Promise.all([
           link.status(producerId),

@@ -9,16 +9,16 @@ import { TRACKED_STATES, WINDOW_NOTES } from '../../shared/protocol/rest/tracked
 import { QueueError } from '../queue-library/errors.ts'
 import { removeAll } from './job-changes.ts'
 import type { Fields } from './job-json.ts'
-import { CHANGE_MS, type Link } from './link.ts'
+import type { Link } from './link.ts'
+import { CHANGE_MS } from './shared-queue.ts'
 
 const META = 'meta'
 
 /** As Redis tells the life of a key: -2 if no window is open. With `max`: 0 unless so many jobs have begun in it. */
 export async function windowLeftMs(link: Link, max?: number): Promise<number> {
-  const { notes = [], now } = await link.read({ notes: [WINDOW_NOTES.count] })
-  const [open] = notes
+  const open = await link.note(WINDOW_NOTES.count)
   if (max !== undefined && Number(open?.value ?? 0) < max) return 0
-  return open == null ? -2 : Math.max(1, open.expiresAt! - now)
+  return open === null ? -2 : Math.max(1, open.leftMs!)
 }
 
 export function settings(link: Link) {

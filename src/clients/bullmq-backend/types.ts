@@ -12,6 +12,8 @@ export type NewQueueSettings = {
   readonly historyMax?: number | undefined
   /** And for how long. Default: 7 days. */
   readonly historyMs?: number | undefined
+  /** The size of the largest job or return value, up to 8 MiB. Default: about 1 MiB. */
+  readonly jobBytesMax?: number | undefined
 }
 
 /** What was found in Redis. All of it is in DMQ now. */

@@ -1,7 +1,7 @@
 // BullMQ's `waitUntilFinished` reads a job's state once, and then only listens for its event. After a gap that may never come.
 
 import type { EventsAnswer } from '../../shared/protocol/rest/tracked-schemas.ts'
-import { parsed } from './job-json.ts'
+import { failedReasonOf, parsed } from './job-json.ts'
 import type { Link } from './link.ts'
 
 /** A purge tells of no single job, so ids can stay behind. With this many, they are looked up without a gap too. */
@@ -93,10 +93,10 @@ export class Waits {
     }
     return statuses.flatMap(status => {
       if (status?.state !== 'completed' && status?.state !== 'failed') return []
-      const { id, state, result, failures } = status
+      const { id, state, result } = status
       const entry =
         state === 'failed'
-          ? failure(id, failures.at(-1)?.reason ?? '')
+          ? failure(id, failedReasonOf(status) ?? '')
           : ['event', `completed:${id}`, 'returnvalue', parsed(result ?? 'null')]
       return [[id, entry] as const]
     })

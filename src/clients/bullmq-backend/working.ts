@@ -2,20 +2,37 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { IQueueBackend, JobsOptions, MinimalJob, WorkerOptions } from 'bullmq'
-import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
+import { successorNoteName } from '../../shared/protocol/rest/bullmq-deduplication.ts'
+import {
+  resultFault,
+  TRACKED_LIMITS,
+  unstoredResultReason,
+} from '../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../queue-library/errors.ts'
-import { isOutage } from '../queue-library/tracked/tracked-calls.ts'
-import { successorOf, withKey } from './adding.ts'
-import type { Claims } from './claims.ts'
+import { throughOutages } from '../queue-library/tracked/tracked-calls.ts'
+import { withKey } from './adding.ts'
+import type { Claim, Claims } from './claims.ts'
 import type { Fetched, Fetcher } from './fetcher.ts'
-import { addOf, delayMsOf, failureFields, jobJsonOf, keepOf, within } from './job-json.ts'
-import { isRefusal, type Link } from './link.ts'
-import { missingJob, missingLock, noLifo, otherLock } from './refusals.ts'
+import { addOf, delayMsOf, type Fields, failureFields, jobJsonOf, keepOf } from './job-json.ts'
+import type { Link } from './link.ts'
+import {
+  isRefusal,
+  isTooLarge,
+  missingJob,
+  missingLock,
+  noLifo,
+  otherLock,
+  unrecoverable,
+  unsupported,
+} from './refusals.ts'
 import { windowLeftMs } from './settings.ts'
 
 /** BullMQ asks again at once after an error. */
 const AFTER_ERROR_MS = 1_000
+/** A response takes no longer, unless something is wrong. */
+const JUST_NOW_MS = 2_000
 
 type End = Omit<ChangeOf<'end'>, 'id' | 'lock'>
 type Next = [job: unknown, id: string | 0, heldMs: number, dueAt: 0]
@@ -32,12 +49,13 @@ export type WorkingParts = {
 
 export function working({ link, options, fetcher, claims, report, closing }: WorkingParts) {
   const stalled: string[] = []
+  const patiently = <T>(call: () => Promise<T>): Promise<T> => throughOutages(call, link.patience)
 
   async function begin({ job, heldMs }: Fetched, token: string): Promise<Next> {
     if (job === null) return [0, 0, heldMs, 0]
     const status = job.status!
     const { id, stalls, fields } = status
-    const json = jobJsonOf(status, job.value)
+    const json = { ...jobJsonOf(status, job.value), processedOn: ownTimeOf(status.startedAt!) }
     if (stalls > Number(fields.stalls ?? 0)) {
       if (!options.skipStalledCheck) stalled.push(id)
       if (stalls > (options.maxStalledCount ?? 1) && json.repeatJobKey === undefined)
@@ -45,7 +63,14 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
     }
     await claims.add(
       id,
-      { token, lock: status.lock!, receipt: job.receipt, lockMs: job.lockMs, stalls },
+      {
+        token,
+        lock: status.lock!,
+        receipt: job.receipt,
+        lockMs: job.lockMs,
+        stalls,
+        resultBytesMax: job.resultBytesMax ?? null,
+      },
       status.starts,
     )
     return [json, id, 0, 0]
@@ -58,23 +83,39 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
     given: End,
     opts?: JobsOptions,
   ): Promise<number> {
-    const claim = await claims.find(id, token, command)
+    const claim = await patiently(() => claims.find(id, token, command))
+    const fault = given.result && tooLarge(given.result, claim)
+    if (fault) throw new QueueError('MESSAGE_TOO_LARGE', fault)
     const fields = claim?.stalls ? { ...given.fields, stalls: `${claim.stalls}` } : given.fields
-    const change = { id, ...given, ...(claim && { lock: claim.lock }), ...(fields && { fields }) }
-    const { error, state, at } = await send(change, opts).catch(failure => {
-      if (!isOutage(failure)) throw failure
-      // BullMQ repeats a call that fails with this code. After any other it would fail a job whose handler has succeeded.
-      report(failure)
-      throw new QueueError('ECONNREFUSED', failure.message, { cause: failure })
-    })
+    const { fields: _, ...change } = { id, ...given, ...(claim && { lock: claim.lock }) }
+    const { error, state, at } = await sendWith(change, fields, opts)
     claims.delete(id, claim)
-    if (error === undefined) return at!
+    if (error === undefined) return ownTimeOf(at!)
     if (error.code === 'UNKNOWN_JOB' && claim !== undefined) await claims.giveBack(claim)
     throw error.code === 'UNKNOWN_JOB'
       ? missingJob(id, command)
       : state === 'active'
         ? otherLock(id, command)
         : missingLock(id, command)
+  }
+
+  /** The limit is not known for a job that another process has taken. The cluster has the last word. */
+  function tooLarge(result: string, claim: Claim | undefined): string | null {
+    const { resultBytesMax = TRACKED_LIMITS.resultLength } = claim ?? {}
+    return resultFault(link.queue, result, resultBytesMax ?? undefined)
+  }
+
+  /** A job whose options leave no room for its stacks must still end. Its failure has the reason too. */
+  function sendWith(
+    change: ChangeOf<'end'>,
+    fields: Fields | undefined,
+    opts?: JobsOptions,
+  ): Promise<ChangeResult> {
+    return patiently(() => send(fields === undefined ? change : { ...change, fields }, opts)).catch(error => {
+      if (!isTooLarge(error) || fields === undefined) throw error
+      const shorter = fields.stacktrace ? { ...fields, stacktrace: '', failedReason: '' } : undefined
+      return sendWith(change, shorter, opts)
+    })
   }
 
   /** The job that has waited for this one is added in the same commit. */
@@ -84,7 +125,7 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
   ): Promise<ChangeResult> {
     if (!rule?.keepLastIfActive)
       return link.tryChange(change.lock === undefined ? 'manage' : 'work', { end: change })
-    for (const name = successorOf(rule.id); ; ) {
+    for (const name = successorNoteName(rule.id); ; ) {
       const value = (await link.note(name))?.value ?? null
       // As the successor of an active job it is taken also where there is no room.
       const state = value === null ? undefined : (await link.status(change.id))?.state
@@ -146,9 +187,16 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
     async moveToCompleted(job, returned, removeOnComplete, token, fetchesNext) {
       const json: string | undefined = JSON.stringify(returned)
       const keep = keepOf(removeOnComplete, options.removeOnComplete)
-      const result =
-        json === undefined ? {} : { result: within('return value', json, TRACKED_LIMITS.resultLength) }
-      return finish(job, token, fetchesNext, { outcome: 'completed', ...result, ...(keep && { keep }) })
+      const given = {
+        outcome: 'completed',
+        ...(json !== undefined && { result: json }),
+        ...(keep && { keep }),
+      } as const
+      return finish(job, token, fetchesNext, given).catch(error => {
+        throw isTooLarge(error)
+          ? unrecoverable('MESSAGE_TOO_LARGE', unstoredResultReason(error.message))
+          : error
+      })
     },
 
     // The list of failed jobs is BullMQ's dead-letter queue. A second one would keep what has been retried or cleaned there.
@@ -169,9 +217,13 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
       const why = skipAttempt
         ? ({ outcome: 'postponed' } as const)
         : ({ outcome: 'retried', reason: fields.failedReason ?? '' } as const)
+      const ms = timestamp + delay - Date.now()
+      // An exponential backoff gets there, and an error would leave the job without an end.
+      if (ms > DELAY_MS_MAX)
+        report(unsupported(`a delay of over a year, as the job ${id} has got`, 'It is due in a year'))
       await end(id, token, 'moveToDelayed', {
         ...why,
-        delayMs: delayMsOf(timestamp + delay - Date.now()),
+        delayMs: delayMsOf(Math.min(ms, DELAY_MS_MAX)),
         fields,
       })
       const fetched = fetchNext ? await fetcher.next(token!).catch(() => null) : null
@@ -188,14 +240,22 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
       await end(id, token, 'moveJobFromActiveToWait', { outcome: 'postponed' })
       return Math.max(
         0,
-        await windowLeftMs(link).catch(error => (isRefusal(error) ? 0 : Promise.reject(error))),
+        await patiently(() => windowLeftMs(link)).catch(error =>
+          isRefusal(error) ? 0 : Promise.reject(error),
+        ),
       )
     },
 
     // Locks end in the cluster. This only tells of the stalled jobs that this worker has got since.
     moveStalledJobsToWait: async () => stalled.splice(0),
 
-    extendLock: async (id, token, ms) => 1 - (await claims.extend([id], [token], ms)).length,
+    extendLock: async (id, token, ms) => 1 - (await patiently(() => claims.extend([id], [token], ms))).length,
     extendLocks: (ids, tokens, ms) => claims.extend(ids, tokens, ms),
   } satisfies Partial<IQueueBackend>
+}
+
+/** BullMQ compares the times of an attempt with its own clock: by `processedOn` it knows when to renew a lock. */
+function ownTimeOf(justNow: number): number {
+  const now = Date.now()
+  return justNow <= now && justNow > now - JUST_NOW_MS ? justNow : now
 }

@@ -1,0 +1,116 @@
+import { BULLMQ_DELIVERIES } from '../../shared/base/bullmq-names.ts'
+import { Semaphore } from '../../shared/base/semaphore.ts'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { ReadAnswer, ReadBody } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../queue-library/errors.ts'
+import type { Nodes } from '../queue-library/nodes.ts'
+import { isOutage, TrackedCalls } from '../queue-library/tracked/tracked-calls.ts'
+import { isRefusal } from './refusals.ts'
+import type { NewQueueSettings } from './types.ts'
+
+/** The controller makes a queue and its changes, and waits for the storage nodes. */
+export const CHANGE_MS = 35_000
+/** Without a stream, each request that is under way takes a connection. */
+const REQUESTS_MAX = 32
+
+/** What all Queues, Workers and QueueEvents of a process share for one queue: it is looked for once, and created once. */
+export class SharedQueue {
+  readonly nodes: Nodes
+  readonly name: string
+  /** True: the cluster has answered, and has the queue as far as this user can tell. */
+  isReady = false
+  readonly #calls: TrackedCalls
+  readonly #settings: NewQueueSettings
+  readonly #requests = new Semaphore(REQUESTS_MAX)
+  #opening: Promise<void> | null = null
+  #creating: Promise<void> | null = null
+  #outage: { readonly at: number; readonly error: unknown } | null = null
+  #jobBytesMax: number | null = null
+
+  constructor(nodes: Nodes, name: string, settings: NewQueueSettings) {
+    this.nodes = nodes
+    this.name = name
+    this.#calls = new TrackedCalls(nodes, name)
+    this.#settings = settings
+  }
+
+  /** Creates the queue if it is missing, or another process is in the middle of that. */
+  open(): Promise<void> {
+    this.#opening ??= this.#open().finally(() => {
+      this.#opening = null
+    })
+    return this.#opening
+  }
+
+  async #open(): Promise<void> {
+    // An empty read has nothing in it that could be invalid, so that code too can only be about the queue.
+    const isMissing = await this.#calls.read({}).then(
+      () => false,
+      error => (mayBeMissing(error) ? true : isRefusal(error) ? false : Promise.reject(error)),
+    )
+    if (isMissing) await this.create()
+    this.isReady = true
+  }
+
+  create(): Promise<void> {
+    this.#creating ??= this.#create().finally(() => {
+      this.#creating = null
+    })
+    return this.#creating
+  }
+
+  async #create(): Promise<void> {
+    const { name } = this
+    const body = { name, attempts: BULLMQ_DELIVERIES, track: true, ...this.#settings }
+    const create = (partitions?: number): Promise<unknown> =>
+      this.nodes.retry(
+        ask => ask(requestOf(routes.createQueueAtStorage, { body: { ...body, partitions } })),
+        CHANGE_MS,
+      )
+    // With one partition jobs begin in their order. A topic that Kafka's clients have made keeps its own number.
+    await create(1)
+      .catch(error => (error.code === 'TOPIC_ALREADY_EXISTS' ? create() : Promise.reject(error)))
+      .catch(error => {
+        if (!isRefusal(error)) throw error
+        const command = `dmq queue create ${name} --track --attempts ${BULLMQ_DELIVERIES}`
+        throw new QueueError(
+          error.code,
+          `the queue ${name} does not exist, and cannot be created: ${error.message}. An administrator creates it with: ${command}`,
+        )
+      })
+  }
+
+  /** Runs a request when few others are under way. In an outage, those that have waited long for their turn fail with the one before. */
+  inTurn<T>(request: () => Promise<T>): Promise<T> {
+    const began = performance.now()
+    return this.#requests.run(async () => {
+      if (this.#outage !== null && this.#outage.at - began >= this.nodes.timeoutMs / 2)
+        throw this.#outage.error
+      try {
+        const result = await request()
+        this.#outage = null
+        return result
+      } catch (error) {
+        if (isOutage(error)) this.#outage = { at: performance.now(), error }
+        throw error
+      }
+    })
+  }
+
+  read(body: ReadBody): Promise<ReadAnswer> {
+    return this.inTurn(() => this.#calls.read(body))
+  }
+
+  /** Null: the cluster is below `metadata.version` 20. It is asked again if the last answer was less than `needed`. */
+  async jobBytesMax(needed: number): Promise<number | null> {
+    if (this.#jobBytesMax === null || this.#jobBytesMax < needed)
+      this.#jobBytesMax = await this.inTurn(() => this.#calls.jobBytesMax())
+    return this.#jobBytesMax
+  }
+}
+
+/** A queue that lacks only its schedule makes each request about its jobs invalid. */
+export function mayBeMissing({ code }: QueueError): boolean {
+  return code === 'UNKNOWN_GROUP' || code === 'INVALID_REQUEST'
+}
