@@ -3,5 +3,6 @@
 import { describe } from 'node:test'
 
 process.env.DMQ_TEST_NODE = 'other'
+// No suite is awaited: the run of a file ends whenever it has no test left, and would end before the next suite is there.
 for (const name of ['schedule', 'send', 'work'])
-  await describe(`${name}, at another node`, async () => void (await import(`./${name}.test.ts`)))
+  describe(`${name}, at another node`, async () => void (await import(`./${name}.test.ts`)))
