@@ -207,7 +207,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await scene.create({ name: 'billing', topic: 'orders' })
     await scene.schedule('orders', 'later', HOUR_MS)
     await scene.send('orders', ['fails'])
-    const [job] = await scene.take('billing', 1)
+    const [job] = await scene.take('billing', 1, { topic: 'orders' })
     await scene.acknowledge('billing', { release: [{ receipt: job!.receipt, delayMs: HOUR_MS }] })
     await using visit = await Visit.open(browser, cluster.url, 'queues/billing?state=delayed')
     await visit.rows('Jobs', rows => rows.length === 2)
