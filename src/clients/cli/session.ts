@@ -1,4 +1,6 @@
 import type { Command } from 'commander'
+import { addressesIn, clusterIn } from '../../shared/base/client-variables.ts'
+import { nodeUrl } from '../../shared/base/node-address.ts'
 import { printable, printableValue } from '../../shared/base/printable.ts'
 import { HttpClient } from '../../shared/io/http-client.ts'
 import { readServices } from '../../shared/io/services.ts'
@@ -39,7 +41,7 @@ export function clusterOptions(command: Command): Command {
     .option(
       '-b, --bootstrap <urls>',
       'comma-separated URLs of metadata nodes (DMQ_BOOTSTRAP)',
-      process.env.DMQ_BOOTSTRAP || DEFAULT_BOOTSTRAP,
+      clusterIn(process.env).bootstrap ?? DEFAULT_BOOTSTRAP,
     )
     .option(
       '--services <file>',
@@ -62,12 +64,12 @@ export function tlsOptions(command: Command): Command {
     .option(
       '--ca-file <file>',
       'use TLS, and trust the CA certificates in this file (DMQ_CA_FILE)',
-      process.env.DMQ_CA_FILE || undefined,
+      clusterIn(process.env).caFile,
     )
     .option(
       '--tls-dir <folder>',
       'log in with the certificate of a user or a node in this folder (DMQ_TLS_DIR)',
-      process.env.DMQ_TLS_DIR || undefined,
+      clusterIn(process.env).tlsDir,
     )
     .optionsGroup(OWN_OPTIONS)
 }
@@ -138,21 +140,13 @@ function nodesToAsk(command: Command): { urls: string[]; storageUrls: string[] }
     const { metadata, storage } = readServices(services)
     return { urls: metadata.map(({ url }) => url), storageUrls: storage.map(({ url }) => url) }
   }
-  const addresses = bootstrap.replace(/^[\s,]+|[\s,]+$/g, '').split(/[\s,]+/)
-  const urls = addresses.map(text => nodeUrl(text) ?? noAddress(command, text))
+  const urls = addressesIn(bootstrap).map(text => nodeUrl(text) ?? noAddress(command, text))
   return { urls, storageUrls: bootstrap === DEFAULT_BOOTSTRAP ? DEFAULT_STORAGE : urls }
 }
 
 /** Returns whether an option stands on the command line. Otherwise its value is from the environment, or its default. */
 export function isTyped(command: Command, option: string): boolean {
   return command.getOptionValueSourceWithGlobals(option) === 'cli'
-}
-
-/** Reads `http://host:9091`, or `host:9091` for short; null: it is neither. */
-export function nodeUrl(text: string): string | null {
-  const url = /^(\[[\da-f:.]+\]|[\w.-]+):\d{1,5}\/?$/i.test(text) ? `http://${text}` : text
-  const isUrl = /^https?:\/\//i.test(url) && URL.canParse(url)
-  return isUrl ? url.replace(/\/$/, '').replace(/^\w+/, scheme => scheme.toLowerCase()) : null
 }
 
 /** Reports a wrong address. The option's own check cannot do it: it never sees the value of DMQ_BOOTSTRAP. */

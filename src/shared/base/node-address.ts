@@ -10,6 +10,13 @@ export function httpUrl(host: string, port: number): string {
   return `http://${hostPort(host, port)}`
 }
 
+/** Reads `http://host:9091`, or `host:9091` for short; null: it is neither. */
+export function nodeUrl(text: string): string | null {
+  const url = /^(\[[\da-f:.]+\]|[\w.-]+):\d{1,5}\/?$/i.test(text) ? `http://${text}` : text
+  const isUrl = /^https?:\/\//i.test(url) && URL.canParse(url)
+  return isUrl ? url.replace(/\/$/, '').replace(/^\w+/, scheme => scheme.toLowerCase()) : null
+}
+
 /** Returns a node's URL as people type it. Among themselves, nodes name each other with `http://`, also where they speak TLS. */
 export function servedUrl(url: string, hasTls: boolean): string {
   return hasTls ? url.replace(/^http:/, 'https:') : url

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { lineOf } from '../../../shared/base/errors.ts'
+import { nodeUrl } from '../../../shared/base/node-address.ts'
 import { HttpClient } from '../../../shared/io/http-client.ts'
 import { callNode } from '../../../shared/protocol/rest/call.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
@@ -12,7 +13,7 @@ import { savedLoginFor } from '../login/login-file.ts'
 import { printJson, printText } from '../output.ts'
 import { pause, proving } from '../quorum-read.ts'
 import { obstaclesToRoll, obstaclesToStop } from '../servers/safety.ts'
-import { inSession, nodeUrl, tlsOptions } from '../session.ts'
+import { inSession, tlsOptions } from '../session.ts'
 
 /** A look gets this long, however little of the timeout is left. */
 const LOOK_MS_MIN = 2_000

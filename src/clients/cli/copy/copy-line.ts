@@ -1,10 +1,9 @@
 // What `--from` and `--to` name, and the mistakes that show in the command line alone.
 
 import { bucketIn } from '../../../shared/base/bucket-address.ts'
-import { plainHost } from '../../../shared/base/node-address.ts'
+import { nodeUrl, plainHost } from '../../../shared/base/node-address.ts'
 import { givenConfigFault } from '../../copy/topic-plan.ts'
 import type { CopyFlags } from '../commands/copy.ts'
-import { nodeUrl } from '../session.ts'
 
 /** Without this, a forgotten scheme would make a folder of that name. */
 const ADDRESS =

@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto'
+import { loginIn } from '../../../shared/base/client-variables.ts'
 import { FatalError } from '../../../shared/base/errors.ts'
 import { plainHost } from '../../../shared/base/node-address.ts'
 import type { ClusterKey } from '../../../shared/io/cluster-key.ts'
 import { keyFileIn, readClusterKey } from '../../../shared/io/cluster-key-file.ts'
 import type { HttpOptions } from '../../../shared/io/http-client.ts'
-import { certificatesIn, keyIn } from '../../../shared/io/tls/certificate-set.ts'
-import { readPem, readTlsFolder } from '../../../shared/io/tls/certificates.ts'
+import { clientTlsOf } from '../../../shared/io/tls/client-tls.ts'
 import { namesOf } from '../../../shared/io/tls/peer.ts'
 import { isPrivate, REST } from '../../../shared/security/caller.ts'
 import { nodesIn } from '../../../shared/security/certificate-names.ts'
@@ -45,26 +45,18 @@ export function credentialsFor(
   saved: SavedLogin | null,
   given?: string,
 ): Credentials {
-  const files = flags.tlsDir === undefined ? null : readTlsFolder(flags.tlsDir)
-  const caFile = flags.caFile ?? files?.ca?.from ?? saved?.caFile ?? null
-  const trust = caFile === null ? {} : { ca: certificatesIn(readPem(caFile)).join('') }
-  const own =
-    files === null
-      ? {}
-      : {
-          cert: certificatesIn(files.cert).join(''),
-          key: keyIn(files.key).export({ type: 'pkcs8', format: 'pem' }) as string,
-        }
+  const { caFile, tls: own } = clientTlsOf(flags, saved?.caFile)
+  const hasCertificate = own.cert !== undefined
   const hasTls = caFile !== null || urls.every(url => url.startsWith('https:'))
-  const nodes = files === null ? [] : nodesIn(namesOf(new X509Certificate(own.cert!)))
+  const nodes = hasCertificate ? nodesIn(namesOf(new X509Certificate(own.cert))) : []
 
   const authorization =
     flags.asNode || given === NO_LOGIN
       ? undefined
-      : (given ?? fromEnvironment() ?? (files === null && saved !== null ? ofSaved(saved) : undefined))
-  const isUser = authorization !== undefined || (files !== null && nodes.length === 0)
+      : (given ?? fromEnvironment() ?? (!hasCertificate && saved !== null ? ofSaved(saved) : undefined))
+  const isUser = authorization !== undefined || (hasCertificate && nodes.length === 0)
   // Without a login, a proxy with TLS may stand before nodes that have none.
-  const tls = hasTls && (isUser || caFile !== null || given === NO_LOGIN) ? { ...trust, ...own } : null
+  const tls = hasTls && (isUser || caFile !== null || given === NO_LOGIN) ? own : null
   if (authorization !== undefined) {
     const open = urls.find(
       url =>
@@ -100,10 +92,9 @@ export function clusterKeyFor(
 }
 
 function fromEnvironment(): string | undefined {
-  const { DMQ_TOKEN, DMQ_USER, DMQ_PASSWORD } = process.env
-  if (DMQ_TOKEN?.trim()) return bearer(DMQ_TOKEN.trim(), 'DMQ_TOKEN')
-  if (DMQ_USER && !DMQ_PASSWORD) throw new FatalError('DMQ_USER is set, and DMQ_PASSWORD is not')
-  return DMQ_USER ? basic(DMQ_USER, DMQ_PASSWORD!) : undefined
+  const login = loginIn(process.env)
+  if (login === null) return undefined
+  return 'token' in login ? bearer(login.token, 'DMQ_TOKEN') : basic(login.user, login.password)
 }
 
 function ofSaved({ user, token, password = '' }: SavedLogin): string {
