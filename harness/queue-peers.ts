@@ -44,8 +44,30 @@ export function peerPrograms(): string {
   return join(folder, 'bin')
 }
 
-export function peerClient(name: 'bullmq' | 'bullmq-oldest' | 'amqplib'): any {
+type Client = 'bullmq' | 'bullmq-oldest' | 'bullmq-5' | 'bullmq-5-old' | 'amqplib'
+
+export function peerClient(name: Client): any {
+  return createRequire(join(peerModules(), 'any.js'))(name)
+}
+
+/** Returns the folder `node_modules` that has the clients. */
+export function peerModules(): string {
   const folder = join(FOLDER, 'clients')
   installOnce(folder, 'npm', ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', ...CLIENTS])
-  return createRequire(join(folder, 'package.json'))(name)
+  return join(folder, 'node_modules')
+}
+
+/** Returns the program of the oldest Node on which the libraries for jobs run. */
+export function oldestNode(): string {
+  const name = `node-${process.platform}-${process.arch}`
+  const folder = join(FOLDER, 'node')
+  installOnce(folder, 'npm', [
+    'install',
+    '--prefix',
+    folder,
+    '--ignore-scripts',
+    '--no-audit',
+    `${name}@20.20.2`,
+  ])
+  return join(folder, 'node_modules', name, 'bin', 'node')
 }

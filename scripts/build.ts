@@ -40,17 +40,21 @@ const DECLARED = [
   {
     room: 'clients/bullmq-backend',
     folder: BULLMQ_FOLDER,
-    names: ['index', 'types', 'names', 'move-from-redis', '../queue-library/types'],
+    names: ['index', 'types', 'names', 'move-from-redis', 'move/any-queue', '../queue-library/types'],
   },
 ]
 // Both entry points of a library, `import` and `require`, have types of their own.
 for (const { room, folder, names } of DECLARED)
   for (const name of names) {
-    // Types of another room lie beside the own ones.
-    const flat = (path: string): string => path.replaceAll('../queue-library/', './queue-')
+    // Types of another room or folder lie beside the own ones.
+    const flat = (path: string): string =>
+      path.replaceAll('../queue-library/', './queue-').replaceAll('move/', 'move-')
     const text = flat(readFileSync(join(types, room, `${name}.d.ts`), 'utf8'))
     const target = join(folder, flat(name))
     writeFileSync(`${target}.d.ts`, text)
     writeFileSync(`${target}.d.cts`, text.replaceAll(/('\.\/[\w-]+)\.ts'/g, "$1.cts'"))
   }
+// It exports nothing.
+for (const name of ['register.d.ts', 'register.d.cts'])
+  writeFileSync(join(BULLMQ_FOLDER, name), 'export {}\n')
 rmSync(types, { recursive: true })

@@ -1,299 +1,149 @@
-// Copies a queue from Redis. It only reads there. Each job is added under its own id, so a second run finds what the first has done.
+// Copies a queue from Redis, where it only reads:
+//
+//   check all jobs -> pause the target -> write the copies -> compare with Redis -> save "done" -> resume
+//                          \___________________ a failure ___________________/-> remove the copies -> resume
 
-import type { IQueueBackend, JobJson, Queue } from 'bullmq'
-import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { ChangeOf } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { checked } from '../queue-library/checks.ts'
 import { invalid, QueueError, textOf } from '../queue-library/errors.ts'
-import { keyOf } from './adding.ts'
 import { LINK } from './backend.ts'
-import { addOf, delayMsOf, failureFields, priorityOf, within } from './job-json.ts'
 import type { Link } from './link.ts'
-import { noFlows } from './refusals.ts'
-import { schedulerNote } from './schedulers.ts'
+import type { AnyQueue } from './move/any-queue.ts'
+import { check } from './move/check.ts'
+import { limitsOf } from './move/limits.ts'
+import { Progress } from './move/progress.ts'
+import { wrongState } from './move/refused.ts'
+import { Source } from './move/source.ts'
+import type { Tally } from './move/tally.ts'
+import { removeCopies } from './move/undo.ts'
+import { writeEndedSchedulers, writeJobs } from './move/write.ts'
 import type { Moved } from './types.ts'
 
-const NOTE = 'moved from redis'
-const AT_ONCE = 500
-/** Each line is a change, and all are made with the job. */
-const LOG_LINES = 200
-/** The score of a delayed job is its time, and a counter in the lowest bits. */
-const SCORE_PER_MS = 0x1000
-/** In the order in which jobs move: a worker makes delayed ones due, also in a paused queue. */
-const STATES = ['delayed', 'prioritized', 'waiting', 'failed'] as const
-
-/** `lastId`: Redis's counter, when all was copied. `resumes`: the target was paused for this, and is not resumed yet. */
-type Progress = {
-  readonly resumes: boolean
-  readonly done?: { readonly lastId: number; readonly moved: Moved }
-}
-
-/** Of the commands that all of BullMQ's clients for Redis have. */
-type Redis = {
-  get(key: string): Promise<string | null>
-  zscore(key: string, member: string): Promise<string | number | null>
-}
-
-/** Any queue, whatever the types of its data. */
-type AnyQueue = Pick<
-  Queue,
-  | 'name'
-  | 'keys'
-  | 'isPaused'
-  | 'pause'
-  | 'resume'
-  | 'getJobCounts'
-  | 'getRanges'
-  | 'getMeta'
-  | 'setGlobalConcurrency'
-  | 'setGlobalRateLimit'
-> & {
-  getBackend(): IQueueBackend
-}
-
-type Move = {
-  readonly from: AnyQueue
-  readonly redis: Redis
-  readonly link: Link
-  readonly nextRuns: ReadonlySet<string>
-}
-
-function refusal(message: string): QueueError {
-  return new QueueError('WRONG_QUEUE_STATE', message)
-}
+type Ends = { readonly source: Source; readonly to: AnyQueue; readonly link: Link }
 
 /**
- * Copies the waiting, prioritized, delayed and failed jobs and the job schedulers of a paused queue from Redis to DMQ. It deletes
- * nothing in Redis, and keeps the target paused until its end. After a crash, call it again.
+ * Copies the waiting, prioritized, delayed and failed jobs, the job schedulers and the limits of a paused queue from Redis to DMQ. What DMQ
+ * has already wins. It deletes nothing in Redis, and keeps the target paused while it writes. After a crash, call it again.
+ *
+ * If DMQ cannot take some jobs, it copies none, and its error names each, also in the property `refused`.
  */
-export async function moveFromRedis({
-  from,
-  to,
-}: {
+export async function moveFromRedis(options: {
+  /** A Queue of BullMQ 6, also if version 5 has stored its jobs. */
   readonly from: AnyQueue
   readonly to: AnyQueue
+  /** True: it checks and counts as a move would, and changes nothing. The queue in Redis may still run. */
+  readonly dryRun?: boolean | undefined
 }): Promise<Moved> {
+  const { from, to, dryRun = false } = checked('moveFromRedis', options)
+  const ends = await endsOf(from, to)
+  const progress = await Progress.of(ends.link)
+  const before = progress.state?.done
+  if (before !== undefined && before.lastId !== (await ends.source.lastId()))
+    throw wrongState(
+      `${from.name} was moved, and jobs were added in Redis since. Stop their producer, and let a worker on Redis finish only those; a second move could run finished jobs again`,
+    )
+  if (dryRun) return before?.moved ?? (await survey(ends)).moved
+
+  if (before === undefined)
+    await copy(ends, progress).catch(async error => {
+      await undo(ends, progress, error)
+      throw error
+    })
+  const { resumes, done } = progress.state!
+  if (resumes) {
+    await to.resume()
+    await progress.save({ resumes: false, done: done! })
+  }
+  return done!.moved
+}
+
+async function endsOf(from: AnyQueue, to: AnyQueue): Promise<Ends> {
+  if (from?.toKey !== undefined && from.getBackend === undefined)
+    throw invalid(
+      'from is a Queue of BullMQ 5. Make it with BullMQ 6, as new Queue(name, { connection }, createRedisBackend): it reads what version 5 has stored',
+    )
   const linkOf = (queue: AnyQueue): Link | undefined =>
     (queue?.getBackend?.() as { [LINK]?: Link } | undefined)?.[LINK]
   const link = linkOf(to)
-  if (link === undefined || linkOf(from) !== undefined || from?.getBackend === undefined)
+  const source = from?.getBackend === undefined || linkOf(from) !== undefined ? null : await Source.of(from)
+  if (link === undefined || source === null)
     throw invalid(
       'moveFromRedis takes { from, to }: a Queue on Redis, and a Queue on DMQ. Give each its backend as its third argument',
     )
-  const redis = await (from.getBackend() as unknown as { client: Promise<Redis> }).client
-  const lastIdIn = async (): Promise<number> => Number(await redis.get(from.keys.id!))
-  const save = (progress: Progress) =>
-    link.change('manage', { note: { name: NOTE, value: JSON.stringify(progress) } })
-
-  const before: Progress | null = JSON.parse((await link.note(NOTE))?.value ?? 'null')
-  if (before?.done !== undefined && before.done.lastId !== (await lastIdIn()))
-    throw refusal(
-      `${from.name} was moved, and jobs were added in Redis since. Stop their producer, and let a worker on Redis finish only those; a second move could run finished jobs again`,
-    )
-  let progress = before
-  if (progress?.done === undefined) {
-    await requireStill(from)
-    progress ??= { resumes: !(await to.isPaused()) }
-    await save(progress)
-    await to.pause()
-    const lastId = await lastIdIn()
-    await link.change('manage', { count: { lastId, onlyRaises: true } })
-    const moved = await copyAll(from, to, redis, link)
-    await requireStill(from)
-    if (lastId !== (await lastIdIn()))
-      throw refusal(
-        `jobs were added to ${from.name} in Redis during the move. Stop their producers, and call it again`,
-      )
-    progress = { ...progress, done: { lastId, moved } }
-    await save(progress)
-  }
-  if (progress.resumes) {
-    await to.resume()
-    await save({ ...progress, resumes: false })
-  }
-  return progress.done!.moved
+  return { source, to, link }
 }
 
-async function requireStill(from: AnyQueue): Promise<void> {
-  if (!(await from.isPaused()))
-    throw refusal(
-      `${from.name} is not paused in Redis. Call pause() on it, so that no job runs in both places`,
-    )
-  const { active = 0, 'waiting-children': parents = 0 } = await from.getJobCounts(
-    'active',
-    'waiting-children',
-  )
+async function survey({ source, to, link }: Ends): Promise<{ readonly tally: Tally; readonly moved: Moved }> {
+  const { refused, superseded } = await limitsOf(source.queue, to, link)
+  const tally = await check({ source, link, listing: await source.list() }, refused)
+  return { tally, moved: tally.moved(superseded) }
+}
+
+async function copy(ends: Ends, progress: Progress): Promise<void> {
+  const { source, to, link } = ends
+  await requireStill(source)
+  const lastId = await source.lastId()
+  const { supersededIds } = (await survey(ends)).tally
+  const move = { source, link, listing: await source.list() }
+  requireNoAdds(source, lastId, move.listing.lastId)
+
+  const resumes = progress.state?.resumes ?? !(await to.isPaused())
+  await progress.save({ resumes })
+  await to.pause()
+  // From here on no new job of the application takes the number of one in Redis.
+  await link.change('manage', { count: { lastId, onlyRaises: true } })
+  const tally = await writeJobs(move, progress, supersededIds)
+  await requireUnchanged(source, lastId, tally)
+
+  await writeEndedSchedulers(move, progress, tally)
+  const limits = await limitsOf(source.queue, to, link)
+  await limits.copy()
+  await progress.save({ resumes, done: { lastId, moved: tally.moved(limits.superseded) } })
+}
+
+async function requireStill(source: Source): Promise<void> {
+  const { name } = source.queue
+  if (!(await source.queue.isPaused()))
+    throw wrongState(`${name} is not paused in Redis. Call pause() on it, so that no job runs in both places`)
+  const active = await source.activeCount()
   if (active > 0)
-    throw refusal(
-      `${active} jobs of ${from.name} are active in Redis. Let its workers finish them, and call it again`,
+    throw wrongState(
+      `${active} jobs of ${name} are active in Redis. Let its workers finish them, and call it again`,
     )
-  if (parents > 0) throw noFlows(`${parents} jobs of ${from.name} wait for their children`)
 }
 
-async function copyAll(from: AnyQueue, to: AnyQueue, redis: Redis, link: Link): Promise<Moved> {
-  const backend = from.getBackend()
-  const listed = await backend.getJobSchedulersRange(0, -1, true)
-  const schedulers = listed.flatMap((id, i) => (i % 2 === 0 ? [{ id, next: Number(listed[i + 1]) }] : []))
-  const move = {
-    from,
-    redis,
-    link,
-    nextRuns: new Set(schedulers.map(({ id, next }) => `repeat:${id}:${next}`)),
-  }
-  const moved = { waiting: 0, prioritized: 0, delayed: 0, failed: 0, schedulers: schedulers.length }
-  const states = new Map<string, (typeof STATES)[number]>()
-  for (const state of STATES)
-    for (const id of await from.getRanges([state], 0, -1, true)) {
-      states.delete(id)
-      states.set(id, state)
-    }
-
-  for (const all = [...states]; all.length > 0; ) {
-    const jobs = await Promise.all(all.splice(0, AT_ONCE).map(([id, state]) => read(move, id, state)))
-    for (const job of jobs) if (job !== null) moved[job.state] += 1
-    await write(
-      link,
-      jobs.filter(job => job !== null),
+function requireNoAdds({ queue }: Source, lastIdBefore: number, lastId: number): void {
+  if (lastId !== lastIdBefore)
+    throw wrongState(
+      `jobs were added to ${queue.name} in Redis during the move. Stop their producers, and call it again`,
     )
-  }
-  for (const { id, next } of schedulers)
-    await link.change('manage', schedulerNote(id, { next, fields: await backend.getJobSchedulerData(id) }))
-  const { concurrency, max, duration } = await from.getMeta()
-  if (concurrency) await to.setGlobalConcurrency(concurrency)
-  if (max && duration) await to.setGlobalRateLimit(max, duration)
-  return moved
 }
 
-type Copied = {
-  readonly state: (typeof STATES)[number]
-  readonly add: ChangeOf<'add'>
-  readonly log: readonly string[]
+async function requireUnchanged(source: Source, lastId: number, tally: Tally): Promise<void> {
+  await requireStill(source)
+  const listing = await source.list()
+  requireNoAdds(source, lastId, listing.lastId)
+  const difference = tally.differenceTo(listing)
+  if (difference !== null)
+    throw wrongState(
+      `${source.queue.name} has changed in Redis during the move: ${difference}. Stop what changes it, and call it again`,
+    )
 }
 
-async function read(move: Move, id: string, state: Copied['state']): Promise<Copied | null> {
-  const { from, redis } = move
-  const backend = from.getBackend()
-  const [job, score, { logs }] = await Promise.all([
-    backend.getJobData(id),
-    state === 'delayed' ? redis.zscore(from.keys.delayed!, id) : null,
-    backend.getJobLogs(id, -LOG_LINES, -1, true),
-  ])
-  if (job === undefined) return null
+/** Also for the copies of an earlier call that has crashed. Throws if the target cannot be put back as it was. */
+async function undo({ to, link }: Ends, progress: Progress, cause: unknown): Promise<void> {
+  const { state } = progress
+  if (state === null || progress.isOvertaken) return
   try {
-    const dueAt = score === null ? undefined : Math.floor(Number(score) / SCORE_PER_MS)
-    if (dueAt !== undefined) delayMsOf(dueAt - Date.now())
-    const add = {
-      ...movedAdd(job, id, state, move.nextRuns.has(id)),
-      ...(dueAt !== undefined && { deliverAt: dueAt }),
-      ...(await keyFor(move, job, id)),
-    }
-    return { state, add, log: lastLines(logs) }
+    // With a new token, a "done" that is still on its way is refused.
+    await progress.save(state)
+    await removeCopies(link, progress)
+    if (state.resumes && (await to.isPaused())) await to.resume()
+    await progress.save(null)
   } catch (error) {
     throw new QueueError(
-      (error as QueueError).code ?? 'INVALID_ARGUMENT',
-      `the job ${id} cannot be moved: ${textOf(error)}. Change or remove it in Redis, and call it again`,
+      (cause as QueueError).code ?? 'WRONG_QUEUE_STATE',
+      `${textOf(cause)}\nThe move could not be undone (${textOf(error)}). ${to.name} may stay paused in DMQ: do not resume it, but call moveFromRedis again`,
+      { cause },
     )
   }
-}
-
-function movedAdd(job: JobJson, id: string, state: Copied['state'], isNextRun: boolean): ChangeOf<'add'> {
-  if (job.parentKey) throw noFlows('it has a parent')
-  // Its place in the queue is kept without that option.
-  const { lifo: _, ...opts } = job.opts
-  const add = addOf({ ...job, data: job.data || '{}', opts: { ...opts, delay: 0 } }, id)
-  const { attemptsMade: attempts = 0, attemptsStarted: starts = 0, failedReason = '', progress } = job
-  const texts = {
-    opts: JSON.stringify(opts),
-    delay: job.delay,
-    processedOn: job.processedOn,
-    finishedOn: job.finishedOn,
-    [NEXT_RUN]: Number(isNextRun),
-  }
-  const fields = Object.fromEntries(
-    Object.entries(texts).flatMap(([name, value]) => (value ? [[name, `${value}`]] : [])),
-  )
-  return {
-    ...add,
-    priority: priorityOf(job.priority),
-    fields: {
-      ...add.fields,
-      ...fields,
-      ...(failedReason && failureFields({ failedReason, stacktrace: job.stacktrace || '[]' })),
-    },
-    past: {
-      attempts,
-      starts,
-      ...(progress && {
-        progress: within('progress', JSON.stringify(progress), TRACKED_LIMITS.progressLength),
-      }),
-      ...(state === 'failed' && { failure: failedReason.slice(0, TRACKED_LIMITS.reasonLength) }),
-    },
-  }
-}
-
-async function keyFor(
-  { from, redis }: Move,
-  { deduplicationId, opts }: JobJson,
-  id: string,
-): Promise<Pick<ChangeOf<'add'>, 'unless'>> {
-  if (!deduplicationId || (await redis.get(`${from.keys.de}:${deduplicationId}`)) !== id) return {}
-  const { ttl } = opts.deduplication ?? {}
-  return { unless: { note: keyOf(deduplicationId), ...(ttl && { forMs: Math.ceil(ttl) }) } }
-}
-
-/** A job and its log are stored in one write. */
-function lastLines(lines: readonly string[]): string[] {
-  let length = 0
-  return lines.slice(
-    1 +
-      lines.findLastIndex(line => {
-        length += Buffer.byteLength(line)
-        return length > TRACKED_LIMITS.logLength
-      }),
-  )
-}
-
-async function write(link: Link, jobs: readonly Copied[]): Promise<void> {
-  const open = await Promise.all(jobs.map(job => unlessCopied(link, job)))
-  const adding: Promise<unknown>[] = []
-  for (const { add, log } of open.filter(job => job !== null)) {
-    if (log.length === 0) {
-      adding.push(addNew(link, add, []))
-      continue
-    }
-    // It takes another way than those before it, and must not pass them.
-    await Promise.all(adding.splice(0))
-    await addNew(link, add, log)
-  }
-  await Promise.all(adding)
-}
-
-/** Returns the job with an id that is free. Null: an earlier run has copied it. A job that was added to DMQ before the move keeps its id. */
-async function unlessCopied(link: Link, job: Copied): Promise<Copied | null> {
-  const { add } = job
-  const known = await link.status(add.id!)
-  // Its key may belong to a job that was added to DMQ before the move.
-  const { unless, ...plain } = add
-  if (known === null)
-    return unless !== undefined && (await link.note(unless.note)) !== null ? { ...job, add: plain } : job
-  // A scheduler that was defined in both places has the same run in both.
-  if (known.fields.scheduler !== undefined || (known.addedAt === add.addedAt && known.name === add.name))
-    return null
-  return unlessCopied(link, { ...job, add: { ...add, id: `redis-${add.id}` } })
-}
-
-async function addNew(link: Link, add: ChangeOf<'add'>, log: readonly string[]): Promise<void> {
-  const id = add.id!
-  const result =
-    log.length === 0
-      ? await link.change('manage', { add })
-      : (
-          await link.changeIf('manage', { ifJobs: [{ id, state: null }] }, [
-            { add },
-            ...log.map(line => ({ log: { id, line } })),
-          ])
-        )?.[0]
-  if (result === undefined || result.duplicateOf !== undefined)
-    throw refusal(
-      `a job with the id or the deduplication key of ${id} was added to DMQ during the move. Call it again`,
-    )
 }

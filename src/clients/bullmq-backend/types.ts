@@ -16,11 +16,21 @@ export type NewQueueSettings = {
   readonly jobBytesMax?: number | undefined
 }
 
-/** What was found in Redis. All of it is in DMQ now. */
+/** What was found in Redis. All of it is in DMQ now, or `superseded` by what DMQ had. */
 export type Moved = {
   readonly waiting: number
   readonly prioritized: number
   readonly delayed: number
   readonly failed: number
   readonly schedulers: number
+  /** How many were not copied, because DMQ had their `jobId`, deduplication key, scheduler or limit. Left out: none. */
+  readonly superseded?: { readonly jobs: number; readonly schedulers: number; readonly limits: number }
+}
+
+/** What keeps a queue from being moved. The error of `moveFromRedis` lists them as `refused`. */
+export type NotMovable = {
+  readonly kind: 'job' | 'job scheduler' | 'repeatable job' | 'limit'
+  /** For a repeatable job, its name. */
+  readonly id: string
+  readonly reason: string
 }

@@ -120,6 +120,7 @@ const SHAPES = {
     historyMs: whole(0, Number.MAX_SAFE_INTEGER),
     jobBytesMax: whole(1, TRACKED_LIMITS.jobBytes),
   },
+  moveFromRedis: { from: ANY, to: ANY, dryRun: BOOLEAN },
   tls: { ca: PEM, cert: PEM, key: PEM } satisfies Shape<TlsOptions>,
   queue: QUEUE,
   createQueue: {

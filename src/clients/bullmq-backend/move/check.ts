@@ -7,7 +7,7 @@ import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Link } from '../link.ts'
 import { schedulerCall } from '../refusals.ts'
 import type { NotMovable } from '../types.ts'
-import { batchesOf, type Copy, isOldRepeatable, type Move, noteOf, plansOf, schedulerInDmq } from './plan.ts'
+import { batchesOf, type Copy, isOldRepeatable, type Move, noteOf, plansOf, schedulersOf } from './plan.ts'
 import { cannotMove, reasonIn } from './refused.ts'
 import type { StoredJob } from './source.ts'
 import { Tally } from './tally.ts'
@@ -21,31 +21,21 @@ export async function check(move: Move, others: readonly NotMovable[]): Promise<
   for (const batch of batchesOf(move.listing.jobs)) {
     const plans = await plansOf(move, batch)
     tally.add(plans)
-    for (const plan of plans) if (plan.kind === 'refused') refused.push({ kind: 'job', id: plan.id, reason: plan.reason })
+    for (const plan of plans)
+      if (plan.kind === 'refused') refused.push({ kind: 'job', id: plan.id, reason: plan.reason })
     const copies = plans.filter(plan => plan.kind === 'new')
     refused.push(...(await sizes.refusedOf(copies)))
     for (const { job } of copies)
-      if (job.json.repeatJobKey && job.state === 'delayed' && !job.json.attemptsStarted) delayedRuns.set(job.json.repeatJobKey, job)
+      if (job.json.repeatJobKey && job.state === 'delayed' && !job.json.attemptsStarted)
+        delayedRuns.set(job.json.repeatJobKey, job)
   }
-  const all = [...(await checkSchedulers(move, tally, delayedRuns)), ...others, ...refused]
+  const ofSchedulers = (await schedulersOf(move)).flatMap(({ id, scheduler, inDmq }) => {
+    tally.addScheduler(scheduler, inDmq)
+    return inDmq === null ? faultsOf(id, scheduler, delayedRuns.get(id)) : []
+  })
+  const all = [...ofSchedulers, ...others, ...refused]
   if (all.length > 0) throw cannotMove(move.source.queue.name, all)
   return tally
-}
-
-async function checkSchedulers(
-  { link, listing }: Move,
-  tally: Tally,
-  delayedRuns: ReadonlyMap<string, StoredJob>,
-): Promise<NotMovable[]> {
-  const refused: NotMovable[] = []
-  for (const batch of batchesOf([...listing.schedulers])) {
-    const inDmq = await Promise.all(batch.map(([id]) => schedulerInDmq(link, id)))
-    for (const [i, [id, scheduler]] of batch.entries()) {
-      tally.addScheduler(scheduler, inDmq[i]!)
-      if (inDmq[i] === null) refused.push(...faultsOf(id, scheduler, delayedRuns.get(id)))
-    }
-  }
-  return refused
 }
 
 function faultsOf(id: string, scheduler: JobScheduler, run: StoredJob | undefined): NotMovable[] {
@@ -58,13 +48,16 @@ function faultsOf(id: string, scheduler: JobScheduler, run: StoredJob | undefine
   }
 }
 
-/** Under BullMQ 6 it would stop after a run, or lose its data. Up to 5.9 its key is all that is stored beside its next run. */
+/** Under BullMQ 6 it would stop after a run, or lose its data. */
 function oldRepeatable(key: string, { next, fields }: JobScheduler, run: StoredJob | undefined): NotMovable {
-  const [nameInKey, , , tz, ...timing] = key.split(':')
-  const inKey = { tz, [/^\d+$/.test(timing.join(':')) ? 'every' : 'pattern']: timing.join(':') }
-  const repeat: Record<string, unknown> = { ...inKey, ...fields, ...(run?.json.opts as { repeat?: object })?.repeat }
-  for (const name of ['every', 'endDate']) repeat[name] = Number(repeat[name]) || repeat[name]
-  const name = run?.json.name ?? fields.name ?? nameInKey!
+  const ofRun = (run?.json.opts as { repeat?: Record<string, unknown> } | undefined)?.repeat
+  const stored = fields.name === undefined ? fieldsIn(key) : fields
+  const repeat: Record<string, unknown> = ofRun ?? {
+    ...stored,
+    every: Number(stored.every),
+    endDate: Number(stored.endDate),
+  }
+  const name = run?.json.name ?? stored.name!
   const removals = [
     `from.removeJobScheduler(${inspect(key)})`,
     ...(run === undefined || run.id === schedulerJobId(key, next) ? [] : [`from.remove(${inspect(run.id)})`]),
@@ -75,6 +68,13 @@ function oldRepeatable(key: string, { next, fields }: JobScheduler, run: StoredJ
     id: name,
     reason: `BullMQ 6 cannot repeat it. Let the new release call ${call}, and remove it with: ${removals.map(one => `await ${one}`).join('; ')}`,
   }
+}
+
+/** Up to BullMQ 5.9 a repeatable job is only this key, and its next run. */
+function fieldsIn(key: string): Record<string, string> {
+  const [, name = key, endDate = '', tz = '', timing = ''] =
+    /^(.*):[^:]*:(\d*):([^:]*):([^:]*)$/s.exec(key) ?? []
+  return { name, endDate, tz, [/^\d+$/.test(timing) ? 'every' : 'pattern']: timing }
 }
 
 /** Only the cluster knows how large a job of this queue may be. It is asked about each job that is larger than all that it has taken. */

@@ -27,7 +27,7 @@ export function copyOf(job: StoredJob, role: Role): ChangeOf<'add'> {
   if (dueAt !== null) delayMsOf(dueAt - Date.now())
   // Its place in the queue is kept without that option.
   const { lifo: _, ...opts } = json.opts
-  const add = addOf({ ...json, opts: { ...opts, delay: 0 }, repeatJobKey: role.schedulerId }, role.id)
+  const add = addOf({ ...json, opts: { ...opts, delay: 0 }, repeatJobKey: role.schedulerId ?? '' }, role.id)
   const { failedReason, stacktrace } = json
   const ttl = opts.deduplication?.ttl
   return {
@@ -64,7 +64,9 @@ function pastOf({ state, json }: StoredJob): NonNullable<ChangeOf<'add'>['past']
   return {
     attempts,
     starts,
-    ...(progress && { progress: within('progress', JSON.stringify(progress), TRACKED_LIMITS.progressLength) }),
+    ...(progress && {
+      progress: within('progress', JSON.stringify(progress), TRACKED_LIMITS.progressLength),
+    }),
     ...(failure !== undefined && { failure: failure.slice(0, TRACKED_LIMITS.reasonLength) }),
   }
 }

@@ -28,7 +28,8 @@ export async function limitsOf(from: AnyQueue, to: AnyQueue, link: Link): Promis
     superseded:
       Number(concurrency > 0 && !takesConcurrency && own.concurrency !== concurrency) +
       Number(hasRate && !takesRate && (own.max !== max || own.duration !== duration)),
-    refused: takesConcurrency && concurrency > RUNNING_MAX ? [{ kind: 'limit', id: 'concurrency', reason }] : [],
+    refused:
+      takesConcurrency && concurrency > RUNNING_MAX ? [{ kind: 'limit', id: 'concurrency', reason }] : [],
     async copy() {
       if (takesConcurrency) await to.setGlobalConcurrency(concurrency)
       if (takesRate) await to.setGlobalRateLimit(max, duration)

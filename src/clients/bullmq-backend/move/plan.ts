@@ -21,7 +21,11 @@ const AT_ONCE = 99
 export type Move = { readonly source: Source; readonly link: Link; readonly listing: Listing }
 
 /** `scheduler`: the note of the one whose next run it is. Both are stored together. */
-export type Copy = { readonly job: StoredJob; readonly add: ChangeOf<'add'>; readonly scheduler: Change | null }
+export type Copy = {
+  readonly job: StoredJob
+  readonly add: ChangeOf<'add'>
+  readonly scheduler: Change | null
+}
 
 /** `copied`: by an earlier call. `superseded`: DMQ has its `jobId`, its deduplication key or its scheduler. `gone`: the id has no job. */
 type Verdict =
@@ -49,8 +53,25 @@ export function noteOf(id: string, scheduler: JobScheduler): Change {
   return schedulerNote(within('id of the job scheduler', id, SCHEDULER_ID_LENGTH_MAX), scheduler)
 }
 
-export async function schedulerInDmq(link: Link, id: string): Promise<string | null> {
-  return id.length > SCHEDULER_ID_LENGTH_MAX ? null : ((await link.note(schedulerNoteName(id)))?.value ?? null)
+/** Returns the schedulers of Redis. `inDmq`: the text of the note that has the same id. */
+export async function schedulersOf({
+  link,
+  listing,
+}: Move): Promise<{ id: string; scheduler: JobScheduler; inDmq: string | null }[]> {
+  const all = []
+  for (const batch of batchesOf([...listing.schedulers]))
+    all.push(
+      ...(await Promise.all(
+        batch.map(async ([id, scheduler]) => ({ id, scheduler, inDmq: await schedulerInDmq(link, id) })),
+      )),
+    )
+  return all
+}
+
+async function schedulerInDmq(link: Link, id: string): Promise<string | null> {
+  return id.length > SCHEDULER_ID_LENGTH_MAX
+    ? null
+    : ((await link.note(schedulerNoteName(id)))?.value ?? null)
 }
 
 async function verdictOn({ source, link, listing }: Move, listed: Listed): Promise<Verdict> {
@@ -62,7 +83,8 @@ async function verdictOn({ source, link, listing }: Move, listed: Listed): Promi
   const { repeatJobKey = '', deduplicationId } = job.json
   const scheduler = listing.schedulers.get(repeatJobKey)
   const isFailed = job.state === 'failed'
-  const isNextRun = !isFailed && scheduler !== undefined && job.id === schedulerJobId(repeatJobKey, scheduler.next)
+  const isNextRun =
+    !isFailed && scheduler !== undefined && job.id === schedulerJobId(repeatJobKey, scheduler.next)
   if (isNextRun && (await schedulerInDmq(link, repeatJobKey)) !== null) return { kind: 'superseded' }
 
   const isKeyTaken = job.holdsKey && (await link.note(keyOf(deduplicationId!))) !== null
@@ -81,7 +103,9 @@ async function placeOf(link: Link, job: StoredJob): Promise<{ readonly id: strin
   if (known.some(status => status !== null && isCopyOf(job, status))) return { kind: 'copied' }
   const id = ids[known.indexOf(null)]
   if (id !== undefined) return { id }
-  return isCounted ? { kind: 'refused', reason: `DMQ has other jobs with the ids ${ids.join(' and ')}` } : { kind: 'superseded' }
+  return isCounted
+    ? { kind: 'refused', reason: `DMQ has other jobs with the ids ${ids.join(' and ')}` }
+    : { kind: 'superseded' }
 }
 
 function isCopyOf({ id, json }: StoredJob, { fields, addedAt, name }: JobStatus): boolean {

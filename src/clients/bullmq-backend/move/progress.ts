@@ -3,6 +3,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../../queue-library/errors.ts'
 import type { Conditions, Link } from '../link.ts'
 import type { Moved } from '../types.ts'
 import { wrongState } from './refused.ts'
@@ -48,10 +49,14 @@ export class Progress {
   async write({ ifNotes = [], ifJobs = [] }: Conditions, changes: Change[]): Promise<boolean> {
     const conditions = { ifJobs, ifNotes: [{ name: NOTE, value: this.#text }, ...ifNotes] }
     const results = await this.#link.changeIf('manage', conditions, changes)
-    if (results !== null) return results.every(({ error }) => error === undefined)
+    const error = results?.[0]?.error
+    if (error !== undefined) throw new QueueError(error.code, error.message)
+    if (results !== null) return true
     if ((await textIn(this.#link)) === this.#text) return false
     this.#isOvertaken = true
-    throw wrongState(`another call of moveFromRedis has taken over the move to ${this.#link.queue}. Let that one finish`)
+    throw wrongState(
+      `another call of moveFromRedis has taken over the move to ${this.#link.queue}. Let that one finish`,
+    )
   }
 }
 

@@ -26,7 +26,9 @@ async function removeCopiesIn(link: Link, progress: Progress, state: JobStatus['
     const page = (await link.read({ page: { state, from, limit: TRACKED_LIMITS.page } })).jobs
     if (page.length === 0) return found
     // One that has run was let go by somebody who has resumed the queue. It stays, so that it is not copied again.
-    const copies = page.filter((job): job is JobStatus => job?.fields[MOVED] !== undefined && job.startedAt === null)
+    const copies = page.filter(
+      (job): job is JobStatus => job?.fields[MOVED] !== undefined && job.startedAt === null,
+    )
     for (const batch of batchesOf(copies)) await remove(link, progress, batch)
     found += copies.length
     from += page.length - copies.length
@@ -42,7 +44,10 @@ async function remove(link: Link, progress: Progress, jobs: readonly JobStatus[]
 }
 
 /** The scheduler whose next run it is, or its deduplication key. A scheduler that the application has declared since has another run. */
-async function noteHeldBy(link: Link, { id, fields }: JobStatus): Promise<{ name: string; value: string } | null> {
+async function noteHeldBy(
+  link: Link,
+  { id, fields }: JobStatus,
+): Promise<{ name: string; value: string } | null> {
   const key = JSON.parse(fields.opts!).deduplication?.id
   const name = fields[NEXT_RUN] ? schedulerNoteName(fields.scheduler!) : key && keyOf(key)
   const value = name ? (await link.note(name))?.value : undefined

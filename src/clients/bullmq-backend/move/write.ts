@@ -1,9 +1,10 @@
 // Stores the copies in the paused target, in the order of their jobs. A second call finds those of the first, and adds the rest.
 
+import { schedulerJobId, schedulerNoteName } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { QueueError } from '../../queue-library/errors.ts'
-import { batchesOf, type Copy, type Move, noteOf, type Plan, plansOf, schedulerInDmq } from './plan.ts'
+import { batchesOf, type Copy, type Move, noteOf, type Plan, plansOf, schedulersOf } from './plan.ts'
 import type { Progress } from './progress.ts'
 import { cannotMove, reasonIn } from './refused.ts'
 import type { Listed } from './source.ts'
@@ -13,26 +14,26 @@ import { Tally } from './tally.ts'
 const WRITE_LENGTH = 256 * 1024
 
 /** `superseded`: as the check has found. Their counterparts in DMQ may have finished and gone since. */
-export async function writeJobs(move: Move, progress: Progress, superseded: ReadonlySet<string>): Promise<Tally> {
+export async function writeJobs(
+  move: Move,
+  progress: Progress,
+  superseded: ReadonlySet<string>,
+): Promise<Tally> {
   const tally = new Tally()
   for (const batch of batchesOf(move.listing.jobs)) {
     const open = batch.filter(({ id }) => !superseded.has(id))
     tally.add(batch.filter(({ id }) => superseded.has(id)).map(one => ({ ...one, kind: 'superseded' })))
     tally.add(await writeBatch(move, progress, open))
   }
-  for (const batch of batchesOf([...move.listing.schedulers]))
-    await Promise.all(batch.map(async ([id, one]) => tally.addScheduler(one, await schedulerInDmq(move.link, id))))
+  for (const { scheduler, inDmq } of await schedulersOf(move)) tally.addScheduler(scheduler, inDmq)
   return tally
 }
 
-/** Those that have had their last run. The others were stored with their next one. */
-export async function writeEndedSchedulers({ link, listing }: Move, progress: Progress): Promise<void> {
-  for (const batch of batchesOf([...listing.schedulers])) {
-    const inDmq = await Promise.all(batch.map(([id]) => schedulerInDmq(link, id)))
-    for (const [id, scheduler] of batch.filter((_, i) => inDmq[i] === null)) {
-      const change = noteOf(id, scheduler)
-      await progress.write({ ifNotes: [{ name: change.note!.name, value: null }] }, [change])
-    }
+/** Those that have had their last run. The others were stored with their next one, or DMQ had that. */
+export async function writeEndedSchedulers(move: Move, progress: Progress, tally: Tally): Promise<void> {
+  for (const { id, scheduler, inDmq } of await schedulersOf(move)) {
+    if (inDmq !== null || tally.supersededIds.has(schedulerJobId(id, scheduler.next))) continue
+    await progress.write({ ifNotes: [{ name: schedulerNoteName(id), value: null }] }, [noteOf(id, scheduler)])
   }
 }
 
@@ -42,7 +43,11 @@ async function writeBatch(move: Move, progress: Progress, batch: readonly Listed
   for (;;) {
     const plans = await plansOf(move, batch)
     const refused = plans.filter(plan => plan.kind === 'refused')
-    if (refused.length > 0) throw cannotMove(name, refused.map(({ id, reason }) => ({ kind: 'job', id, reason })))
+    if (refused.length > 0)
+      throw cannotMove(
+        name,
+        refused.map(({ id, reason }) => ({ kind: 'job', id, reason })),
+      )
     const copies = plans.filter(plan => plan.kind === 'new')
     if (copies.length === 0 || (await writeCopies(name, progress, copies))) return plans
   }
@@ -52,12 +57,14 @@ async function writeBatch(move: Move, progress: Progress, batch: readonly Listed
 async function writeCopies(queue: string, progress: Progress, copies: readonly Copy[]): Promise<boolean> {
   const half = copies.length >> 1
   const inHalves = async (): Promise<boolean> =>
-    (await writeCopies(queue, progress, copies.slice(0, half))) && writeCopies(queue, progress, copies.slice(half))
+    (await writeCopies(queue, progress, copies.slice(0, half))) &&
+    writeCopies(queue, progress, copies.slice(half))
   const changes = copies.flatMap(changesOf)
-  if (half > 0 && (changes.length > TRACKED_LIMITS.changes || lengthOf(changes) > WRITE_LENGTH)) return inHalves()
+  if (half > 0 && (changes.length > TRACKED_LIMITS.changes || lengthOf(changes) > WRITE_LENGTH))
+    return inHalves()
 
   const ifJobs = copies.map(({ add }) => ({ id: add.id!, state: null }))
-  const notes = copies.flatMap(({ add, scheduler }) => scheduler?.note!.name ?? add.unless?.note ?? [])
+  const notes = copies.flatMap(({ add, scheduler }) => scheduler?.note?.name ?? add.unless?.note ?? [])
   try {
     return await progress.write({ ifJobs, ifNotes: notes.map(name => ({ name, value: null })) }, changes)
   } catch (error) {
@@ -77,7 +84,10 @@ function changesOf({ job, add, scheduler }: Copy): Change[] {
 }
 
 function lengthOf(changes: readonly Change[]): number {
-  return changes.reduce((sum, { add, log, note }) => sum + `${add?.value ?? log?.line ?? note?.value}`.length, 0)
+  return changes.reduce(
+    (sum, { add, log, note }) => sum + `${add?.value ?? log?.line ?? note?.value}`.length,
+    0,
+  )
 }
 
 function lastLines(lines: readonly string[]): string[] {

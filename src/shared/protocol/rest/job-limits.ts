@@ -18,3 +18,6 @@ export const UNIQUE_JOBS_MAX = 5_000
 export const QUEUES_MAX = 32
 /** One request asks how this many jobs have ended, at most. */
 export const OUTCOMES_MAX = 500
+
+/** The highest `maxRunning` of a queue. */
+export const RUNNING_MAX = 10_000

@@ -1,6 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
+import { RUNNING_MAX } from './job-limits.ts'
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
 import { recordContent } from './record-schemas.ts'
@@ -37,7 +38,7 @@ const limits = {
   maxRunning: Type.Optional(
     Type.Integer({
       minimum: 0,
-      maximum: 10_000,
+      maximum: RUNNING_MAX,
       description: 'the maximum number of running jobs in all workers together. 0: no limit',
     }),
   ),
