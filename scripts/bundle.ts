@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { type BuildOptions, build, type OutputFile, type Plugin } from 'esbuild'
 import { bundleConsole } from '../src/server/console/bundle.ts'
 import { BUILT_CONSOLE } from '../src/server/console/files.ts'
 import { leanRoutes } from '../src/server/console/lean-routes.ts'
@@ -120,24 +120,53 @@ export function bundleQueue(folders = QUEUE_FOLDERS): Promise<string[]> {
 
 export const BULLMQ_FOLDER = join(root, 'packages', 'dmq-bullmq', 'dist')
 
-/** Does the same for the backend of BullMQ, which takes only types from BullMQ. */
-export function bundleBullMq(folder = BULLMQ_FOLDER): Promise<string[]> {
+/** The files of `dmq-bullmq/register`, which load each other and the backend by their names in the package. */
+const REGISTER = { register: 'register', hooks: 'register/hooks' }
+
+/** Does the same for the backend of BullMQ, and bundles `dmq-bullmq/register`. The backend takes only types from BullMQ. */
+export async function bundleBullMq(folder = BULLMQ_FOLDER): Promise<string[]> {
+  const entryPoints = Object.entries(REGISTER).map(([out, name]) => ({
+    out,
+    in: source(`clients/bullmq-backend/${name}`),
+  }))
+  const common = { ...LIBRARY, entryPoints, outdir: folder, external: ['bullmq'] }
+  const results = await Promise.all([
+    build({ ...common, format: 'esm', plugins: [siblings('.js')] }),
+    build({ ...common, ...COMMONJS, plugins: [siblings('.cjs')] }),
+  ])
+  writeChanged(results, [folder])
   return bundleLibrary('bullmq-backend', [folder])
 }
 
+function siblings(extension: string): Plugin {
+  return {
+    name: 'siblings',
+    setup: ({ onResolve }) =>
+      onResolve({ filter: /^(\.\.\/index|\.\/register\/hooks)\.ts$/ }, ({ path }) => ({
+        path: `./${basename(path, '.ts')}${extension}`,
+        external: true,
+      })),
+  }
+}
+
+const LIBRARY = { ...COMMON, write: false as const, target: 'node20' }
+
 async function bundleLibrary(room: string, folders: readonly string[]): Promise<string[]> {
   const common = {
-    ...COMMON,
-    write: false as const,
+    ...LIBRARY,
     outdir: folders[0]!,
     entryPoints: [source(`clients/${room}/index`)],
-    target: 'node20',
     plugins: [leanRoutes(/\/src\/clients\/(queue-library|bullmq-backend)\//)],
   }
   const results = await Promise.all([
     build({ ...common, format: 'esm' }),
     build({ ...common, format: 'cjs', outExtension: COMMONJS.outExtension }),
   ])
+  writeChanged(results, folders)
+  return Object.keys(results[0].metafile.inputs)
+}
+
+function writeChanged(results: readonly { outputFiles: OutputFile[] }[], folders: readonly string[]): void {
   for (const folder of folders) {
     mkdirSync(folder, { recursive: true })
     for (const { path, text } of results.flatMap(({ outputFiles }) => outputFiles)) {
@@ -146,7 +175,6 @@ async function bundleLibrary(room: string, folders: readonly string[]): Promise<
       if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text)
     }
   }
-  return Object.keys(results[0].metafile.inputs)
 }
 
 /** Bundles the console into `dist/console`, from where nodes serve it. */

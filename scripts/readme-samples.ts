@@ -30,7 +30,9 @@ export async function tryReadme(clone: string): Promise<void> {
       continue
     }
     writeFileSync(join(clone, 'sample.mjs'), block!)
-    await using _sample = await started(clone, 'node', ['sample.mjs'], prints.shift()!)
+    await using _sample = await started(clone, 'node', ['sample.mjs'], prints.shift()!, {
+      DMQ_URL: `http://localhost:${metadata}`,
+    })
   }
   if (prints.length > 0) throw new Error(`the README has no sample that prints ${prints[0]}`)
 }
@@ -41,8 +43,14 @@ async function started(
   program: string,
   args: string[],
   prints: RegExp,
+  variables: NodeJS.ProcessEnv = {},
 ): Promise<AsyncDisposable> {
-  const child = spawn(program, args, { cwd, detached: true, stdio: ['ignore', 'pipe', 'inherit'] })
+  const child = spawn(program, args, {
+    cwd,
+    env: { ...process.env, ...variables },
+    detached: true,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
   const closed = new Promise(resolve => child.once('close', resolve))
   const stop = async (): Promise<void> => {
     if (child.exitCode === null) process.kill(-child.pid!, 'SIGINT')

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { getQueueToken } from '@nestjs/bullmq'
 import { startCluster } from 'dmq/testing'
-import { startShop } from './dist/shop.js'
 
 const PATIENTLY = { withinMs: 120_000 }
 
 test('each order gets its receipt, while each broker is killed in turn', async t => {
   const cluster = await startCluster({ brokers: 3, topics: { orders: { partitions: 3, replicas: 3 } } })
-  const app = await startShop({ urls: cluster.urls, brokers: cluster.brokers, port: 0 })
+  // dmq-bullmq/register reads the address when it is imported.
+  process.env.DMQ_URL = cluster.urls.join()
+  const { startShop } = await import('./dist/shop.js')
+  const { getQueueToken } = await import('@nestjs/bullmq')
+  const app = await startShop({ brokers: cluster.brokers, port: 0 })
   t.after(() => app.close().then(() => cluster.stop()))
   const receipts = app.get(getQueueToken('receipts'))
   await receipts.waitUntilReady()

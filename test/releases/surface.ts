@@ -36,6 +36,9 @@ export async function surface(): Promise<string[]> {
     ...library('testing', 'testing', ['index', 'global', 'types']),
     ...library('queue', 'clients/queue-library', ['index', 'types']),
     ...library('bullmq', 'clients/bullmq-backend', ['index', 'types']),
+    ...Object.keys(
+      JSON.parse(readFileSync(join(root, 'packages/dmq-bullmq/package.json'), 'utf8')).exports,
+    ).map(path => `bullmq exports ${path}`),
   ]
   return [
     ...new Set([

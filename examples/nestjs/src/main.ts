@@ -1,7 +1,6 @@
 import { startShop } from './shop.js'
 
 const app = await startShop({
-  urls: process.env.DMQ_URL ?? 'http://localhost:9091',
   brokers: (process.env.KAFKA_BROKERS ?? 'localhost:19092').split(','),
   port: Number(process.env.PORT ?? 3000),
 })

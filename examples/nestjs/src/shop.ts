@@ -1,3 +1,5 @@
+// The only line that an application on Redis lacks. It must come before all that imports BullMQ.
+import 'dmq-bullmq/register'
 import 'reflect-metadata'
 import { BullMQAdapter } from '@bull-board/api/bullMQAdapter'
 import { ExpressAdapter } from '@bull-board/express'
@@ -5,17 +7,12 @@ import { BullBoardModule } from '@bull-board/nestjs'
 import { BullModule } from '@nestjs/bullmq'
 import { type INestApplication, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
-import { setDefaultBackendFactory } from 'bullmq'
-import { dmqBackend } from 'dmq-bullmq'
 import { BROKERS, Orders } from './orders.js'
 import { Receipts } from './receipts.js'
 
-type Settings = { urls: string | string[]; brokers: string[]; port: number }
+type Settings = { brokers: string[]; port: number }
 
-export async function startShop({ urls, brokers, port }: Settings): Promise<INestApplication> {
-  // The only line that an application on Redis lacks. It must run before the first queue is made.
-  setDefaultBackendFactory(dmqBackend({ urls }))
-
+export async function startShop({ brokers, port }: Settings): Promise<INestApplication> {
   @Module({
     imports: [
       BullModule.forRoot({ connection: {} }),

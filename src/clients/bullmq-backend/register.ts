@@ -5,5 +5,5 @@ import './register/hooks.ts'
 import * as bullmq from 'bullmq'
 import { serveImported } from './register/hooks.ts'
 
-// Bundlers, jest and Bun load modules past Node's loader, and may choose BullMQ's build for ES modules.
+// Bundlers and jest load modules past Node's loader, and may choose BullMQ's build for ES modules.
 serveImported(bullmq)

@@ -30,6 +30,7 @@ const SILENCE_MS = 3_000
 const WAITED_MS = 1_500
 /** A silent node is fenced within this time, and then the others have leaders again. */
 const FENCE_MS = 15_000
+const AS_CA = 'as tls.ca (for dmq-bullmq/register, as DMQ_CA_FILE)'
 const PAUSE_MS = { first: 25, max: 500 }
 
 type Attempt = { readonly answerMs?: number; readonly signal?: AbortSignal | undefined }
@@ -286,11 +287,12 @@ function withAdvice(failure: RequestFailed, url: string): RequestFailed {
 
 function adviceFor({ cause, code, message, answer }: RequestFailed, url: string): string | null {
   if (isUntrusted(cause))
-    return `the certificate of ${url} is not trusted (${networkErrorText(cause)}). Give the cluster's ca.crt as tls.ca, and a host that the certificate names`
+    return `the certificate of ${url} is not trusted (${networkErrorText(cause)}). Give the cluster's ca.crt ${AS_CA}, and a host that the certificate names`
   if (speaksNoTls(cause)) return `${url} speaks no TLS; write http://, or start that node with --tls-dir`
-  if (answer?.status === 401) return `${message} (connect takes user and password, or token)`
+  if (answer?.status === 401)
+    return `${message} (connect takes user and password, or token; dmq-bullmq/register reads DMQ_USER and DMQ_PASSWORD, or DMQ_TOKEN)`
   if (answer?.status === 308)
-    return `${url} wants TLS; write https://, and give the cluster's ca.crt as tls.ca`
+    return `${url} wants TLS; write https://, and give the cluster's ca.crt ${AS_CA}`
   if (code === 'NOT_FOUND' && new URL(url).pathname !== '/')
     return `${url} has no such endpoint; leave its path out`
   if (code === 'NOT_FOUND')

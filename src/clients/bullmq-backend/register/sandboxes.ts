@@ -1,8 +1,6 @@
 // A sandboxed processor runs in a process or a thread of its own. That inherits Node's flags, but not an import, and not even the flags if
 // its worker has an `execArgv`. So each sandbox is started with `--require`, which threads obey on Node 20 too.
 
-import { existsSync } from 'node:fs'
-import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { withoutLogin } from './environment.ts'
 
@@ -54,6 +52,6 @@ function withPreload(execArgv: readonly string[]): string[] {
 
 /** In an application's bundle this code has no file of its own. Node then looks for the package, and fails if there is none. */
 function registerFile(): string {
-  const file = import.meta.url && join(dirname(fileURLToPath(import.meta.url)), 'register.cjs')
-  return file && existsSync(file) ? file : 'dmq-bullmq/register'
+  const file = import.meta.url?.replace(/\/hooks\.c?js$/, '/register.cjs')
+  return file === import.meta.url ? 'dmq-bullmq/register' : fileURLToPath(file)
 }
