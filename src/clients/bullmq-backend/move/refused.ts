@@ -1,27 +1,21 @@
 // The errors of a move.
 
 import { QueueError, textOf } from '../../queue-library/errors.ts'
+import { isTooLarge } from '../refusals.ts'
 import type { NotMovable } from '../types.ts'
 
 const NAMED_MAX = 100
-/** Any other error is about the cluster or Redis, and says nothing of a job. */
-const ABOUT_A_JOB = [
-  'INVALID_ARGUMENT',
-  'INVALID_REQUEST',
-  'UNSUPPORTED',
-  'MESSAGE_TOO_LARGE',
-  'BODY_TOO_LARGE',
-]
+const ABOUT_A_JOB = ['INVALID_ARGUMENT', 'INVALID_REQUEST', 'UNSUPPORTED']
 
 export function wrongState(message: string): QueueError {
   return new QueueError('WRONG_QUEUE_STATE', message)
 }
 
-/** Returns why a job cannot be moved. Throws an error that is not about the job. */
+/** Returns why a job cannot be moved. Throws any other error: that is about the cluster or Redis. */
 export function reasonIn(error: unknown): string {
   if (error instanceof SyntaxError)
     return `its options or its progress in Redis are not JSON (${error.message})`
-  if (ABOUT_A_JOB.includes((error as QueueError).code)) return textOf(error)
+  if (isTooLarge(error) || ABOUT_A_JOB.includes((error as QueueError).code)) return textOf(error)
   throw error
 }
 

@@ -3,7 +3,7 @@
 import { schedulerJobId, schedulerNoteName } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import type { QueueError } from '../../queue-library/errors.ts'
+import { isTooLarge } from '../refusals.ts'
 import { batchesOf, type Copy, type Move, noteOf, type Plan, plansOf, schedulersOf } from './plan.ts'
 import type { Progress } from './progress.ts'
 import { cannotMove, reasonIn } from './refused.ts'
@@ -71,7 +71,7 @@ async function writeCopies(queue: string, progress: Progress, copies: readonly C
     const reason = reasonIn(error)
     if (half > 0) return inHalves()
     const { job } = copies[0]!
-    if (job.log.length === 0 || !/_TOO_LARGE$/.test((error as QueueError).code))
+    if (job.log.length === 0 || !isTooLarge(error))
       throw cannotMove(queue, [{ kind: 'job', id: job.id, reason }])
     const log = job.log.slice(Math.ceil(job.log.length / 2))
     return writeCopies(queue, progress, [{ ...copies[0]!, job: { ...job, log } }])
