@@ -17,22 +17,7 @@ export type Moment = { readonly rules: ShareRules; readonly now: number; readonl
  * Judges the stored jobs of a partition as its leader would now. A leader stores nothing when a backoff ends, and a partition
  * that nobody fetches from may have no leader that has loaded it.
  */
-export class Census {
-  readonly counts: Record<Standing, number> = {
-    available: 0,
-    running: 0,
-    waiting: 0,
-    blocked: 0,
-    dying: 0,
-    deleted: 0,
-  }
-  /** Jobs that are kept apart from others, since their workers have died. */
-  isolated = 0
-  /** The lowest offset of an available job. */
-  firstAvailable: number | null = null
-  firstBlocked: number | null = null
-  /** How long the oldest attempt has been running. */
-  oldestRunningMs = 0
+export class Standings {
   /** The most jobs that wait for one, and the offset of that one. */
   longestLine: { readonly offset: number; readonly jobs: number } | null = null
   readonly #state: ShareState
@@ -43,16 +28,6 @@ export class Census {
     this.#state = state
     this.#moment = moment
     if (moment.rules.runningPerKey > 0) this.#findBlocked()
-    for (const [offset, job] of state.jobs) {
-      const standing = this.standingOf(offset)
-      if (standing !== 'dying' && (suspectLimitOf(job, moment.rules) ?? NO_LIMIT) < NO_LIMIT)
-        this.isolated += 1
-      this.counts[standing] += 1
-      if (standing === 'available') this.firstAvailable = Math.min(this.firstAvailable ?? offset, offset)
-      if (standing === 'blocked') this.firstBlocked = Math.min(this.firstBlocked ?? offset, offset)
-      if (standing === 'running' && job.state === 'acquired' && job.owner.since)
-        this.oldestRunningMs = Math.max(this.oldestRunningMs, Math.round(moment.now - job.owner.since))
-    }
   }
 
   #findBlocked(): void {
@@ -72,19 +47,10 @@ export class Census {
     }
   }
 
-  standingOf(offset: number): Standing {
-    const standing = this.#alone(offset, this.#state.jobs.get(offset)!)
+  standingOf(offset: number, job: Job = this.#state.jobs.get(offset)!): Standing {
+    const standing = this.#alone(offset, job)
     // A job in a backoff stays in that state behind another with its key, since a purge and a retry take it as that.
     return standing === 'available' && this.#blocked.has(offset) ? 'blocked' : standing
-  }
-
-  /** Returns what keeps workers from the available jobs, if that is intended. Null: no limit does. */
-  get limitedBy(): LimitedBy | null {
-    const { rules, now } = this.#moment
-    const { heldUntil, allowedAtUs } = this.#state.progress
-    if (heldUntil > now) return 'hold'
-    if (rules.runningMax > 0 && this.counts.running >= rules.runningMax) return 'running'
-    return rules.rate !== null && isUsedUp(rules.rate, allowedAtUs, now) ? 'rate' : null
   }
 
   /** Returns the standing of a job without regard to its key. */
@@ -94,5 +60,51 @@ export class Census {
     if (job.state === 'dead' || job.deliveryCount >= rules.deliveriesMax) return 'dying'
     if (offset < logStart) return 'deleted'
     return job.state === 'available' && job.dueAt > now ? 'waiting' : 'available'
+  }
+}
+
+/** Counts the jobs of a partition by their standings. It looks at each, which a list has no need for. */
+export class Census extends Standings {
+  readonly counts: Record<Standing, number> = {
+    available: 0,
+    running: 0,
+    waiting: 0,
+    blocked: 0,
+    dying: 0,
+    deleted: 0,
+  }
+  /** Jobs that are kept apart from others, since their workers have died. */
+  isolated = 0
+  /** The lowest offset of an available job. */
+  firstAvailable: number | null = null
+  firstBlocked: number | null = null
+  /** How long the oldest attempt has been running. */
+  oldestRunningMs = 0
+  readonly #state: ShareState
+  readonly #moment: Moment
+
+  constructor(state: ShareState, moment: Moment) {
+    super(state, moment)
+    this.#state = state
+    this.#moment = moment
+    for (const [offset, job] of state.jobs) {
+      const standing = this.standingOf(offset, job)
+      if (standing !== 'dying' && (suspectLimitOf(job, moment.rules) ?? NO_LIMIT) < NO_LIMIT)
+        this.isolated += 1
+      this.counts[standing] += 1
+      if (standing === 'available') this.firstAvailable = Math.min(this.firstAvailable ?? offset, offset)
+      if (standing === 'blocked') this.firstBlocked = Math.min(this.firstBlocked ?? offset, offset)
+      if (standing === 'running' && job.state === 'acquired' && job.owner.since)
+        this.oldestRunningMs = Math.max(this.oldestRunningMs, Math.round(moment.now - job.owner.since))
+    }
+  }
+
+  /** Returns what keeps workers from the available jobs, if that is intended. Null: no limit does. */
+  get limitedBy(): LimitedBy | null {
+    const { rules, now } = this.#moment
+    const { heldUntil, allowedAtUs } = this.#state.progress
+    if (heldUntil > now) return 'hold'
+    if (rules.runningMax > 0 && this.counts.running >= rules.runningMax) return 'running'
+    return rules.rate !== null && isUsedUp(rules.rate, allowedAtUs, now) ? 'rate' : null
   }
 }

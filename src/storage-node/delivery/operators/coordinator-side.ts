@@ -20,7 +20,7 @@ import type { Broker } from '../../broker/broker.ts'
 import { bucketTroubleOf } from '../../broker/tiers/bucket-trouble.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { ShareGroups } from '../../coordinators/groups/share/share-groups.ts'
-import { Census, type Moment } from '../../queues/census.ts'
+import { Census, type Moment, Standings } from '../../queues/census.ts'
 import type { Job } from '../../queues/job.ts'
 import { failureText, NEW_JOB, timeOf } from '../../queues/job.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
@@ -205,7 +205,7 @@ export class CoordinatorSide {
     const { state, topic, partition } = share
     const [log] = await this.#logsOf([share])
     const moment = this.#moment(share, log?.start)
-    const census = new Census(state, moment)
+    const standings = new Standings(state, moment)
     const mayRead = readable.includes(topic)
     const viewOf = (offset: number, standing: JobState, job: Job = NEW_JOB): JobView => ({
       topic,
@@ -224,7 +224,7 @@ export class CoordinatorSide {
     const jobs = new Map<number, JobView>()
     for (const offset of Float64Array.from(state.jobs.keys()).sort()) {
       if (jobs.size === max) break
-      const standing = census.standingOf(offset)
+      const standing = standings.standingOf(offset)
       if (offset >= from && standing !== 'deleted' && (wanted ?? standing) === standing)
         jobs.set(offset, viewOf(offset, standing, state.jobs.get(offset)))
     }
