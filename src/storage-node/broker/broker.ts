@@ -10,6 +10,7 @@ import { membersOf } from '../../shared/metadata/replication.ts'
 import type { Partition } from '../../shared/metadata/table/partition-table.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import type { LogTraces } from '../../shared/protocol/rest/log-traces.ts'
+import type { ChangedGroups } from '../node/copy/changed-partitions.ts'
 import type { Rewriter } from '../records/compaction/rewriter.ts'
 import type { Records } from '../records/records.ts'
 import { CompactedEnds } from './cleanup/compacted-ends.ts'
@@ -109,7 +110,8 @@ export class Broker {
   /** Limits for moves. `given`: for what other nodes copy from here. `taken`: for what this node copies. */
   readonly #moveLimits: { readonly given: CopyLimit; readonly taken: CopyLimit }
   /** Callbacks that wait for a change of the metadata. */
-  readonly #waiting = new Set<() => void>()
+  readonly #waiting = new Set<(groups: ChangedGroups) => void>()
+  #wasServing = false
   #served: Deferred<void> | null = null
   #isStopping = false
   /** Resolves when followers may copy again; null: they may. */
@@ -293,11 +295,15 @@ export class Broker {
     }
     const waiting = [...this.#waiting]
     this.#waiting.clear()
-    for (const wake of waiting) wake()
+    const { changedPartitions, serves } = this.clusterView
+    const groups = changedPartitions.takeGroups()
+    const reach = serves === this.#wasServing ? groups : null
+    this.#wasServing = serves
+    for (const wake of waiting) wake(reach)
   }
 
   /** Calls back once, when the metadata has changed. Returns a function that cancels this. */
-  whenMetadata(wake: () => void): () => void {
+  whenMetadata(wake: (groups: ChangedGroups) => void): () => void {
     this.#waiting.add(wake)
     return () => void this.#waiting.delete(wake)
   }

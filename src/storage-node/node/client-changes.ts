@@ -144,6 +144,6 @@ function withTimeout<R extends Route>(request: RestRequest<R>, timeoutMs: number
   return { ...request, path: `${path}${path.includes('?') ? '&' : '?'}timeoutMs=${ms}` }
 }
 
-function failed(code: ErrorCode, message: string): Changed<never> {
+export function failed(code: ErrorCode, message: string): Changed<never> {
   return { failure: { code, message }, version: 0 }
 }

@@ -1,3 +1,4 @@
+import type { Clock } from '../../shared/io/clock.ts'
 import type { TierCommit } from '../../shared/metadata/commands/commit-tier.ts'
 import type { IsrChange } from '../../shared/metadata/commands/update-isr.ts'
 import type { Transport } from '../../shared/protocol/rest/call.ts'
@@ -9,6 +10,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Changed, ChangeRequest, PassedOnRoute } from './client-changes.ts'
 import { ClientChanges } from './client-changes.ts'
 import type { ControllerSession } from './controller-session.ts'
+import { QueueCreations } from './queue-creations.ts'
 
 const TIMEOUT_MS = 5_000
 
@@ -20,6 +22,7 @@ export type PlaceAtController = {
 
 type Parts = {
   readonly http: Transport
+  readonly clock: Clock
   readonly session: ControllerSession
   /** Null: this process is registered with no controller. */
   readonly place: () => PlaceAtController | null
@@ -27,6 +30,7 @@ type Parts = {
 
 /** Requests of this node's broker to the controller. */
 export class ControllerRequests {
+  readonly queues: QueueCreations
   readonly #parts: Parts
   readonly #changes: ClientChanges
   /** Apart from those of clients, which may use up the limit of changes under way. */
@@ -34,6 +38,7 @@ export class ControllerRequests {
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.queues = new QueueCreations(parts.clock, (request, timeoutMs) => this.change(request, timeoutMs))
     this.#changes = new ClientChanges(parts.http, () => this.url)
     this.#ownChanges = new ClientChanges(parts.http, () => this.url)
   }

@@ -67,7 +67,7 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   if (all.length > OWNERS_MAX && hasQueues && grows && jsonLengthOf(all) > LENGTH_MAX)
     return reject(
       'INVALID_REQUEST',
-      `the configs of all ${all.length} groups and brokers would have more than ${LENGTH_MAX} characters, which is the limit of about 5,000 queues. Delete queues that nobody needs, with dmq queue delete, or take away their configs`,
+      `the configs of all ${all.length} groups and brokers would have more than ${LENGTH_MAX} characters, which is the limit of queues. Delete queues that nobody needs, with dmq queue delete, or take away their configs`,
     )
   if (all.length > OWNERS_MAX && !hasQueues)
     return reject(

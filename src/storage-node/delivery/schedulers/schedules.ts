@@ -141,8 +141,10 @@ export class Schedules {
   }
 
   #watchMetadata(): void {
-    this.#stopWatching ??= this.#broker.whenMetadata(() => {
+    this.#stopWatching ??= this.#broker.whenMetadata(changedGroups => {
       this.#stopWatching = null
+      // New topics and the configs of groups end no schedule.
+      if (changedGroups !== null) return this.#watchMetadata()
       for (const { schedule } of [...this.#schedulers.values()])
         this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)
       if (this.#schedulers.size > 0) this.#watchMetadata()

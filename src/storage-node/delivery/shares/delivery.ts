@@ -182,8 +182,10 @@ export class Delivery {
   }
 
   #watchMetadata(): void {
-    this.#stopWatching ??= this.broker.whenMetadata(() => {
+    this.#stopWatching ??= this.broker.whenMetadata(changed => {
       this.#stopWatching = null
+      // Else a thousand new queues would each cost a look at all the others.
+      if (changed?.values().every(group => !this.counters.has(group))) return this.#watchMetadata()
       for (const share of this.#shares.values()) share.metadataChanged()
       const groups = new Set(this.#shares.values().map(({ key }) => key.group))
       for (const group of this.counters.keys()) if (!groups.has(group)) this.counters.delete(group)

@@ -90,7 +90,7 @@ export class MetadataCopy {
       throw new Error(
         `the metadata holds a ${commandType}, which this release does not know: upgrade this storage node`,
       )
-    apply(this.image, command, version, changes => this.changedPartitions.note(changes))
+    apply(this.image, command, version, changes => this.changedPartitions.note(changes, command))
     return this.image.version === version
   }
 

@@ -6,7 +6,7 @@ import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { ChangeRequest, PassedOnRoute } from '../../node/client-changes.ts'
+import type { Changed, ChangeRequest, PassedOnRoute } from '../../node/client-changes.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 
 /** The controller waits for storage nodes, and those for leaders. */
@@ -14,8 +14,9 @@ const CHANGE_MS = 30_000
 
 export const handleCreateQueue = storageEndpoint(
   routes.createQueueAtStorage,
-  async (context, { body, caller }) => {
-    const created = await passOn(context, { ...requestOf(routes.createQueue, { body }), caller })
+  async ({ node }, { body, caller }) => {
+    const request = { ...requestOf(routes.createQueue, { body }), caller }
+    const created = bodyOf(request, await node.controller.queues.create(request, CHANGE_MS))
     return new Answer(created.isNew ? 201 : 200, created)
   },
 )
@@ -58,7 +59,10 @@ async function passOn<R extends PassedOnRoute>(
   { node }: StorageContext,
   request: ChangeRequest<R>,
 ): Promise<AnswerOf<R>> {
-  const { failure, body } = await node.controller.change(request, CHANGE_MS)
+  return bodyOf(request, await node.controller.change(request, CHANGE_MS))
+}
+
+function bodyOf<Body>(request: ChangeRequest, { failure, body }: Changed<Body>): Body {
   if (failure === null) return body!
   // The client is to ask a storage node again, and not to look for the controller.
   if (/_CONTROLLER$/.test(failure.code)) throw new DmqError('COORDINATOR_NOT_AVAILABLE', failure.message)

@@ -165,6 +165,7 @@ export class Brokers {
       strangers: this.strangers,
       clusterId: 'cluster',
       changedPartitions: {
+        takeGroups: () => null,
         take: () => null,
         takeGoneBack: () => this.goesBack,
       } as unknown as ClusterView['changedPartitions'],

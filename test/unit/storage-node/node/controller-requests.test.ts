@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import type { Transport } from '../../../../src/shared/protocol/rest/call.ts'
 import { requestOf } from '../../../../src/shared/protocol/rest/request.ts'
 import * as routes from '../../../../src/shared/protocol/rest/routes.ts'
@@ -16,7 +17,7 @@ test("changes: a node's own is made while those of its clients are at their limi
         : new Promise(() => {}),
   }
   const place = () => ({ url: 'http://controller', broker: { brokerId: 1, brokerEpoch: 1 } })
-  const controller = new ControllerRequests({ http, place, session: {} as ControllerSession })
+  const controller = new ControllerRequests({ http, place, clock: nodeClock, session: {} as ControllerSession })
   const request = requestOf(routes.createTopic, {
     body: { topicName: 't', numPartitions: 1, replicationFactor: 1 },
   })

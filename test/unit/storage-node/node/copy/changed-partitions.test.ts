@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Command } from '../../../../../src/shared/metadata/command.ts'
 import { Image } from '../../../../../src/shared/metadata/image.ts'
 import { ChangedPartitions } from '../../../../../src/storage-node/node/copy/changed-partitions.ts'
 
@@ -14,4 +15,22 @@ test('configs of all brokers that change concern every partition, also the first
   assert.deepEqual(changed.take(), { rows: [], topicIds: new Set() })
   changed.note([{ kind: 'clusterSet', cluster: { ...cluster, config: { 'log.segment.bytes': '1048576' } } }])
   assert.equal(changed.take(), null)
+})
+
+test('the commands of a new queue reach only its group; any other command, a new image, or none reaches all', () => {
+  const changed = new ChangedPartitions()
+  const reachOf = (...commands: object[]) => {
+    for (const command of commands) changed.note([], command as Command)
+    return changed.takeGroups()
+  }
+  const topic = { type: 'CreateTopicCommand' }
+  const configs = { type: 'ChangeOwnConfigCommand', kind: 'group', name: 'mails' }
+  assert.equal(reachOf(topic), null)
+  assert.deepEqual(reachOf(configs, topic), new Set(['mails']))
+  assert.deepEqual(reachOf(topic), new Set())
+  assert.equal(reachOf(), null)
+  assert.equal(reachOf({ ...configs, kind: 'broker' }), null)
+  assert.equal(reachOf({ type: 'UpdateIsrCommand' }, configs), null)
+  changed.noteAll()
+  assert.equal(reachOf(topic), null)
 })
