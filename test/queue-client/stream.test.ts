@@ -239,6 +239,20 @@ test('stream: sends other routes and calls past its limit to plain requests', as
   assert.ok(waiting.every(id => !stream.responses.has(id)))
 })
 
+test('stream: a client whose waiting workers fill one opens another', async t => {
+  const calls = t.mock.method(CallStream.prototype, 'call')
+  const connection = scene.connect({ stream: true })
+  const busy = connection.queue(await scene.newQueue())
+  await warmUp(busy, calls)
+  const idle = connection.queue(await scene.newQueue())
+  for (let i = 0; i < OPEN_CALLS_MAX + 1; i++) idle.work(() => {}, QUIETLY)
+  await until('calls have taken two streams', async () => {
+    await busy.send('beside them')
+    return new Set(calls.mock.calls.map(call => call.this)).size > 1
+  })
+  assert.equal(await streams(), 2)
+})
+
 test('stream: is refused for another protocol or host, and closed for what is no frame', async () => {
   await assert.rejects(RawStream.open(url, { upgrade: 'websocket' }), {
     status: 400,

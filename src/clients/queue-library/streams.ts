@@ -5,12 +5,15 @@ import { CallStream } from './call-stream.ts'
 
 /** Even at three bytes for each character, such a call fits a frame. */
 const CALL_LENGTH_MAX = CALL_BYTES_MAX / 4
+/** At one node. Each waiting worker keeps a call open, and a process may have thousands. */
+const STREAMS_MAX = 64
 const UPGRADE_MS = 10_000
 /** Between two requests for a stream at one address. The short pause is for a token that changes with every call. */
 const PAUSE_MS = { opened: 1_000, refused: 60_000 }
 
 type Login = string | undefined
-type Link = { stream: CallStream | null; readonly login: Login; nextAttemptAt: number }
+/** `mayGrow`: the last request for a stream has brought one. */
+type Link = { streams: CallStream[]; readonly login: Login; nextAttemptAt: number; mayGrow: boolean }
 
 export type StreamsParts = {
   /** Makes a request on a connection of its own. */
@@ -20,7 +23,7 @@ export type StreamsParts = {
 }
 
 /**
- * One stream of calls for each node. No call ever waits for one: a stream is asked for after a plain request has succeeded, and
+ * A stream of calls for each node, and more while all are full. No call ever waits for one: a stream is asked for after a plain request has succeeded, and
  * calls go plainly until it is there. So a proxy that does not upgrade, a node of 0.4 and a wrong login need no handling here.
  */
 export class Streams {
@@ -37,22 +40,29 @@ export class Streams {
   /** Returns the stream that takes this call now, if there is one. */
   for(url: string, login: Login, { route, path, body = '' }: RestRequest): CallStream | null {
     const link = this.#links.get(url)
-    if (link?.stream == null || !STREAMED_ROUTES.has(route.name)) return null
-    if (link.login !== login) link.stream.retire()
-    return link.stream.isOver || link.stream.isFull || path.length + body.length > CALL_LENGTH_MAX
-      ? null
-      : link.stream
+    if (link === undefined || !STREAMED_ROUTES.has(route.name)) return null
+    if (link.login !== login) for (const stream of link.streams) stream.retire()
+    if (path.length + body.length > CALL_LENGTH_MAX) return null
+    for (const stream of link.streams) if (!stream.isOver && !stream.isFull) return stream
+    link.streams = link.streams.filter(({ isOver }) => !isOver)
+    if (link.mayGrow && link.streams.length > 0 && link.streams.length < STREAMS_MAX && !this.#isClosed)
+      this.#open(url, link)
+    return null
   }
 
   /** Notes that a node has served a plain request with this login. */
   served(url: string, login: Login, { route }: RestRequest): void {
     const known = this.#links.get(url)
-    if (this.#isClosed || !STREAMED_ROUTES.has(route.name) || known?.stream?.isOver === false) return
-    if (known === undefined || performance.now() >= known.nextAttemptAt) this.#open(url, login)
+    if (this.#isClosed || !STREAMED_ROUTES.has(route.name) || known?.streams.some(({ isOver }) => !isOver))
+      return
+    if (known === undefined || performance.now() >= known.nextAttemptAt)
+      this.#open(url, { streams: [], login, nextAttemptAt: 0, mayGrow: false })
   }
 
-  #open(url: string, login: Login): void {
-    const link: Link = { stream: null, login, nextAttemptAt: Number.POSITIVE_INFINITY }
+  #open(url: string, link: Link): void {
+    const { login } = link
+    link.nextAttemptAt = Number.POSITIVE_INFINITY
+    link.mayGrow = false
     this.#links.set(url, link)
     const asking = this.#parts.request(`${url}${CALL_STREAM.path}`, {
       connection: 'upgrade',
@@ -71,7 +81,8 @@ export class Streams {
       const close = (): void => stream.close()
       this.#closers.add(close)
       socket.once('close', () => this.#closers.delete(close))
-      link.stream = stream
+      link.streams.push(stream)
+      link.mayGrow = true
       pauseMs = PAUSE_MS.opened
     })
     asking.once('close', () => {

@@ -11,7 +11,10 @@ type Send = (request: Creation, timeoutMs: number) => Promise<Changed<CreatedQue
 /** `wantedUntil`: monotonic milliseconds at which its last caller gives up. */
 type Waiting = { wantedUntil: number; readonly outcome: Promise<Changed<CreatedQueue>> }
 
-const LATE = failed('OVERLOADED', 'too many queues are being created, and this one is not done yet; ask again')
+const LATE = failed(
+  'OVERLOADED',
+  'too many queues are being created, and this one is not done yet; ask again',
+)
 
 /**
  * The creations of queues that wait for a connection to the controller. An application may ask for thousands at once, each several

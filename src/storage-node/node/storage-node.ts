@@ -119,7 +119,12 @@ export class StorageNode {
       measures: this.measures,
     })
     const place = (): PlaceAtController | null => this.#placeAtController()
-    this.controller = new ControllerRequests({ http: metadataNodes.http, clock: parts.clock, session: this.#session, place })
+    this.controller = new ControllerRequests({
+      http: metadataNodes.http,
+      clock: parts.clock,
+      session: this.#session,
+      place,
+    })
 
     this.#puller = new Puller({
       ...parts,

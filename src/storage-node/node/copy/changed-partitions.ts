@@ -28,7 +28,8 @@ export class ChangedPartitions {
   /** `command`: the one that has made them, if that is known. */
   note(changes: readonly Change[], command?: Command): void {
     if (this.#groups === undefined) this.#groups = new Set()
-    if (command?.type === 'ChangeOwnConfigCommand' && command.kind === 'group') this.#groups?.add(command.name)
+    if (command?.type === 'ChangeOwnConfigCommand' && command.kind === 'group')
+      this.#groups?.add(command.name)
     else if (command?.type !== 'CreateTopicCommand') this.#groups = null
     for (const change of changes) {
       if (change.kind === 'partitionChanged' || change.kind === 'tierSet') this.#rows.push([change.row])

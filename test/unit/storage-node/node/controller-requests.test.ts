@@ -17,7 +17,12 @@ test("changes: a node's own is made while those of its clients are at their limi
         : new Promise(() => {}),
   }
   const place = () => ({ url: 'http://controller', broker: { brokerId: 1, brokerEpoch: 1 } })
-  const controller = new ControllerRequests({ http, place, clock: nodeClock, session: {} as ControllerSession })
+  const controller = new ControllerRequests({
+    http,
+    place,
+    clock: nodeClock,
+    session: {} as ControllerSession,
+  })
   const request = requestOf(routes.createTopic, {
     body: { topicName: 't', numPartitions: 1, replicationFactor: 1 },
   })

@@ -32,7 +32,10 @@ function fullLine() {
     return { failure: null, version: 1, body: { name, isNew: true } as CreatedQueue }
   })
   const create = (name: string, principal = 'a') =>
-    creations.create({ ...requestOf(routes.createQueue, { body: { name } }), caller: { principal } as Caller }, TIMEOUT_MS)
+    creations.create(
+      { ...requestOf(routes.createQueue, { body: { name } }), caller: { principal } as Caller },
+      TIMEOUT_MS,
+    )
   for (let i = 0; i < ROUTE_CONNECTIONS_MAX; i++) void create('held')
   function advance(ms: number): void {
     now += ms
@@ -45,7 +48,10 @@ test('waiting creations: equal ones of one caller are sent once, and one of them
   const { create, sent, release } = fullLine()
   const all = Promise.all([create('mails'), create('mails'), create('mails', 'b')])
   release()
-  assert.deepEqual((await all).map(({ body }) => body!.isNew), [true, false, true])
+  assert.deepEqual(
+    (await all).map(({ body }) => body!.isNew),
+    [true, false, true],
+  )
   assert.deepEqual(sent, ['mails a 30000', 'mails b 30000'])
 })
 
@@ -53,7 +59,10 @@ test('waiting creations: a retry keeps its place and gets the whole timeout, and
   const { create, sent, advance, release } = fullLine()
   const first = Promise.all([create('retried'), create('given-up')])
   advance(TIMEOUT_MS)
-  assert.deepEqual((await first).map(({ failure }) => failure?.code), ['OVERLOADED', 'OVERLOADED'])
+  assert.deepEqual(
+    (await first).map(({ failure }) => failure?.code),
+    ['OVERLOADED', 'OVERLOADED'],
+  )
   const again = Promise.all([create('later'), create('retried')])
   advance(TIMEOUT_MS - 1)
   release()
