@@ -65,17 +65,25 @@ type DmqOptions = {
   readonly hosts?: Hosts | null
   /** Path of the `dmq` to run. Left out: that of this tree. */
   readonly release?: string | undefined
+  /** For a machine that is busy with other work: a node that gets no core for seconds is not taken for dead. */
+  readonly isPatient?: boolean
 }
 
 /** Starts DMQ with its default settings and its data in `folder`. Its group is that of three metadata nodes. */
 export async function startDmq(
   folder: string,
-  { storage = 0, argsOf = () => [], hosts = null, release }: DmqOptions = {},
+  { storage = 0, argsOf = () => [], hosts = null, release, isPatient = false }: DmqOptions = {},
 ): Promise<{ readonly group: Group; readonly storage: readonly NodeProcess[] }> {
   // Brokers without a process behind them must not be fenced in the middle of a measurement.
   const args = storage > 0 ? [] : ['--session-timeout-ms', '3600000']
   const place = { home: folder, host: LOOPBACK, hosts }
-  const cluster = await Cluster.prepare({ metadata: 3, storage, args, hasDefaultTimeouts: true, ...place })
+  const cluster = await Cluster.prepare({
+    metadata: 3,
+    storage,
+    args,
+    hasDefaultTimeouts: !isPatient,
+    ...place,
+  })
   for (const [i, node] of cluster.storage.entries()) node.ownArgs = argsOf(i)
   for (const node of cluster.all) {
     node.runtime = [...node.runtime, ...PROFILE_FLAGS]
