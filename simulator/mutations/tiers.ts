@@ -9,6 +9,7 @@ const PASSES_OVER = '!contradicts(held, found.footer) || (held.lastEpoch ?? -1) 
 function uploadsUpTo(id: string, limit: string, end: string): Mutation {
   const edits = [
     { file: `${FOLDER}/log-upload.ts`, find: "upTo: 'lastStableOffset'", replace: `upTo: '${limit}'` },
+    { file: `${FOLDER}/log-upload.ts`, find: '() => held.lastStableOffset', replace: `() => ${end}` },
     {
       file: PARTITION,
       find: 'stableEnd: held.lastStableOffset,',

@@ -8,7 +8,7 @@ import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import { SegmentUpload, type StableReader } from '../../tiers/segment-upload.ts'
 import type { TierStore } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { isUnreadable } from '../partition-reads.ts'
+import { isUnreadable, readLog } from '../partition-reads.ts'
 
 /** A footer has the producers that wrote last, up to this number. */
 const PRODUCERS_MAX = 20_000
@@ -16,14 +16,24 @@ const PRODUCERS_MAX = 20_000
 /** What a replica needs to begin at an offset. */
 export type LogState = Pick<TieredEnd, 'epochs' | 'producers'>
 
-/** Runs `work` with an empty upload that begins at `from`. Its reads fail once `isCurrent` is false. */
+export type UploadSource = {
+  readonly held: HeldPartition
+  readonly store: TierStore
+  /** Reads fail once it returns false. */
+  readonly isCurrent: () => boolean
+  /** Returns the offset up to which the log is read. Left out: the last stable offset. */
+  readonly stableEnd?: () => number
+}
+
+/** Runs `work` with an empty upload that begins at `from`. */
 export function withUpload<T>(
-  { held, store, isCurrent }: { held: HeldPartition; store: TierStore; isCurrent: () => boolean },
+  { held, store, isCurrent, stableEnd = () => held.lastStableOffset }: UploadSource,
   from: number,
   work: (upload: SegmentUpload) => Promise<T>,
 ): Promise<T> {
   const read: StableReader = async (offset, to, bytesMax, loan) => {
-    const found = await held.readLocal({ offset, bytesMax, upTo: 'lastStableOffset', lending: { loan } })
+    const request = { offset, bytesMax, upTo: 'lastStableOffset', lending: { loan } } as const
+    const found = await readLog(held.log, request, stableEnd)
     if (isUnreadable(found)) throw found.error
     const batches = found.kind === 'records' ? found.batches.filter(batch => baseOffsetOf(batch) < to) : []
     if (found.kind !== 'records' || batches.length === 0 || !isCurrent())

@@ -5,7 +5,7 @@ import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-
 import { replacementKeyOf } from '../../tiers/keys.ts'
 import { rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { agrees } from './adoption.ts'
+import { agrees, commonEnd } from './adoption.ts'
 import { withUpload } from './log-upload.ts'
 import { ownerOf, type TierParts } from './tier-parts.ts'
 
@@ -76,7 +76,21 @@ export class Reuploads {
         `broker ${held.brokerId} has the records, and has not heard yet that they are committed`,
       )
     // Each replica has compacted by itself, so their batches differ.
-    return rangesWithin(onDisk, { from: held.log.compaction.end, to: held.lastStableOffset })
+    return rangesWithin(onDisk, { from: held.log.compaction.end, to: this.#stableEnd() })
+  }
+
+  /**
+   * After a recovery nobody leads before the row is adopted, so a replica that has restarted cannot learn the high watermark. The old row
+   * shows what is committed. Without that, records on the disk would count as lost, and be given up.
+   */
+  #stableEnd(): number {
+    const held = this.#held
+    if (held.tier?.remote.row !== null) return held.lastStableOffset
+    const { end, lastEpoch } = this.#parts.clusterView.image.tierOf(held.topicId, held.id)
+    const tieredEnd = commonEnd(held, [{ epoch: lastEpoch, start: end - 1 }], end)
+    // Their transactions had ended before the upload, but the markers may lie behind the row's end.
+    const decidedEnd = held.log.transactions.lastStableOffset(held.end)
+    return Math.max(held.lastStableOffset, Math.min(tieredEnd, decidedEnd))
   }
 
   /** Returns the offset at which the object ends. */
@@ -87,7 +101,7 @@ export class Reuploads {
     const { number } = log
     const folder = await tie.folderOf(ownerOf(held))
     const isCurrent = (): boolean => log.number === number && !held.isTruncating && !isStopped()
-    return withUpload({ held, store, isCurrent }, from, async upload => {
+    return withUpload({ held, store, isCurrent, stableEnd: () => this.#stableEnd() }, from, async upload => {
       await upload.fill(to, limits, expiryClock.epoch())
       const range = { from, to: upload.span.to }
       const key = replacementKeyOf(folder, { ...range, leaderEpoch }, uuid())
