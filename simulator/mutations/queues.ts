@@ -34,8 +34,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a retry gets another run id',
     'storage-node/delivery/runs/run-record.ts',
-    'SCHEDULE_HEADERS.runId, runId ?? ',
-    'SCHEDULE_HEADERS.runId, ',
+    'SCHEDULE_HEADERS.runId, value: runId ?? ',
+    'SCHEDULE_HEADERS.runId, value: ',
   ),
   mutation(
     'a repeating job waits only for the first record of its last run',
@@ -118,8 +118,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a dead job is done though its letter was refused',
     'storage-node/delivery/shares/dead-letters.ts',
-    'if (refusal !== null) return',
-    'if (false) return',
+    'return refusal === null ? null :',
+    'return true ? null :',
   ),
   mutation(
     'retention waits only for jobs that nobody has fetched',

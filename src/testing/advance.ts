@@ -15,7 +15,7 @@ export async function advance(
   }))
   const { expiryClock } = nodes
   await expiryClock.advance(ms, () => {
-    if (!endLocks) nodes.atBrokers(({ jobs }) => jobs.delivery.extendLocks(ms))
+    if (!endLocks) nodes.atBrokers(({ jobs }) => jobs.extendLocks(ms))
     for (const { coordinators } of nodes.running)
       for (const group of coordinators.groups.loaded.flatMap(({ shares }) => [...shares.groups]))
         for (const id of group.members.keys()) if (isConnected(id)) group.extendSession(id, ms)

@@ -103,6 +103,7 @@ const SHAPES = {
     maxRunning: WHOLE,
     maxRunningPerKey: WHOLE,
     track: FLAG,
+    direct: FLAG,
     historyMax: WHOLE,
     historyMs: WHOLE,
     jobBytesMax: WHOLE,

@@ -92,6 +92,8 @@ export type QueueOptions = {
   readonly maxRunningPerKey?: number
   /** True: each job gets a status, at the latest when a worker takes it. */
   readonly track?: boolean
+  /** True: jobs are handed out without the topic, and all are tracked. */
+  readonly direct?: boolean
   readonly historyMax?: number
   readonly historyMs?: number
   /** The size of the largest job or result, up to 8 MiB. */

@@ -5,6 +5,7 @@ import { ask } from '../../harness/http.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { batch, CODECS, record } from '../../harness/kafka/requests.ts'
 import { until } from '../../harness/until.ts'
+import { TRACKED_BODY_BYTES_MAX } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import type { GroupShard } from '../../src/storage-node/coordinators/groups/group-shard.ts'
 import { RawTransactions } from '../kafka/raw-transactions.ts'
 import { RawStream } from '../queue-client/raw-stream.ts'
@@ -125,7 +126,7 @@ describe('jobs over HTTP', () => {
       ['strict/acknowledge', { accept: Array(1_001).fill(a) }, 400, /1000/],
       [
         'strict/acknowledge',
-        { reject: [{ receipt: a, reason: 'x'.repeat(9 * 2 ** 20) }] },
+        { reject: [{ receipt: a, reason: 'x'.repeat(TRACKED_BODY_BYTES_MAX) }] },
         413,
         /over the limit/,
       ],

@@ -1,4 +1,3 @@
-import { isRedriveGroup } from '../../shared/metadata/share-config.ts'
 import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
 import { phaseCountsOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-schemas.ts'
@@ -139,9 +138,8 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
       labels: ['queue', 'outcome'],
     },
     tell => {
-      for (const [queue, tally] of delivery.counters)
-        if (!isRedriveGroup(queue))
-          for (const [outcome, count] of Object.entries(tally)) tell(count, { queue, outcome })
+      for (const [queue, tally] of jobs.outcomesByQueue())
+        for (const [outcome, count] of Object.entries(tally)) tell(count, { queue, outcome })
     },
   )
   exposition.gauge(

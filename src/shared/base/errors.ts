@@ -168,6 +168,12 @@ export const ERRORS = {
     'The leader of a schedule has no room for another unique or repeating job.',
   ),
   AMBIGUOUS_JOB: row(409, -1, false, 'Several unfinished or dead jobs have this id. Name one by its offset.'),
+  QUEUE_IS_DIRECT: row(
+    409,
+    -1,
+    false,
+    'The request has the header Prefer: direct, and its jobs are to be added to the direct queue.',
+  ),
   JOB_ID_TAKEN: row(409, -1, false, 'A dead unique job is not retried while another job has its id.'),
   SEARCH_INCOMPLETE: row(
     409,

@@ -128,6 +128,8 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
   'dmq.share.history.max':
     'How many completed tracked jobs are kept, and how many failed ones. Each stays for a minute at least.',
   'dmq.share.history.ms': 'How long a finished tracked job is kept. Each stays for a minute at least.',
+  'dmq.share.direct':
+    "Whether the leader of the queue's schedule hands out its jobs. All are tracked then, and those that are added there never enter the topic.",
   'dmq.share.tracked':
     'true: a job that was sent without tracking gets its status when a worker over HTTP takes it.',
   'dmq.share.limits.pinned':

@@ -4,7 +4,7 @@
 import { ownConfigOf } from './config-owners.ts'
 import { LIMITS_ARE_SHARED_OUT, supports } from './features.ts'
 import type { Image } from './image.ts'
-import type { ShareRules } from './share-config.ts'
+import { DIRECT, type ShareRules } from './share-config.ts'
 import type { Topic } from './topic.ts'
 import { RETENTION_WAITS_FOR } from './topic-config.ts'
 
@@ -32,13 +32,21 @@ export function queueLimitFault(
   topic: string,
   partitions: number,
 ): string | null {
-  const limit = partitions > 1 ? queueLimitIn(config) : null
+  const limit = partitions > 1 && config[DIRECT] !== 'true' ? queueLimitIn(config) : null
   if (limit === null) return null
   if (!supports(cluster, LIMITS_ARE_SHARED_OUT))
     return `${limit} of the queue ${group} needs a topic of one partition, and ${topic} would have ${partitions}. Leave out one of the two. A limit for each key works with any number of partitions`
   const running = Number(config[LIMIT_CONFIGS.maxRunning] ?? 0)
   if (running === 0 || running >= partitions) return null
   return `${LIMIT_CONFIGS.maxRunning} of the queue ${group} is ${running}, and ${topic} would have ${partitions} partitions, each of which must be able to run a job. Give it a limit of ${partitions} or more, or fewer partitions`
+}
+
+/** Returns why a group with this config cannot be a direct queue. Null: it can, or is none. */
+export function directFault(group: string, config: Config): string | null {
+  const hasKeys =
+    config['dmq.share.order'] === 'key' || Number(config[LIMIT_CONFIGS.maxRunningPerKey] ?? 0) > 0
+  if (config[DIRECT] !== 'true' || !hasKeys) return null
+  return `a direct queue has no order by key and no limit for each key, and ${group} would have both. Leave that out, or end direct delivery with: dmq queue create ${group} --no-direct`
 }
 
 /** Returns why a topic cannot grow to this many partitions. Null: no queue that is known to read it has a limit. */
@@ -61,6 +69,8 @@ export function limitedTopicFault(image: Image, { name, config }: Topic, partiti
  */
 export function rulesOfPartition(rules: ShareRules, partitions: number, partition: number): ShareRules {
   const { rate, runningMax } = rules
+  // Its only worker is the schedule, which has the limits.
+  if (rules.isDirect) return { ...rules, rate: null, runningMax: 0, isolatesSuspects: false }
   if (partitions <= 1 || (rate === null && runningMax === 0)) return rules
   const partOf = (whole: number): number =>
     Math.max(1, Math.floor(whole / partitions) + (partition < whole % partitions ? 1 : 0))

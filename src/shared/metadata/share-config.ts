@@ -9,6 +9,7 @@ import {
   LATE_ACCEPTANCES_COUNT,
   LIMITS_CAN_BE_PINNED,
   levelOf,
+  QUEUES_CAN_BE_DIRECT,
   QUEUES_HAVE_LIMITS,
   RATES_TAKE_LONG_NUMBERS,
   TOPICS_ARE_QUEUES,
@@ -18,6 +19,8 @@ import { HEARTBEAT_RULE, SESSION_RULE } from './group-timing.ts'
 const since = TOPICS_ARE_QUEUES
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
+
+export const DIRECT = 'dmq.share.direct'
 
 export const LOCK_MS_MIN = 1_000
 export const LOCK_MS_MAX = 12 * HOUR_MS
@@ -48,6 +51,7 @@ function choice(...choices: string[]): ConfigRule {
 
 /** Configs of a share group: Kafka's, some with wider ranges, and those that begin with `dmq.`. */
 export const SHARE_CONFIG = {
+  [DIRECT]: { ...choice('false', 'true'), since: QUEUES_CAN_BE_DIRECT },
   'dmq.share.history.max': { ...integer(0, 10_000_000, 100_000), since: JOBS_ARE_TRACKED },
   'dmq.share.history.ms': { ...integer(0, 3_650 * DAY_MS, 7 * DAY_MS), since: JOBS_ARE_TRACKED },
   'dmq.share.limits.pinned': { ...choice('false', 'true'), since: LIMITS_CAN_BE_PINNED },
@@ -116,6 +120,8 @@ export type ShareRules = {
   readonly isPaused: boolean
   /** True: a job that was sent without a status gets one when a worker over HTTP takes it. */
   readonly tracksAll: boolean
+  /** True: the leader of its schedule hands out its jobs, and the topic only feeds that. */
+  readonly isDirect: boolean
   /** How many completed jobs, and how many failed ones, keep their statuses, and for how long. */
   readonly history: { readonly count: number; readonly ms: number }
   /** Null: a record that dies is dropped. */
@@ -155,7 +161,8 @@ export function shareRulesFrom(
     rate: rateIn(text('dmq.share.rate'), Number(text('dmq.share.rate.burst'))),
     areLimitsPinned: text('dmq.share.limits.pinned') === 'true',
     isPaused: text('dmq.share.paused') === 'true',
-    tracksAll: text('dmq.share.tracked') === 'true',
+    tracksAll: text('dmq.share.tracked') === 'true' || text(DIRECT) === 'true',
+    isDirect: text(DIRECT) === 'true',
     history: { count: Number(text('dmq.share.history.max')), ms: Number(text('dmq.share.history.ms')) },
     letterTopic: text('errors.deadletterqueue.topic.name') || null,
     copiesRecords: text('errors.deadletterqueue.copy.record.enable') === 'true',

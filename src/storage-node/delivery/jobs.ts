@@ -2,12 +2,14 @@ import { isRedriveGroup } from '../../shared/metadata/share-config.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
 import { type JobTimes, TimesByQueue } from '../queues/job-times.ts'
+import type { JobCounters } from '../queues/share-partition.ts'
 import { Queues } from './operators/queues.ts'
 import { serveTargets } from './schedule/target-side.ts'
 import { serveSchedules } from './schedulers/schedule-requests.ts'
 import { Schedules, type SchedulesParts } from './schedulers/schedules.ts'
 import { TrackedClient } from './schedulers/tracked-client.ts'
 import { Delivery, type DeliveryParts } from './shares/delivery.ts'
+import { serveLeaderEpochs } from './tracked/leadership.ts'
 import { LeaderSide } from './workers/leader-side.ts'
 import { Leaders } from './workers/leaders.ts'
 import { Receiver } from './workers/receiver.ts'
@@ -52,10 +54,12 @@ export class Jobs {
       newProducerId,
       onEviction,
       times: this.#times,
+      direct: { letters: this.delivery.letters, leaders: () => this.leaders, receiver: () => this.receiver },
       followUp: (queue, all) => void this.tracked.followUp(queue, all),
     })
     serveSchedules(broker, this.schedules)
     serveTargets(broker)
+    serveLeaderEpochs(broker)
     const here = new LeaderSide(this.delivery, (group, topicId) => this.receiver.wake(group, topicId))
     here.serve()
     this.leaders = new Leaders(broker.peerClient, here)
@@ -70,6 +74,24 @@ export class Jobs {
     return this.#times.keep(
       queue => !isRedriveGroup(queue) && (this.delivery.counters.has(queue) || scheduled.has(queue)),
     )
+  }
+
+  /** Returns what has happened to the jobs that this node has handed out, from partitions and as the leader of direct queues. */
+  outcomesByQueue(): ReadonlyMap<string, JobCounters> {
+    const all = new Map(this.delivery.counters.entries().filter(([queue]) => !isRedriveGroup(queue)))
+    for (const [queue, { directOutcomes }] of this.timesByQueue()) {
+      const sum = { ...directOutcomes }
+      for (const [outcome, count] of Object.entries(all.get(queue) ?? {}))
+        sum[outcome as keyof JobCounters] += count
+      if (all.has(queue) || directOutcomes.delivered > 0) all.set(queue, sum)
+    }
+    return all
+  }
+
+  /** For a clock that a test moves. */
+  extendLocks(ms: number): void {
+    this.delivery.extendLocks(ms)
+    this.schedules.extendLocks(ms)
   }
 
   stop(): void {

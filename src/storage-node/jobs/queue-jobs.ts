@@ -8,6 +8,7 @@ import { COPY_OF } from '../../shared/metadata/topic-config.ts'
 import type { RequestIn } from '../../shared/protocol/peers/message.ts'
 import type * as messages from '../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../shared/protocol/peers/tracked-messages.ts'
+import { INTAKE_WORKER, NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import { phaseOf } from '../../shared/protocol/rest/job-phases.ts'
 import type {
@@ -100,8 +101,8 @@ export class QueueJobs {
   async count(): Promise<QueueView> {
     const { queue } = this.topics
     const schedule = await this.#statuses.count()
-    const { dyingJobs, ...topic } = await this.#topic.count()
-    const letters = await this.#letters.count(dyingJobs)
+    const { dyingJobs = [], ...topic } = await this.#topic.count()
+    const letters = await this.#letters.count([...dyingJobs, ...(schedule.direct?.dyingJobs ?? [])])
     return queueViewOf(queue, shareRulesOf(this.#access.node.image.cluster, queue), {
       schedule,
       topic,
@@ -170,11 +171,12 @@ export class QueueJobs {
     // A job that is being redriven is in the queue before its dead letter is finished.
     const isListed = ({ job }: Found): boolean =>
       found.some(one => one.job.partition === job.partition && one.job.offset === job.offset)
-    for (const source of [this.#schedule, this.#topic, this.#letters]) {
+    const hasRecord = which.partition !== NO_PARTITION
+    for (const source of hasRecord ? [this.#schedule, this.#topic, this.#letters] : [this.#letters]) {
       found.push(...(await source.find(which, lookup)).filter(one => !isListed(one)))
       if (found.length > 0 && (which.first === true || which.id === undefined)) return found
     }
-    return found.length > 0 ? found : this.#topic.findDone(which, lookup)
+    return found.length > 0 || !hasRecord ? found : this.#topic.findDone(which, lookup)
   }
 
   /** Retries or removes one job. `allow` throws if the caller may not do that to it. */
@@ -193,8 +195,11 @@ export class QueueJobs {
       if (result.all.length > 1 && result.all.some(isDue)) return UNKNOWN
       const found = onlyJobOf(result, which, queue)
       allow(found)
+      // It has a status in a moment, and then runs whatever becomes of its record.
+      if (found.job.worker === INTAKE_WORKER) return UNKNOWN
       const whole = found.owner === this.#topic ? await this.#letters.addedTo(found) : found
       const acted = await found.owner.act(whole, action)
+      if (action === 'remove' && found.owner === this.#topic) await this.#statuses.removeIfTakenIn(found)
       return acted === 'moved' ? UNKNOWN : { found, isChanged: acted === 'changed' }
     })
     if (changed !== UNKNOWN) return changed
@@ -229,6 +234,7 @@ export class QueueJobs {
     await inParallel(meant, CHANGES.atOnce, async found => {
       if (action === 'remove' && found.job.status?.fields[NEXT_RUN]) done.spared += 1
       else if ((await found.owner.act(found, action)) === 'changed') done.changed += 1
+      if (action === 'remove' && found.owner === this.#topic) await this.#statuses.removeIfTakenIn(found)
     })
     return done
   }

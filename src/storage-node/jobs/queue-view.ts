@@ -1,5 +1,7 @@
 import { displayNameOf, isQueueOfBullmq } from '../../shared/base/bullmq-names.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
+import type { DirectFacts } from '../../shared/protocol/peers/tracked-messages.ts'
+import { INTAKE_WORKER } from '../../shared/protocol/rest/job-limits.ts'
 import { phaseCountsOf, totalsOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueView } from '../../shared/protocol/rest/queue-schemas.ts'
 import type { ScheduleFacts } from '../delivery/operators/schedule-side.ts'
@@ -17,7 +19,7 @@ export type Counted = {
 export function queueViewOf(
   name: string,
   rules: ShareRules,
-  { topic, schedule, letters }: Counted,
+  { topic, schedule: { direct, ...schedule }, letters }: Counted,
 ): QueueView {
   const isBullmq = isQueueOfBullmq(name, rules)
   // A failed job of BullMQ has only its status, so without those the dead letters tell nothing.
@@ -27,6 +29,7 @@ export function queueViewOf(
     displayName: isBullmq ? displayNameOf(name) : name,
     isBullmq,
     ...topic,
+    workers: workersOf(topic.workers, direct?.workers ?? []),
     ...totalsOf(topic.partitions, schedule),
     isPaused: rules.isPaused,
     letterTopic: rules.letterTopic,
@@ -47,9 +50,24 @@ export function queueViewOf(
       maxRunningPerKey: rules.runningPerKey || null,
       areLimitsPinned: rules.areLimitsPinned,
       track: rules.tracksAll,
+      direct: rules.isDirect,
       historyMax: rules.history.count,
       historyMs: rules.history.ms,
     },
   }
   return { ...view, phases: phaseCountsOf(view) }
+}
+
+/** A worker may run jobs of both kinds, just after its queue has become direct. */
+function workersOf(ofTopic: QueueView['workers'], direct: DirectFacts['workers']): QueueView['workers'] {
+  const others = ofTopic.filter(({ name }) => name !== INTAKE_WORKER)
+  if (direct.length === 0) return others
+  const all = new Map(others.map(one => [`${one.protocol} ${one.name}`, one]))
+  for (const [name, running] of direct)
+    all.set(`http ${name}`, {
+      name,
+      protocol: 'http',
+      running: running + (all.get(`http ${name}`)?.running ?? 0),
+    })
+  return [...all.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }

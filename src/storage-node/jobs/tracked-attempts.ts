@@ -17,6 +17,7 @@ import { resultBytesMaxOf } from '../delivery/tracked/job-size.ts'
 import { areStatusesCopied, statusesOf } from '../delivery/tracked/statuses-of.ts'
 import type { Acknowledgement, AcknowledgeResult } from '../delivery/workers/leaders.ts'
 import { trackedReceipt } from '../delivery/workers/receipt.ts'
+import { isDirect } from '../queues/tracked/attempt.ts'
 import { jobIdOf } from './job-id.ts'
 import type { JobAccess } from './record-access.ts'
 
@@ -175,7 +176,7 @@ function beginningOf(locked: Locked, needsRecord: boolean): Beginning {
   }
 }
 
-/** `hash`: of the id of a tracked job whose attempt ends. */
+/** `hash`: of the id of a tracked job whose attempt ends, or whose direct lock is renewed. */
 export type Outcome = Acknowledgement & { readonly hash?: number[] | undefined; readonly result?: string }
 
 const OUTCOMES = {
@@ -183,6 +184,7 @@ const OUTCOMES = {
   reject: 'failed',
   release: 'released',
   giveBack: 'postponed',
+  renew: 'postponed',
 } as const
 
 /** Acknowledges jobs of which some are tracked. */
@@ -196,7 +198,9 @@ export async function acknowledgeTracked(
   const ended = (await endTracked(context, group, tracked)).values()
   const steps = all.map(one => (one.hash === undefined ? one : ended.next().value!))
   const sent = steps.filter(step => typeof step === 'object')
-  const results = (await context.jobs.leaders.acknowledge(group, sent, isPartial)).values()
+  const results = (
+    sent.length === 0 ? [] : await context.jobs.leaders.acknowledge(group, sent, isPartial)
+  ).values()
   return steps.map((step, i) => {
     if (typeof step !== 'object') return step
     const result = results.next().value!
@@ -213,12 +217,13 @@ async function endTracked(
 ): Promise<(Acknowledgement | AcknowledgeResult)[]> {
   const schedule = await statusesOfRuns(context, group)
   if (schedule === UNKNOWN) return all.map(() => UNKNOWN)
-  if (schedule === null) return [...all]
+  if (schedule === null) return all.map(one => (isDirect(one) ? 'lockLost' : one))
   const endings = all.map(
     ({ hash, partition, offset, lock, type, result, reason, delayMs }): Ending => ({
       hash: hash!,
       partition,
       offset,
+      ...(type === 'renew' && { renews: true }),
       end: {
         lock,
         outcome: OUTCOMES[type as keyof typeof OUTCOMES],
@@ -233,6 +238,11 @@ async function endTracked(
   const followUps = changed.followUps.values()
   return all.map((one, i) => {
     const { error } = changed.results[i]!
+    // Only the renewal of a removed job fails: its handler is to stop.
+    if (isDirect(one))
+      return error === undefined || (error.code === 'UNKNOWN_JOB' && one.type !== 'renew')
+        ? 'applied'
+        : 'lockLost'
     // The job is removed, or has finished and was not to be kept.
     if (error?.code === 'UNKNOWN_JOB') return { ...one, type: 'accept' }
     if (error !== undefined) return 'lockLost'

@@ -1,4 +1,5 @@
 import { Histogram } from '../../shared/base/histogram.ts'
+import { type JobCounters, newJobCounters } from './share-partition.ts'
 
 /** From a job that an idle worker gets at once, to a backlog of a day. */
 const BOUNDS_MS = [
@@ -15,6 +16,8 @@ const BOUNDS_MS = [
 export class JobTimes {
   readonly waits = new Histogram(BOUNDS_MS)
   readonly runs = new Histogram(BOUNDS_MS)
+  /** What has happened to the jobs that a direct queue has handed out here. */
+  readonly directOutcomes: JobCounters = newJobCounters()
 
   /** `since` 0: it is not known, and nothing is counted. A sender's clock may be ahead. */
   countWait(since: number, now: number): void {

@@ -295,8 +295,10 @@ export class SharePartition {
 
     const job = this.#locked(from ?? NEW_JOB, grant, now)
     this.#table.set(offset, job, from === undefined ? key : undefined)
-    this.#counters.delivered += 1
-    if (sentAt > 0) this.#times.countWait(from === undefined || from.lock === 0 ? sentAt : timeOf(from), now)
+    // In a direct queue a record is only taken in. The leader of the schedule counts its attempts.
+    this.#counters.delivered += Number(!this.rules.isDirect)
+    if (sentAt > 0 && !this.rules.isDirect)
+      this.#times.countWait(from === undefined || from.lock === 0 ? sentAt : timeOf(from), now)
     const { rate } = this.rules
     if (rate !== null) {
       this.#advance({ allowedAtUs: afterDelivery(rate, this.state.progress.allowedAtUs, now) })
@@ -390,7 +392,11 @@ export class SharePartition {
     const job = this.#table.job(offset)
     assert(job !== undefined && job.state !== 'dead', 'a job that is done or dead takes no acknowledgement')
     if (isFinal(job.cause) && type !== 'renew') return this.#table.set(offset, null)
-    if (job.state === 'acquired' && (type === 'accept' || type === 'release' || type === 'reject'))
+    if (
+      job.state === 'acquired' &&
+      !this.rules.isDirect &&
+      (type === 'accept' || type === 'release' || type === 'reject')
+    )
       this.#times.countRun(job.owner.since ?? 0, now)
     switch (type) {
       case 'gap':

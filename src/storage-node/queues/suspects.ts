@@ -22,7 +22,10 @@ export function suspectLimitOf(
   rules: Pick<ShareRules, 'deliveriesMax' | 'isolatesSuspects'>,
 ): SuspectLimit | null {
   if (!rules.isolatesSuspects || (job.cause !== 'lockExpired' && job.cause !== 'sessionEnded')) return null
-  const failed = job.state === 'acquired' ? job.deliveryCount - 1 : job.deliveryCount
+  return suspectLimitAfter(job.state === 'acquired' ? job.deliveryCount - 1 : job.deliveryCount, rules)
+}
+
+export function suspectLimitAfter(failed: number, rules: Pick<ShareRules, 'deliveriesMax'>): SuspectLimit {
   if (failed >= ALONE_AFTER || failed >= rules.deliveriesMax - 1) return 1
   return failed >= FEW_AFTER ? 8 : NO_LIMIT
 }

@@ -228,6 +228,17 @@ export function droppedHistory(queue: QueueRow): Finding[] {
 }
 
 function limits(queue: QueueView): Finding[] {
+  const { direct, maxRunning, locksMax = Number.POSITIVE_INFINITY } = queue.settings ?? {}
+  if (direct && !maxRunning && queue.available > 0 && queue.running >= locksMax)
+    return [
+      finding(
+        'LIMIT_REACHED',
+        `${shownName(queue)} hands out no more jobs: ${queue.running} are running, which is the limit`,
+        {
+          remedy: `raise it: ${command('queue create', queue, ' -c share.partition.max.record.locks=10000')}`,
+        },
+      ),
+    ]
   const findings = queue.partitions.flatMap(one => {
     if (one.available === 0 || one.limitedBy) return []
     const name = nameOf(one)
@@ -297,7 +308,10 @@ export function blockedForLong(queue: QueueRow, lateMs: number): Finding[] {
 }
 
 function isolatedJobs(queue: QueueView): Finding[] {
-  const count = queue.partitions.reduce((sum, { isolated = 0 }) => sum + isolated, 0)
+  const count = queue.partitions.reduce(
+    (sum, { isolated = 0 }) => sum + isolated,
+    queue.ofStatuses?.direct?.isolated ?? 0,
+  )
   if (count === 0) return []
   const attempts = queue.settings?.attempts ?? 3
   const what = `the workers of ${counted(count, 'job')} have died or lost their locks, perhaps by a poison job. So a worker gets only a few of these jobs at a time, and only one for a last attempt`
@@ -435,5 +449,32 @@ function transactions({ partitions }: QueueView): Finding[] {
         remedy: 'if it stays: dmq transaction list shows it, and dmq transaction abort ends it',
       },
     ),
+  ]
+}
+
+/** Adds what follows from the other groups and queues that read the topic of a queue. */
+export function withOtherReaders(
+  findings: readonly Finding[],
+  queue: QueueView,
+  readers: readonly string[],
+): Finding[] {
+  if (queue.settings?.direct !== true) {
+    const { order, maxRunningPerKey } = queue.settings!
+    const mayBeDirect =
+      readers.length === 0 &&
+      order !== 'key' &&
+      !maxRunningPerKey &&
+      queue.workers.every(({ protocol }) => protocol === 'http')
+    const remedy = `nobody else reads its topic, so it can be a direct queue, which is faster: ${command('queue create', queue, ' --direct')}`
+    return findings.map(one => (mayBeDirect && one.code === 'HEALTHY' ? { ...one, remedy } : one))
+  }
+  if (readers.length === 0) return [...findings]
+  const names = readers.slice(0, PARTITIONS_TOLD).map(contentText).join(', ')
+  const what = `the jobs that are sent to the direct queue ${shownName(queue)} never enter its topic, which ${counted(readers.length, 'other group')} ${readers.length === 1 ? 'reads' : 'read'}: ${names}`
+  return [
+    ...findings,
+    finding('READERS_MISS_JOBS', what, {
+      remedy: `if they need those jobs: ${command('queue create', queue, ' --no-direct')}`,
+    }),
   ]
 }

@@ -43,6 +43,7 @@ export type FindingCode =
   | 'QUEUE_PAUSED'
   | 'QUEUE_LAGS'
   | 'QUEUE_LIMITED'
+  | 'READERS_MISS_JOBS'
   | 'RUNS_SKIPPED'
   | 'REPEATS_PAUSED'
   | 'JOB_RUNS_LONG'

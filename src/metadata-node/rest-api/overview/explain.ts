@@ -12,7 +12,7 @@ import { removalEntry } from '../../insight/explain/past.ts'
 import { recoveryVerdicts } from '../../insight/explain/restore-findings.ts'
 import { lostTransaction } from '../../insight/explain/storage-findings.ts'
 import { groupWithLag } from '../clients/consumer-groups.ts'
-import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { awaitFreshness, type Context, lookoutEndpoint, metadataEndpoint } from '../context.ts'
 import { findingsOfQueue } from '../queues/explain-queue.ts'
 import { knownPartition } from '../topics/known-partition.ts'
 import { logsOf, lostTransactionsIn } from '../topics/logs.ts'
@@ -58,7 +58,7 @@ export const handleExplainPartition = metadataEndpoint(
   },
 )
 
-export const handleExplainGroup = metadataEndpoint(
+export const handleExplainGroup = lookoutEndpoint(
   routes.explainGroup,
   async (context, { params, query, caller }) => {
     const groupId = nameIn(params.groupId, query)

@@ -4,7 +4,7 @@ import { Answer } from '../../../shared/http/answer.ts'
 import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../../shared/metadata/internal-topics.ts'
-import { retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { DIRECT, retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import { writesBy } from '../../../shared/protocol/rest/needs.ts'
 import type {
@@ -23,7 +23,7 @@ import { askAll, askStorage } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { unkeyedWriteOf } from '../write.ts'
 import { planQueue, type QueuePlan } from './queue-plan.ts'
-import { QUEUE_MS_MAX, topicsOf } from './views.ts'
+import { QUEUE_MS_MAX, queueOf, topicsOf } from './views.ts'
 
 type Creation = { readonly plan: QueuePlan; readonly isNew: boolean }
 
@@ -75,6 +75,7 @@ async function create(
   const topicsBefore = await topicsOf(context, name)
   const plan = planWith(topicsBefore)
   await carryOut(context, name, plan, null)
+  if (plan.groupConfig[DIRECT] === 'true' && topicsBefore.length > 0) await requireNoConsumers(context, name)
   const { isNew } = await open(context, name, { version: metadata.image.version })
   await carryOut(context, name, plan, write)
 
@@ -82,6 +83,15 @@ async function create(
   const { brokerId } = await open(context, name, body)
   await askAll(context, requestOf(routes.openQueue, { params: { groupId: name }, body }), brokerId)
   return { plan, isNew, topic: plan.topic, topics: topicsBefore.length > 0 ? topicsBefore : [plan.topic] }
+}
+
+async function requireNoConsumers(context: Context, name: string): Promise<void> {
+  const consumers = (await queueOf(context, name)).workers.filter(({ protocol }) => protocol === 'kafka')
+  if (consumers.length > 0)
+    throw new DmqError(
+      'INVALID_CONFIG',
+      `a direct queue has no share consumers, and ${name} has ${consumers.length}. Stop them first, or leave the queue as it is`,
+    )
 }
 
 /** Resolves with null if the request itself was refused. If the cluster has failed it, those that wait fail too: their turns would add up. */

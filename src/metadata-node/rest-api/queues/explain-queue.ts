@@ -1,14 +1,16 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
+import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import type { JobView, QueuePartition } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { onGroup } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { explainPartition } from '../../insight/explain/explain-partition.ts'
-import { BLOCKED_MIN, explainQueue } from '../../insight/explain/explain-queue.ts'
+import { BLOCKED_MIN, explainQueue, withOtherReaders } from '../../insight/explain/explain-queue.ts'
 import type { Finding } from '../../insight/explain/finding.ts'
-import type { Context } from '../context.ts'
+import type { Context, LookoutContext } from '../context.ts'
 import { knownPartition } from '../topics/known-partition.ts'
 import { askAbout, queueOf } from './views.ts'
 
@@ -18,7 +20,11 @@ const LINES_TOLD = 3
 const AT_ONCE = 4
 
 /** Gathers what the explanation of a queue needs, as far as the caller may see it. */
-export async function findingsOfQueue(context: Context, groupId: string, caller: Caller): Promise<Finding[]> {
+export async function findingsOfQueue(
+  context: LookoutContext,
+  groupId: string,
+  caller: Caller,
+): Promise<Finding[]> {
   const queue = await queueOf(context, groupId, caller)
   let unread: string | undefined
 
@@ -51,13 +57,30 @@ export async function findingsOfQueue(context: Context, groupId: string, caller:
   const refused = schedule === null ? [] : (await askAbout(context, groupId, schedule, caller)).refused
 
   const { image, history } = context.metadata
-  return explainQueue(
+  const findings = explainQueue(
     { queue, image, firstJobs, lineHeads, refused, unread, now: context.clock.epoch() },
     (topic, id) =>
       image.topic(topic)?.rows[id] === undefined
         ? []
         : explainPartition(image, history, knownPartition(context, { topic, id })),
   )
+  const { direct, track } = queue.settings ?? {}
+  const mayBeDirect =
+    track && findings[0]!.code === 'HEALTHY' && supports(image.cluster, QUEUES_CAN_BE_DIRECT)
+  if (!direct && !mayBeDirect) return findings
+  const { groups, queues, silent } = await context.lookout.survey.fresh()
+  const readers = [
+    ...groups.filter(({ topics }) => topics.includes(groupId)).map(({ name }) => name),
+    ...queues.filter(({ topics }) => topics.includes(groupId)).map(({ name }) => name),
+  ].filter(name => name !== groupId)
+  const access = context.security.accessOf(caller)
+  if (direct)
+    return withOtherReaders(
+      findings,
+      queue,
+      [...new Set(readers)].filter(name => access.sees(onGroup('DESCRIBE', name))),
+    )
+  return silent.length > 0 ? findings : withOtherReaders(findings, queue, readers)
 }
 
 /** Each attempt at a tracked job has a record of its own, which knows of no other. A caller who may not read statuses is told of that record. */

@@ -1,9 +1,11 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
+import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import {
+  directFault,
   LIMIT_CONFIGS,
   LIMITS_PINNED,
   queueLimitFault,
@@ -14,6 +16,7 @@ import {
   scheduleTargetOf,
   scheduleTopicConfig,
 } from '../../../shared/metadata/schedule-topic.ts'
+import { DIRECT } from '../../../shared/metadata/share-config.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import {
   configNumber,
@@ -57,12 +60,16 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   checkTopic(image, name, topic, topics)
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
   const prefix = letterPrefixOf(image)
-  const asked = changesIn(before, givenConfig(image, body))
+  // Nobody can be reading a topic that does not exist.
+  const isNew = topic === name && image.topic(name) === undefined && Object.keys(before).length === 0
+  const mayBeDirect = isNew && supports(image.cluster, QUEUES_CAN_BE_DIRECT)
+  const direct = body.direct === 'ifNew' ? mayBeDirect || undefined : body.direct
+  const asked = changesIn(before, givenConfig(image, body, direct))
   const pinned: readonly string[] = before[LIMITS_PINNED] === 'true' ? Object.values(LIMIT_CONFIGS) : []
   const keptLimits = pinned.filter(key => key in asked)
   const changes = Object.entries(asked).filter(([key]) => !keptLimits.includes(key))
   const after: Config = { ...usualConfig(name, prefix), ...before, ...Object.fromEntries(changes) }
-  if (after['dmq.share.tracked'] === 'true' && topic !== name)
+  if ((after['dmq.share.tracked'] === 'true' || after[DIRECT] === 'true') && topic !== name)
     throw new DmqError(
       'INVALID_CONFIG',
       `the queue ${name} reads the topic ${topic}. Only the queue with the name of a topic can track its jobs`,
@@ -194,7 +201,7 @@ function checkLimits(
   partitions: number,
 ): void {
   const { config } = queue
-  const fault = queueLimitFault(image, queue, topic, partitions)
+  const fault = queueLimitFault(image, queue, topic, partitions) ?? directFault(queue.name, config)
   if (fault !== null) throw new DmqError('INVALID_CONFIG', fault)
   const perKey = Number(config['dmq.share.max.running.per.key'] ?? 0)
   if (perKey > 1 && config['dmq.share.order'] === 'key')
@@ -228,7 +235,7 @@ function usualConfig(name: string, prefix: string): Config {
   }
 }
 
-function givenConfig({ cluster }: Image, body: CreateQueueBody): Config {
+function givenConfig({ cluster }: Image, body: CreateQueueBody, direct?: boolean): Config {
   const settings = Object.entries({
     'share.delivery.count.limit': body.attempts,
     'share.record.lock.duration.ms': body.lockMs,
@@ -237,6 +244,7 @@ function givenConfig({ cluster }: Image, body: CreateQueueBody): Config {
     'share.release.backoff.max.ms': body.backoffMaxMs,
     'dmq.share.order': body.order,
     'dmq.share.tracked': body.track,
+    [DIRECT]: direct,
     'dmq.share.history.max': body.historyMax,
     'dmq.share.history.ms': body.historyMs,
     [LIMIT_CONFIGS.rate]: body.rate,

@@ -10,7 +10,8 @@ import { LIMITS_ARE_SHARED_OUT, levelOf, supports, TOPICS_ARE_QUEUES } from '../
 import { heartbeatFault } from '../group-timing.ts'
 import type { Image } from '../image.ts'
 import { checkOwnConfig } from '../own-config.ts'
-import { LIMIT_CONFIGS, queueLimitFault, queueLimitIn } from '../queue-limits.ts'
+import { directFault, LIMIT_CONFIGS, queueLimitFault, queueLimitIn } from '../queue-limits.ts'
+import { DIRECT } from '../share-config.ts'
 
 /**
  * Limited, since all of them are one row of the image, which is stored and sent in one piece. Since each queue has configs,
@@ -45,12 +46,13 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   const isNewlyLimited = queueLimitIn(before) === null && queueLimitIn(after) !== null
   const { maxRunning } = LIMIT_CONFIGS
   const isChecked = supports(cluster, LIMITS_ARE_SHARED_OUT)
-    ? before[maxRunning] !== after[maxRunning]
+    ? before[maxRunning] !== after[maxRunning] || before[DIRECT] !== after[DIRECT]
     : isNewlyLimited
   const unfit = isChecked
     ? queueLimitFault(image, { name, config: after }, name, image.topic(name)?.rows.length ?? 0)
     : null
-  if (unfit !== null) return reject('INVALID_CONFIG', unfit)
+  const fault = unfit ?? directFault(name, after)
+  if (fault !== null) return reject('INVALID_CONFIG', fault)
 
   // Sorted, so that all nodes hash the same state.
   const entries = Object.entries(after).sort(([a], [b]) => (a < b ? -1 : 1))

@@ -1,10 +1,10 @@
 // To the leader of a schedule about its tracked jobs, and from there to the leaders of its queue.
 
 import Type, { type Static, type TProperties, type TSchema } from 'typebox'
-import { JOBS_ARE_TRACKED as since } from '../../metadata/features.ts'
+import { JOBS_ARE_TRACKED, QUEUES_CAN_BE_DIRECT } from '../../metadata/features.ts'
 import { bool, i32, i64, list, oneOf, struct, text, uuid } from '../kafka/fields.ts'
 import { Nullable } from '../rest/fields.ts'
-import { ShownRecord } from '../rest/queue-schemas.ts'
+import { type DirectCounts, ShownRecord } from '../rest/queue-schemas.ts'
 import { Content } from '../rest/record-schemas.ts'
 import {
   Change,
@@ -15,9 +15,12 @@ import {
   RateWindow,
   ReadAnswer,
   ReadBody,
+  Take,
+  Taken,
 } from '../rest/tracked-schemas.ts'
 import { ACCEPTED_ENDS, RUN_FATES } from './job-codes.ts'
 import { binaryMessage, jsonMessage } from './message.ts'
+import type { DyingJobs } from './queue-messages.ts'
 
 const number = Type.Number()
 const position = { partition: number, offset: number }
@@ -27,6 +30,7 @@ function toSchedule<Request extends TProperties, Response extends TSchema>(
   name: string,
   request: Request,
   response: Response,
+  since = JOBS_ARE_TRACKED,
 ) {
   const asked = Type.Object({ topicId: Type.String(), ...request })
   return jsonMessage({
@@ -62,11 +66,21 @@ const Changed = Type.Object({
 })
 export type Changed = Static<typeof Changed>
 
-export const changeTracked = toSchedule('tracked-change', { body: ChangesBody }, Changed)
+/** `call`: names this attempt at a `take`. `faults`: the changes that the asked node has refused, by their indexes. */
+export const changeTracked = toSchedule(
+  'tracked-change',
+  {
+    body: ChangesBody,
+    call: Type.Optional(Type.String()),
+    faults: Type.Optional(Type.Record(Type.String(), Type.String())),
+  },
+  Changed,
+)
 
-/** The end of an attempt, by its receipt. That has the hash of the job's id. */
+/** The end of an attempt, by its receipt. That has the hash of the job's id. `renews`: it goes on, which only a direct lock is told here. */
 const Ending = Type.Object({
   hash: Type.Array(number),
+  renews: Type.Optional(Type.Boolean()),
   ...position,
   end: Type.Omit(Type.Required(Change).properties.end, ['id']),
 })
@@ -102,6 +116,45 @@ export const beginRuns = toSchedule(
   Type.Array(Begun),
 )
 
+/**
+ * It does not wait. `wakes`: the node that is told when there are jobs; -1: none. `waitMs`: how long its worker still waits there.
+ * `ageMs`: how long ago that worker has asked. `isOver`: it has left, or has repeated this request.
+ */
+export const takeJobs = toSchedule(
+  'direct-take',
+  { take: Take, call: Type.String(), wakes: number, waitMs: number, ageMs: number },
+  Type.Union([Taken, Type.Enum(['notDirect', 'isOver'])]),
+  QUEUES_CAN_BE_DIRECT,
+)
+
+/** What the leader of a direct queue tells of it, within the summary of its tracked jobs. `workers`: each with its running jobs. */
+export type DirectFacts = {
+  readonly counts: DirectCounts
+  readonly workers: readonly (readonly [name: string, running: number])[]
+  readonly dyingJobs: readonly DyingJobs[]
+}
+
+/** Gives back what a worker holds; with `call`, only what that has got last. */
+export const giveBackDirect = toSchedule(
+  'direct-give-back',
+  { worker: Type.String(), call: Nullable(Type.String()) },
+  Type.Boolean(),
+  QUEUES_CAN_BE_DIRECT,
+)
+
+/** `holdMs` -1 ends a hold. */
+export const holdDirect = toSchedule('direct-hold', { holdMs: number }, Type.Boolean(), QUEUES_CAN_BE_DIRECT)
+
+/** Asks a replica of a schedule for the leader epoch that its metadata has; -1: it has none. */
+export const askLeaderEpoch = binaryMessage({
+  name: 'schedule-epoch',
+  version: 0,
+  since: QUEUES_CAN_BE_DIRECT,
+  isIdempotent: true,
+  request: { topicId: uuid },
+  response: { leaderEpoch: i32 },
+})
+
 /** Waits a moment for the runs that are on their way to the queue. The response says whether any job waits. */
 export const flushRuns = toSchedule('tracked-flush', {}, Type.Boolean())
 
@@ -113,8 +166,9 @@ export const listStatuses = toSchedule(
   {
     which: Type.Union([
       Type.Object({ ids: Type.Array(Type.String()) }),
+      Type.Object({ directOffset: number }),
       Type.Object({
-        phase: Type.Enum(['scheduled', 'retrying', 'available', 'completed', 'dead']),
+        phase: Type.Enum(['scheduled', 'retrying', 'available', 'running', 'completed', 'dead']),
         after: Nullable(Type.String()),
         limit: number,
         /** The jobs that have failed before this time have lost their dead letters. */
@@ -124,7 +178,14 @@ export const listStatuses = toSchedule(
     valueBytes: number,
   },
   Type.Object({
-    jobs: Type.Array(Type.Object({ status: JobStatus, record: ShownRecord, cursor: Type.String() })),
+    jobs: Type.Array(
+      Type.Object({
+        status: JobStatus,
+        record: ShownRecord,
+        cursor: Type.String(),
+        isDying: Type.Optional(Type.Boolean()),
+      }),
+    ),
     next: Nullable(Type.String()),
     /** How many jobs `lettersSince` adds to the dead ones. Only a first page has it. */
     expiredLetters: Type.Optional(number),
@@ -162,7 +223,7 @@ export const readEvents = toSchedule(
 export const wakeEventReaders = binaryMessage({
   name: 'tracked-wake',
   version: 0,
-  since,
+  since: JOBS_ARE_TRACKED,
   isIdempotent: true,
   request: { topicId: uuid },
   response: {},
@@ -172,7 +233,7 @@ export const wakeEventReaders = binaryMessage({
 export const inspectRuns = binaryMessage({
   name: 'tracked-inspect',
   version: 0,
-  since,
+  since: JOBS_ARE_TRACKED,
   isIdempotent: true,
   request: {
     group: text,

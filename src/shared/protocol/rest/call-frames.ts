@@ -12,6 +12,7 @@ export const STREAMED_ROUTES: ReadonlySet<string> = new Set([
   'acknowledgeJobs',
   'changeTrackedJobs',
   'readTrackedJobs',
+  'readJobEvents',
 ])
 
 /** A larger call goes as a plain request: on a slow link it would hold up the renewals of locks behind it. */

@@ -21,3 +21,9 @@ export const OUTCOMES_MAX = 500
 
 /** The highest `maxRunning` of a queue. */
 export const RUNNING_MAX = 10_000
+/** The partition of a job that a direct queue has handed out. It has no record, and its offset only names it. */
+export const NO_PARTITION = -1
+/** With this, a plain write to a direct queue is refused, so that its sender can add the jobs there. */
+export const PREFER_DIRECT = 'direct'
+/** The worker that takes the records of a direct queue's topic into its schedule. */
+export const INTAKE_WORKER = '(the intake of the direct queue)'

@@ -160,7 +160,9 @@ export const ReceivedJob = Type.Object({
   receipt: Type.String({
     description: 'names this delivery of the job. Pass it to accept, complete, renew, release or reject',
   }),
-  partition: Type.Integer({ description: 'the partition of its record' }),
+  partition: Type.Integer({
+    description: 'the partition of its record; -1: a direct queue has handed it out',
+  }),
   offset: Type.Integer({ description: 'the offset of its record' }),
   deliveryCount: Type.Integer({ description: '1 at the first attempt' }),
   lockMs: Type.Integer({ description: 'the lock ends after this time, unless it is renewed' }),

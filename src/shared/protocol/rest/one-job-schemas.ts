@@ -16,7 +16,12 @@ const which = {
   id: Type.Optional(
     Type.String({ minLength: 1, maxLength: 10_000, description: 'what its send has returned' }),
   ),
-  partition: Type.Optional(Type.Integer({ minimum: 0, description: 'with offset, in the place of id' })),
+  partition: Type.Optional(
+    Type.Integer({
+      minimum: -1,
+      description: 'with offset, in the place of id; -1 for a job of a direct queue',
+    }),
+  ),
   offset: Type.Optional(
     Type.Integer({
       minimum: 0,

@@ -25,29 +25,33 @@ export function totalsOf(
     'topics' | 'isComplete' | 'letterFault' | 'limitedBy' | 'heldUntil' | 'finished' | 'failed' | Age
   > {
   const { unsent = 0, limitedUntil = null } = tracked ?? {}
-  const { retrying = 0, oldestAvailableMs = 0 } = ofStatuses ?? {}
+  const { retrying = 0, oldestAvailableMs = 0, direct } = ofStatuses ?? {}
+  const { running = 0, dying = 0, finished = 0, failed = 0 } = direct ?? {}
   const sum = (name: keyof JobCounts | 'finished' | 'failed'): number =>
     partitions.reduce((all, one) => all + (one[name] ?? 0), 0)
   const oldest = (name: Age): number => partitions.reduce((most, one) => Math.max(most, one[name] ?? 0), 0)
   return {
     topics: [...new Set(partitions.map(({ topic }) => topic))],
     isComplete: partitions.every(({ end }) => end !== null),
-    letterFault: partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? null,
+    letterFault:
+      partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? direct?.letterFault ?? null,
     available: sum('available') + unsent,
-    running: sum('running'),
+    running: sum('running') + running,
     waiting: sum('waiting') + retrying,
     blocked: sum('blocked'),
-    dying: sum('dying'),
-    lag: sum('lag') + unsent + retrying,
+    dying: sum('dying') + dying,
+    lag: sum('lag') + unsent + retrying + running + dying,
     deleted: sum('deleted'),
-    finished: sum('finished'),
-    failed: sum('failed'),
+    finished: sum('finished') + finished,
+    failed: sum('failed') + failed,
     limitedBy:
+      direct?.limitedBy ??
       partitions.find(one => one.limitedBy === 'hold' || (one.limitedBy && one.available > 0))?.limitedBy ??
       (limitedUntil !== null && sum('available') + unsent > 0 ? 'rate' : null),
-    heldUntil: partitions.reduce((last, one) => Math.max(last, one.heldUntil ?? 0), 0) || null,
+    heldUntil:
+      partitions.reduce((last, one) => Math.max(last, one.heldUntil ?? 0), direct?.heldUntil ?? 0) || null,
     oldestAvailableMs: Math.max(oldest('oldestAvailableMs'), oldestAvailableMs),
-    oldestRunningMs: oldest('oldestRunningMs'),
+    oldestRunningMs: Math.max(oldest('oldestRunningMs'), direct?.oldestRunningMs ?? 0),
     oldestBlockedMs: oldest('oldestBlockedMs'),
   }
 }
@@ -100,9 +104,10 @@ export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[]): Purge
   const dropped = (phase: Phase): number =>
     own.includes(phase) ? Math.max(0, (counts[phase] ?? 0) - (spared[phase] ?? 0)) : 0
   // A dead job whose dead letter is not written yet lies in the topic.
-  const dying = phases === PHASES_OF.unfinished ? queue.dying : 0
+  const dyingInTopic = queue.dying - (queue.ofStatuses?.direct?.dying ?? 0)
+  const dying = phases === PHASES_OF.unfinished ? dyingInTopic : 0
   // A status may outlive its dead letter.
-  const dead = Math.max(queue.dead ?? 0, (queue.tracked?.failed ?? 0) - queue.dying)
+  const dead = Math.max(queue.dead ?? 0, (queue.tracked?.failed ?? 0) - dyingInTopic)
   return {
     jobs: dropped('available') + dropped('blocked') + dropped('retrying') + dropped('running') + dying,
     scheduled: dropped('scheduled'),

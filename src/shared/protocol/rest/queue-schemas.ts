@@ -110,6 +110,12 @@ export const CreateQueueBody = Type.Object(
     track: Type.Optional(
       Type.Boolean({ description: 'true: each job gets a status, at the latest when a worker takes it' }),
     ),
+    direct: Type.Optional(
+      Type.Union([Type.Boolean(), Type.Literal('ifNew')], {
+        description:
+          "true: the leader of its schedule hands out the jobs, which takes two commits for each. All are tracked, and Kafka's consumers do not see those that are added there. It needs metadata.version 20. ifNew: only if the cluster has that, and neither the queue nor its topic exists",
+      }),
+    ),
     historyMax: Type.Optional(
       Type.Integer({
         minimum: 0,
@@ -251,6 +257,28 @@ export const PhaseCounts = Type.Object(
 )
 export type PhaseCounts = Static<typeof PhaseCounts>
 
+const QueueWorker = Type.Object({
+  name: Type.String({ description: 'the name of the worker' }),
+  protocol: oneOf(['http', 'kafka'], 'kafka: a member of the share group'),
+  running: Type.Integer({ description: '0: it is idle' }),
+})
+
+export const DirectCounts = Type.Object(
+  {
+    running: count('that the leader of the schedule has locked'),
+    oldestRunningMs: count('how long the oldest of those has been running'),
+    dying: count('that have failed, and whose dead letters are not written yet'),
+    letterFault: QueuePartition.properties.letterFault,
+    isolated: count('that may be poison jobs, and are kept apart'),
+    limitedBy: limitsAndTotals.limitedBy,
+    heldUntil: limitsAndTotals.heldUntil,
+    finished: count('jobs that have succeeded'),
+    failed: count('attempts that have failed'),
+  },
+  { description: 'the jobs that a direct queue has handed out. Left out: it has never been direct' },
+)
+export type DirectCounts = Static<typeof DirectCounts>
+
 export const StatusCounts = Type.Object(
   {
     retrying: count('in a backoff'),
@@ -265,6 +293,7 @@ export const StatusCounts = Type.Object(
       },
       { description: 'the next jobs of job schedulers of BullMQ, which a purge leaves' },
     ),
+    direct: Type.Optional(DirectCounts),
   },
   { description: 'tracked jobs that only their statuses know of. The other counts include them' },
 )
@@ -361,6 +390,9 @@ export const QueueView = Type.Object({
         track: Type.Optional(
           Type.Boolean({ description: 'true: every job is tracked, at the latest when a worker takes it' }),
         ),
+        direct: Type.Optional(
+          Type.Boolean({ description: 'true: the leader of its schedule hands out the jobs' }),
+        ),
         historyMax: Type.Optional(
           Type.Integer({ description: 'how many completed tracked jobs are kept, and how many failed ones' }),
         ),
@@ -370,14 +402,9 @@ export const QueueView = Type.Object({
     ),
   ),
   isCoordinatorFull: Type.Boolean({ description: 'the memory for jobs at the coordinator is used up' }),
-  workers: Type.Array(
-    Type.Object({
-      name: Type.String({ description: 'the name of the worker' }),
-      protocol: oneOf(['http', 'kafka'], 'kafka: a member of the share group'),
-      running: Type.Integer({ description: '0: it is idle' }),
-    }),
-    { description: 'members, and the workers over HTTP that hold jobs or wait for some' },
-  ),
+  workers: Type.Array(QueueWorker, {
+    description: 'members, and the workers over HTTP that hold jobs or wait for some',
+  }),
   partitions: Type.Array(QueuePartition, { description: 'its jobs by state in each partition' }),
 })
 export type QueueView = Static<typeof QueueView>

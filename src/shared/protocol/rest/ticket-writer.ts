@@ -1,3 +1,4 @@
+import { PREFER_DIRECT } from './job-limits.ts'
 import { linesIn } from './lines.ts'
 import type { WrittenLine } from './record-schemas.ts'
 import { isTicketVoid, isUndecided, ticketIn } from './record-writes.ts'
@@ -27,14 +28,22 @@ export type WriteOutcome<Result = WrittenLine> = {
   readonly isDoubtful: boolean
 }
 
+export function preferringDirect<Request extends RestRequest>(request: Request): Request {
+  return { ...request, headers: { ...request.headers, prefer: PREFER_DIRECT } }
+}
+
 /** Writes lines to one topic, one request at a time. Each has a write ticket, so its repeat at any node is stored once. */
 export class TicketWriter {
   readonly #topic: string
   /** Null: there is none yet, or the node gives none, as those of release 0.2. A request without one is not repeated. */
   #ticket: string | null = null
 
-  constructor(topic: string) {
+  readonly #prefersDirect: () => boolean
+
+  /** `prefersDirect`: whether a write that cannot be stored yet is to fail with `QUEUE_IS_DIRECT`, if that is so. */
+  constructor(topic: string, prefersDirect = (): boolean => false) {
     this.#topic = topic
+    this.#prefersDirect = prefersDirect
   }
 
   get hasTicket(): boolean {
@@ -94,6 +103,7 @@ export class TicketWriter {
       query: ticket === null ? {} : { ticket, firstAttempt },
       body,
     }
-    return { ...requestOf(routes.writeRecords, parts), isIdempotent: ticket !== null }
+    const request = { ...requestOf(routes.writeRecords, parts), isIdempotent: ticket !== null }
+    return firstAttempt !== false && this.#prefersDirect() ? preferringDirect(request) : request
   }
 }

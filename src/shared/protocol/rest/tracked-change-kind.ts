@@ -19,6 +19,8 @@ export function kindOfChange(name: string, given: Given): Kind {
   switch (name) {
     case 'add':
       return onlySends(given) ? 'send' : 'manage'
+    case 'take':
+      return 'work'
     case 'end':
     case 'update':
     case 'log':

@@ -2,6 +2,7 @@
 
 import Type, { type Static, type TProperties } from 'typebox'
 import { DELAY_MS_MAX } from '../../base/due-time.ts'
+import { LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { closed, Nullable } from './fields.ts'
 import { recordContent } from './record-schemas.ts'
 import { TRACKED_LIMITS as LIMITS, TRACKED_STATES, WINDOW_NOTES } from './tracked-limits.ts'
@@ -70,7 +71,10 @@ export const JobStatus = Type.Object({
   worker: Nullable(Type.String({ description: 'of its last attempt' })),
   position: Nullable(
     Type.Object(
-      { partition: whole('of the topic'), offset: whole('in that partition') },
+      {
+        partition: Type.Integer({ description: 'of the topic; -1: a direct queue has handed it out' }),
+        offset: whole('in that partition'),
+      },
       { description: 'of its last record in the queue; null: it has none now' },
     ),
   ),
@@ -163,6 +167,47 @@ const End = object('ends the attempt of an active job', {
   hasNoLetter: flag('true: a failed job gets no dead letter'),
 })
 
+export const RateWindow = object(
+  `with track: the maximum number of jobs that begin in a window of time, among the workers that give this. The note ${WINDOW_NOTES.rule} goes before it, as the same JSON. The note ${WINDOW_NOTES.count} has the count of the open window`,
+  {
+    max: optional(Type.Integer({ minimum: 1, description: 'left out: no limit' })),
+    ms: optional(whole('the window opens with its first job')),
+  },
+)
+export type RateWindow = Static<typeof RateWindow>
+
+export const Take = object(
+  'locks the next jobs of a direct queue, when the other changes are made. It does not wait. One in each request',
+  {
+    worker: Type.String({ minLength: 1, maxLength: 100, description: 'a name that no other worker has' }),
+    request: text('a repeat with this id gets the same jobs', 64),
+    max: whole('the maximum number of jobs', LIMITS.page),
+    lockMs: Type.Union([Type.Literal(0), Type.Integer({ minimum: LOCK_MS_MIN, maximum: LOCK_MS_MAX })], {
+      description: "0: the queue's lock duration",
+    }),
+    window: optional(RateWindow),
+  },
+)
+export type Take = Static<typeof Take>
+
+export const Taken = Type.Object(
+  {
+    jobs: Type.Array(
+      Type.Object({
+        receipt: Type.String({ description: 'for renewals and acknowledgements' }),
+        lockMs: whole('the lock ends after this time, unless it is renewed'),
+        ...recordContent,
+        status: Type.Object(JobStatus.properties, { description: 'with the lock of this attempt' }),
+      }),
+      { description: 'in the order in which they are to run' },
+    ),
+    heldMs: whole('jobs wait, and the window is full for this long'),
+    resultBytesMax: whole('with a larger result a job fails'),
+  },
+  { description: 'for `take`. Left out: the queue is not direct' },
+)
+export type Taken = Static<typeof Taken>
+
 const skipsPriority = flag(
   'true: this once it waits among the jobs without a priority. It needs metadata.version 20',
 )
@@ -181,6 +226,7 @@ export const Change = Type.Object(
   {
     add: optional(Add),
     end: optional(End),
+    take: optional(Take),
     update: optional(
       object('changes a job in any state', {
         id: TrackedId,
@@ -308,6 +354,7 @@ export const ChangeResult = Type.Object({
   at: optional(time('when an attempt has ended')),
   count: optional(whole('of log lines, or of the jobs that are left to do')),
   passed: optional(whole('jobs that were looked at, and stay. For freeIds: where to go on')),
+  taken: optional(Taken),
   cursor: optional(Type.String({ description: 'of an event that was published' })),
   ids: optional(Type.Array(Type.String(), { description: 'of the jobs that were moved or removed' })),
   error: optional(
@@ -472,12 +519,3 @@ export const EventsAnswer = Type.Object({
   }),
 })
 export type EventsAnswer = Static<typeof EventsAnswer>
-
-export const RateWindow = object(
-  `with track: the maximum number of jobs that begin in a window of time, among the workers that give this. The note ${WINDOW_NOTES.rule} goes before it, as the same JSON. The note ${WINDOW_NOTES.count} has the count of the open window`,
-  {
-    max: optional(Type.Integer({ minimum: 1, description: 'left out: no limit' })),
-    ms: optional(whole('the window opens with its first job')),
-  },
-)
-export type RateWindow = Static<typeof RateWindow>

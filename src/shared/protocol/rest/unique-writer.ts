@@ -3,16 +3,18 @@ import { requestOf } from './request.ts'
 import { RequestFailed } from './request-failed.ts'
 import * as routes from './routes.ts'
 import type { UniqueResult } from './schedule-schemas.ts'
-import type { Failover, WriteOutcome } from './ticket-writer.ts'
+import { type Failover, preferringDirect, type WriteOutcome } from './ticket-writer.ts'
 
 /** Sends unique jobs to a schedule, one request at a time. Each job has a `sendId`, so it needs no ticket to be repeated. */
 export class UniqueWriter {
   readonly hasTicket = true
   readonly #schedule: string
   readonly #queue: string | undefined
+  readonly #prefersDirect: () => boolean
 
-  /** `queue`: left out if it has the name of its topic. */
-  constructor(schedule: string, queue: string | undefined) {
+  /** `queue`: left out if it has the name of its topic. `prefersDirect`: as for a `TicketWriter`. */
+  constructor(schedule: string, queue: string | undefined, prefersDirect = (): boolean => false) {
+    this.#prefersDirect = prefersDirect
     this.#schedule = schedule
     this.#queue = queue
   }
@@ -29,6 +31,7 @@ export class UniqueWriter {
         const latest = await this.#send(
           open.map(i => lines[i]!),
           failover,
+          !isDoubtful && this.#prefersDirect(),
         )
         for (const [at, i] of open.entries()) results[i] = latest[at]!
         open = open.filter(i => undecidedIn(results[i]!) !== null)
@@ -46,11 +49,16 @@ export class UniqueWriter {
     }
   }
 
-  async #send(lines: readonly string[], failover: Failover): Promise<readonly UniqueResult[]> {
-    const request = requestOf(routes.sendUniqueJobs, {
+  async #send(
+    lines: readonly string[],
+    failover: Failover,
+    prefersDirect: boolean,
+  ): Promise<readonly UniqueResult[]> {
+    const plain = requestOf(routes.sendUniqueJobs, {
       params: { topic: this.#schedule },
       body: { queue: this.#queue, jobs: [] },
     })
+    const request = prefersDirect ? preferringDirect(plain) : plain
     // The lines are JSON already.
     const body = `${String(request.body).slice(0, -']}'.length)}${lines.join()}]}`
     const { results } = ((await failover.ask({ ...request, body })).body ?? {}) as {

@@ -21,15 +21,13 @@ const PURGED = {
 
 /** Removes the tracked jobs that a purge means. The next jobs of job schedulers stay. A purge of all frees the ids too. */
 export async function purgeTracked(
-  broker: Broker,
+  { clusterView }: Broker,
   tracked: TrackedClient,
   queue: string,
-  which: keyof typeof PURGED,
+  { which, before }: { readonly which: keyof typeof PURGED; readonly before: number },
 ): Promise<void> {
-  const { clusterView, expiryClock } = broker
   const schedule = statusesOf(clusterView.image, queue)
   if (schedule === null) return
-  const before = Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
   const spared = which === 'dead' || which === 'completed' ? {} : { unlessField: NEXT_RUN }
   const steps = PURGED[which].map(
     filter =>

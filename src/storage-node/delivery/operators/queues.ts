@@ -1,7 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { timeoutOf } from '../../../shared/io/clock.ts'
-import { isRedriveGroup, redriveGroupOf } from '../../../shared/metadata/share-config.ts'
+import { isRedriveGroup, redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -137,8 +137,14 @@ export class Queues {
     return this.#longPurges.run(group, which, async () => {
       if (which === 'running' || which === 'blocked') return removeEach(which)
       // Statuses go first, since a job whose record alone is purged runs again.
-      await purgeTracked(this.#broker, this.#tracked, group, which)
+      const { clusterView, expiryClock } = this.#broker
+      const before = Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
+      const purgeStatuses = (): Promise<void> =>
+        purgeTracked(this.#broker, this.#tracked, group, { which, before })
+      await purgeStatuses()
       await this.#purgeRecords(group, body)
+      // A direct queue may have taken in records meanwhile.
+      if (shareRulesOf(clusterView.image.cluster, group).isDirect) await purgeStatuses()
     })
   }
 

@@ -6,6 +6,7 @@ import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { DirectFacts } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { TrackedSummary } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -48,7 +49,9 @@ async function cancelAllIn({ peerClient }: Broker, partition: TopicIdPartition, 
     )
 }
 
-export type ScheduleFacts = Pick<QueueRow, 'schedule' | 'tracked' | 'ofStatuses'>
+export type ScheduleFacts = Pick<QueueRow, 'schedule' | 'tracked' | 'ofStatuses'> & {
+  readonly direct?: Omit<DirectFacts, 'counts'>
+}
 
 /** Resolves with the state of the schedule that feeds one of a queue's topics, and with the counts of the queue's tracked jobs. */
 export async function scheduleOf(
@@ -68,7 +71,9 @@ export async function scheduleOf(
   if (shown == null)
     return { schedule: { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 } }
   const { count, nextDueAt, lateMs, fault, refused, repeating, nextRunAt, skipping, takenIds, isFull } = shown
-  const summary: (TrackedSummary & Pick<QueueRow, 'ofStatuses'>) | null = JSON.parse(shown.tracked)
+  const summary: (TrackedSummary & Pick<ScheduleFacts, 'ofStatuses' | 'direct'>) | null = JSON.parse(
+    shown.tracked,
+  )
   const schedule = {
     topic,
     count,
@@ -84,6 +89,6 @@ export async function scheduleOf(
     isFull,
   }
   if (summary === null || target !== queue) return { schedule }
-  const { ofStatuses, ...tracked } = summary
-  return { schedule, tracked, ...(ofStatuses && { ofStatuses }) }
+  const { ofStatuses, direct, ...tracked } = summary
+  return { schedule, tracked, ...(ofStatuses && { ofStatuses }), ...(direct && { direct }) }
 }

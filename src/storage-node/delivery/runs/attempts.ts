@@ -12,20 +12,24 @@ import { inQueue, stepTo, withdrawing, withNewRun } from '../../queues/tracked/s
 import { isKnownRun } from '../tracked/counters.ts'
 import { isOwnHeader } from '../tracked/own-headers.ts'
 import { enterWindow } from '../tracked/rate-window.ts'
-import { carryOut, dataRecord, forget, tellQueue } from '../tracked/steps.ts'
+import { carryOut, dataRecord, forget, keepForLetter, keyHashOf, tellQueue } from '../tracked/steps.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { viewOf } from '../tracked/views.ts'
 import { RUN_ID_LENGTH_MAX, type RunHeader, runAt, runHeaderIn } from './run-record.ts'
 
 export type Beginner = {
-  readonly worker: string
+  /** Null: a direct queue takes the job in, and accepts its record. */
+  readonly worker: string | null
   readonly window: RateWindow | undefined
   readonly times: JobTimes
   readonly hasRoom: () => boolean
+  /** True if the record has had its status, whose job may be finished and gone by now. */
+  readonly wasTakenIn: (job: Beginning) => boolean
 }
 
 /** Decides whether the worker that has locked a record gets it. */
 export async function begin(transaction: Transaction, job: Beginning, beginner: Beginner): Promise<Begun> {
+  if (beginner.wasTakenIn(job)) return 'accept'
   const header = job.run === null ? null : runHeaderIn(job.run)
   const run = runAt(job.run, job)
   const known = await transaction.status(job.id)
@@ -56,6 +60,10 @@ async function beginRun(
   const claim = { partition, offset, stateEpoch, lock, deliveryCount }
   const rule = beginRule(status, claim, job.isRedriven)
   if (rule === 'accept' || rule === 'reject') return rule
+  if (worker === null) {
+    await carryOut(transaction, status, { type: 'takeIn' })
+    return 'accept'
+  }
   if (rule === 'outdated') return 'unknown'
 
   const { heldMs, windowEnd } =
@@ -102,6 +110,7 @@ async function adopt(
   if (known !== undefined && !isFinished(known))
     return begin(transaction, { ...job, id: idBeside(job.id, job) }, beginner)
   if (job.id.length > TRACKED_LIMITS.idLength || job.id === '' || !beginner.hasRoom()) return 'untracked'
+  if (known?.isLetterDue) await keepForLetter(transaction, known)
   if (known !== undefined) await forget(transaction, known)
 
   const text = (name: string): string | undefined => {
@@ -112,6 +121,7 @@ async function adopt(
   const status: Unsent = {
     id: job.id,
     name: text(NAME_HEADER)?.slice(0, 1_000),
+    keyHash: keyHashOf(record.key),
     // Later attempts get what the library makes of this record.
     runId: (text(SCHEDULE_HEADERS.runId) ?? text(SCHEDULE_HEADERS.id) ?? job.id).slice(0, RUN_ID_LENGTH_MAX),
     firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,

@@ -47,6 +47,7 @@ export class Dispatcher {
   get #hasWork(): boolean {
     const { table, schedule } = this.#store
     const isDue = (table.first('delayed')?.sortKey ?? Number.POSITIVE_INFINITY) <= schedule.now
+    if (this.#store.rules.isDirect) return isDue
     return (
       isDue || table.count('ready') > 0 || this.window.room(table, this.#monotonic) > 0 || this.#shouldRecall
     )
@@ -57,6 +58,7 @@ export class Dispatcher {
     const now = this.#monotonic
     // Where slots are free, all jobs in the queue begin together.
     return (
+      !this.#store.rules.isDirect &&
       now >= this.#recallsFrom &&
       window.count(0, now) < RECALLS_BELOW &&
       window.demand(now) === 0 &&
@@ -70,7 +72,9 @@ export class Dispatcher {
     if (this.#hasWork) return 0
     const dueAt = table.first('delayed')?.sortKey
     const untilDue = dueAt === undefined ? Number.POSITIVE_INFINITY : Math.min(LOOK_MS, dueAt - schedule.now)
-    return this.window.isOvertaken(table) ? Math.min(QUIET_MS, untilDue) : untilDue
+    return !this.#store.rules.isDirect && this.window.isOvertaken(table)
+      ? Math.min(QUIET_MS, untilDue)
+      : untilDue
   }
 
   async #dispatch(): Promise<number> {

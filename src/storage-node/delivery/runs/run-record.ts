@@ -1,6 +1,6 @@
 // The record that a run of a tracked job is in its queue.
 
-import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
+import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { NAME_HEADER, RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
@@ -39,21 +39,34 @@ export function asRedriven(header: Buffer): Buffer {
 }
 
 /** The record has all of the job, for consumer groups and for its dead letter. */
-export function runRecord(
-  { id, name, run, addedAt, revision, isNew, runId, firstDueAt = addedAt }: Status,
-  data: ReadRecord,
-): KeyAndValue {
-  const own = (header: string, value: string) => ({ name: header, value: Buffer.from(value) })
+export function runRecord(status: Status, data: KeyAndValue): KeyAndValue {
+  const { id, run, addedAt, revision, isNew } = status
+  const own = [
+    { name: RUN_HEADER, value: `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}` },
+    ...jobHeadersOf(status),
+    { name: SCHEDULE_HEADERS.id, value: status.formerId ?? id },
+  ]
   return {
     key: headerIn(data, SCHEDULE_HEADERS.key),
     value: data.value,
     headers: [
-      ...data.headers.filter(header => header.name !== SCHEDULE_HEADERS.key),
-      ...(name === undefined ? [] : [own(NAME_HEADER, name)]),
-      own(RUN_HEADER, `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}`),
-      own(SCHEDULE_HEADERS.runId, runId ?? `${id}@${addedAt.toString(36)}`),
-      own(SCHEDULE_HEADERS.dueAt, `${firstDueAt}`),
-      own(SCHEDULE_HEADERS.id, id),
+      ...(data.headers ?? []).filter(header => header.name !== SCHEDULE_HEADERS.key),
+      ...own.map(({ name, value }) => ({ name, value: Buffer.from(value) })),
     ],
   }
+}
+
+/** Returns what a worker is told of a job by headers, beside its id. */
+export function jobHeadersOf({
+  id,
+  name,
+  addedAt,
+  runId,
+  firstDueAt = addedAt,
+}: Status): { name: string; value: string }[] {
+  return [
+    ...(name === undefined ? [] : [{ name: NAME_HEADER, value: name }]),
+    { name: SCHEDULE_HEADERS.runId, value: runId ?? `${id}@${addedAt.toString(36)}` },
+    { name: SCHEDULE_HEADERS.dueAt, value: `${firstDueAt}` },
+  ]
 }

@@ -68,6 +68,7 @@ export class RunSender {
       this.#end(batch, await this.#writer.settle(target, batch.partition, batch.state)),
     )
     const faults = settling.length === 0 ? [] : await Promise.all(settling)
+    if (store.rules.isDirect) return faults.find(fault => fault !== null) ?? null
 
     const { image } = store.broker.clusterView
     const usable = [...target.rows.keys()].filter(
@@ -140,7 +141,7 @@ export class RunSender {
         if (isToSend(await transaction.status(one.status.id), one.status.run)) runs.push(one)
       if (runs.length === 0) return null
       const named: Batch = { partition, state, runs: runs.map(({ status }) => [status.id, status.run]) }
-      transaction.addRow(keyOf('batch', partition), named, { list: 'batches', sortKey: partition, turn: 0 })
+      transaction.addRow('batch', partition, named, { list: 'batches', sortKey: partition, turn: 0 })
       this.#pending.add(named)
       return named
     })

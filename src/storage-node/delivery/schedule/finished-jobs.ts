@@ -47,8 +47,8 @@ async function checkEach<Job extends Delivered & Holder>(
   const results = new Map<Job, FinishedResult>(jobs.map(job => [job, UNKNOWN]))
   const target = clusterView.image.topic(targetName)
   if (target === undefined) return results
-  // The target may have been created again, with fewer partitions.
-  for (const job of jobs) if (job.partition >= target.rows.length) results.set(job, 'finished')
+  // The target may have been created again, with fewer partitions. A job of a direct queue has only its status.
+  for (const job of jobs) if (target.rows[job.partition] === undefined) results.set(job, 'finished')
   const open = jobs.filter(job => results.get(job) === UNKNOWN)
   const asking = Array.from(
     Map.groupBy(open, ({ queue }) => queue ?? target.name),

@@ -5,7 +5,7 @@ import type { Row, StatusTable } from '../../queues/tracked/status-table.ts'
 import { idHash } from './id-hash.ts'
 import { isRepeatKey } from './own-records.ts'
 import type { ScheduleLeader, TableEntry } from './schedule-leader.ts'
-import { keyOf } from './tracked-keys.ts'
+import { hashOf } from './tracked-keys.ts'
 
 /** Returns the plain job that waits with this id, or its marker. */
 export function plainEntryOf(schedule: ScheduleLeader, id: string): TableEntry | undefined {
@@ -16,7 +16,7 @@ export function plainEntryOf(schedule: ScheduleLeader, id: string): TableEntry |
 
 /** Returns the row of the status with this id, unless its job is finished. */
 export function unfinishedRowOf(table: StatusTable, id: string): Row | undefined {
-  const row = table.size === 0 ? undefined : table.get(idHash(keyOf('status', id)))
+  const row = table.size === 0 ? undefined : table.get(hashOf('status', id))
   return row?.list === 'completed' || row?.list === 'failed' ? undefined : row
 }
 
@@ -27,7 +27,7 @@ export function reservationOf(id: string): string {
 
 /** Returns when the reservation of a tracked job ends. 0: there is none. Infinity: its time has not begun. */
 export function reservedUntil(table: StatusTable, id: string): number {
-  const row = table.size === 0 ? undefined : table.get(idHash(keyOf('note', reservationOf(id))))
+  const row = table.size === 0 ? undefined : table.get(hashOf('note', reservationOf(id)))
   if (row === undefined) return 0
   return row.list === 'notes' ? row.sortKey : Number.POSITIVE_INFINITY
 }

@@ -1,13 +1,12 @@
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
-import { SNAPSHOT_WIDTH, StatusTable } from '../../queues/tracked/status-table.ts'
+import { OLD_SNAPSHOT_WIDTH, StatusTable } from '../../queues/tracked/status-table.ts'
 import { idHash } from './id-hash.ts'
-import { isOfKind, isRowKey, keyOf, placingIn } from './tracked-keys.ts'
+import { isOfKind, isRowKey, keyOf, placingIn, type RowRecord } from './tracked-keys.ts'
 
-const ROW_BYTES = 8 * SNAPSHOT_WIDTH
 const PART_BYTES = 512 * 1024
 
-/** `parts`: the offsets of its records. They have the table as it was when the log ended at `from`. */
-export type Snapshot = { readonly from: number; readonly parts: readonly number[] }
+/** `parts`: the offsets of its records. They have the table as it was when the log ended at `from`. `width`: the numbers of a row, from level 20 on. */
+export type Snapshot = { readonly from: number; readonly parts: readonly number[]; readonly width?: number }
 
 /**
  * The table of a schedule's tracked jobs, which follows its log. A job writes several records, and its data lies between them. So
@@ -18,20 +17,13 @@ export class TrackedIndex {
   /** The last one, with the offset of the record that names its parts. */
   snapshot: (Snapshot & { readonly offset: number }) | null = null
 
-  note(offset: number, record: KeyAndValue): void {
-    const key = record.key!
-    if (isRowKey(key)) {
-      const placing = placingIn(record)
-      if (placing === null) this.table.delete(idHash(key))
-      else
-        this.table.set({
-          id: idHash(key),
-          offset,
-          list: placing.list,
-          sortKey: placing.sortKey,
-          turn: placing.turn,
-        })
-    } else this.noteSnapshot(offset, record)
+  note(offset: number, record: KeyAndValue | RowRecord): void {
+    if (!isRowKey(record.key!)) return this.noteSnapshot(offset, record)
+    const { id, placing } =
+      'row' in record ? record.row : { id: idHash(record.key!), placing: placingIn(record) }
+    if (placing === null) return this.table.delete(id)
+    const { list, sortKey, turn, keyHash = 0 } = placing
+    this.table.set({ id, offset, list, sortKey, turn, keyHash })
   }
 
   noteSnapshot(offset: number, { key, value }: KeyAndValue): void {
@@ -49,16 +41,16 @@ export class TrackedIndex {
       }
       const rows = new Float64Array(value.length / 8)
       for (let i = 0; i < rows.length; i++) rows[i] = value.readDoubleLE(8 * i)
-      this.table.load(rows)
+      this.table.load(rows, 0, this.snapshot!.width ?? OLD_SNAPSHOT_WIDTH)
     }
     return true
   }
 
   /** Yields the records of a snapshot of the table as it is now. `bytesMax`: of each value. */
-  snapshotParts(bytesMax: number): Generator<KeyAndValue> {
+  snapshotParts(bytesMax: number, width: number): Generator<KeyAndValue> {
     return partsOf(
-      this.table.snapshot(),
-      SNAPSHOT_WIDTH * Math.max(1, Math.floor(Math.min(PART_BYTES, bytesMax) / ROW_BYTES)),
+      this.table.snapshot(width),
+      width * Math.max(1, Math.floor(Math.min(PART_BYTES, bytesMax) / (8 * width))),
     )
   }
 }

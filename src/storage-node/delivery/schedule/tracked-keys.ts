@@ -1,12 +1,15 @@
 // The records of tracked jobs in a schedule. Each key is a prefix, a letter for its kind, and a name.
 
+import { RecentMap } from '../../../shared/base/recent-map.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import {
   headerIn,
   SCHEDULE_HEADERS,
   TRACKED_PREFIX,
 } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { IdHash } from '../../queues/due-table.ts'
 import { LISTS, type List, type Row } from '../../queues/tracked/status-table.ts'
+import { idHash } from './id-hash.ts'
 
 /** Those in capitals are rows of the table. The others are found by the offsets that these have. */
 const KINDS = {
@@ -17,6 +20,8 @@ const KINDS = {
   events: 'E',
   batch: 'B',
   counters: 'T',
+  /** The records that a direct queue has taken in, and may not have accepted. */
+  intake: 'I',
   /** The large result of a job that is not kept. It expires with its event. */
   eventResult: 'R',
   data: 'd',
@@ -33,6 +38,14 @@ export function keyOf(kind: Kind, name: string | number = ''): Buffer {
   return Buffer.from(`${PREFIX}${KINDS[kind]}${name}`)
 }
 
+/** The row of a job is looked for several times within moments. */
+const HASHES = new RecentMap<string, IdHash>(1_024)
+
+export function hashOf(kind: Kind, name: string | number = ''): IdHash {
+  const text = `${KINDS[kind]}${name}`
+  return HASHES.get(text) ?? HASHES.set(text, idHash(keyOf(kind, name)))
+}
+
 export function isOfKind(key: Buffer, kind: Kind): boolean {
   return key[PREFIX.length] === KINDS[kind].charCodeAt(0)
 }
@@ -41,19 +54,35 @@ export function isRowKey(key: Buffer): boolean {
   return key[PREFIX.length]! < 'a'.charCodeAt(0)
 }
 
-export type Placing = Pick<Row, 'list' | 'sortKey' | 'turn'>
+export type Placing = Pick<Row, 'list' | 'sortKey' | 'turn' | 'keyHash'>
+
+/** A record of a row as its leader appends it. With `row` the table follows without parsing or hashing. */
+export type RowRecord = KeyAndValue & {
+  readonly row: { readonly id: IdHash; readonly placing: Placing | null }
+}
 
 /** The header tells the row, so a leader that loads it need not parse its value. No client can write that header. */
-export function rowRecord(key: Buffer, json: string, { list, sortKey, turn }: Placing): KeyAndValue {
-  const placing = Buffer.from(`${list} ${sortKey} ${turn}`)
-  return { key, value: Buffer.from(json), headers: [{ name: SCHEDULE_HEADERS.state, value: placing }] }
+export function rowRecord(kind: Kind, name: string | number, json: string, placing: Placing): RowRecord {
+  const { list, sortKey, turn, keyHash } = placing
+  const text = keyHash ? `${list} ${sortKey} ${turn} ${keyHash}` : `${list} ${sortKey} ${turn}`
+  return {
+    key: keyOf(kind, name),
+    value: Buffer.from(json),
+    headers: [{ name: SCHEDULE_HEADERS.state, value: Buffer.from(text) }],
+    row: { id: hashOf(kind, name), placing },
+  }
+}
+
+export function rowTombstone(kind: Kind, name: string | number): RowRecord {
+  return { key: keyOf(kind, name), value: null, row: { id: hashOf(kind, name), placing: null } }
 }
 
 /** Null: it is a tombstone. */
 export function placingIn(record: KeyAndValue): Placing | null {
-  const [list, sortKey, turn] = headerIn(record, SCHEDULE_HEADERS.state)?.toString().split(' ') ?? []
+  const [list, sortKey, turn, keyHash = 0] =
+    headerIn(record, SCHEDULE_HEADERS.state)?.toString().split(' ') ?? []
   return LISTS.includes(list as List)
-    ? { list: list as List, sortKey: Number(sortKey), turn: Number(turn) }
+    ? { list: list as List, sortKey: Number(sortKey), turn: Number(turn), keyHash: Number(keyHash) }
     : null
 }
 

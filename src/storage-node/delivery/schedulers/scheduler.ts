@@ -21,7 +21,7 @@ export type SchedulerParts = {
   /** Called when the table does not follow the log any more, as after the marker of a transaction. */
   readonly renew: () => void
   readonly isRoomShort: () => boolean
-} & Pick<TrackedParts, 'room' | 'followUp' | 'times'>
+} & Pick<TrackedParts, 'room' | 'followUp' | 'times' | 'recent' | 'direct'>
 
 /** Runs one schedule: it begins a round whenever jobs are due. */
 export class Scheduler {
@@ -39,18 +39,13 @@ export class Scheduler {
   readonly #newTracked: () => TrackedJobs
   #tracked: TrackedJobs | null = null
 
-  constructor(
-    schedule: ScheduleLeader,
-    { broker, target, renew, isRoomShort, room, followUp, times }: SchedulerParts,
-  ) {
+  constructor(schedule: ScheduleLeader, { broker, target, renew, isRoomShort, ...tracked }: SchedulerParts) {
     this.#newTracked = () =>
       new TrackedJobs(schedule, {
         broker,
         writer: new TargetWriter(broker, target),
         markers: this.markers,
-        room,
-        followUp,
-        times,
+        ...tracked,
       })
     this.#renew = renew
     this.schedule = schedule
@@ -79,6 +74,10 @@ export class Scheduler {
   /** Null: it has never had a tracked job. */
   get trackedIfAny(): TrackedJobs | null {
     return this.schedule.isLoaded && this.schedule.tracked.table.size > 0 ? this.tracked : null
+  }
+
+  metadataChanged(): void {
+    this.#tracked?.metadataChanged()
   }
 
   stop(): void {

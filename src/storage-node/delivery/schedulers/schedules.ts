@@ -8,6 +8,7 @@ import { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetParts } from '../schedule/target-writer.ts'
 import { roomLeft } from '../schedule/unique-rules.ts'
 import { BatchCache } from '../shares/batch-cache.ts'
+import { RecentRecords } from '../tracked/recent-records.ts'
 import { Scheduler } from './scheduler.ts'
 import type { TrackedParts } from './tracked-jobs.ts'
 
@@ -20,6 +21,7 @@ const QUICK_SEARCH_IDS = 1_000
 export type SchedulesParts = TargetParts &
   Pick<TrackedParts, 'followUp' | 'times'> & {
     readonly broker: Broker
+    readonly direct: Omit<TrackedParts['direct'], 'makeRoom'>
     /** Called when finished jobs of a queue were dropped to make room. */
     readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
     readonly budgets: {
@@ -35,6 +37,8 @@ export class Schedules {
   readonly jobsMax: number
   readonly #broker: Broker
   readonly #cache: BatchCache
+  readonly #recent: RecentRecords
+  readonly #direct: SchedulesParts['direct']
   readonly #recordsPerIndex: number | undefined
   readonly #target: TargetParts
   readonly #followUp: TrackedParts['followUp']
@@ -47,14 +51,17 @@ export class Schedules {
   #freeing: Promise<boolean> | null = null
   #searchesAgainAt = Number.NEGATIVE_INFINITY
 
-  constructor({ broker, budgets, followUp, times, onEviction, ...target }: SchedulesParts) {
+  constructor({ broker, budgets, followUp, times, onEviction, direct, ...target }: SchedulesParts) {
     this.#onEviction = onEviction
     this.#followUp = followUp
     this.#times = times
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
     this.#recordsPerIndex = budgets.recordsPerIndex
-    this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes)
+    this.#direct = direct
+    const recentBytes = Math.floor(budgets.jobBatchBytes / 2)
+    this.#recent = new RecentRecords(recentBytes)
+    this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes - recentBytes)
     this.#target = target
   }
 
@@ -118,6 +125,11 @@ export class Schedules {
       room: () => this.roomOf(schedule),
       followUp: this.#followUp,
       times: this.#times,
+      recent: this.#recent,
+      direct: {
+        ...this.#direct,
+        makeRoom: ids => this.makeRoom(schedule, ids).then(() => this.roomOf(schedule)),
+      },
       isRoomShort: () => this.room < this.jobsMax / 2,
     })
     this.#schedulers.set(held.topicId, scheduler)
@@ -146,9 +158,14 @@ export class Schedules {
       // New topics and the configs of groups end no schedule.
       if (changedGroups !== null) return this.#watchMetadata()
       for (const { schedule } of [...this.#schedulers.values()])
-        this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)
+        this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)?.metadataChanged()
       if (this.#schedulers.size > 0) this.#watchMetadata()
     })
+  }
+
+  /** For a clock that a test moves. */
+  extendLocks(ms: number): void {
+    for (const { trackedIfAny } of this.#schedulers.values()) trackedIfAny?.direct.locks.extend(ms)
   }
 
   stop(): void {

@@ -81,7 +81,15 @@ export async function show(
     takenIds: schedule.markers,
     isFull,
     tracked: JSON.stringify(
-      tracked === undefined ? null : { ...tracked.counts, ofStatuses: tracked.ofStatuses },
+      tracked === undefined
+        ? null
+        : {
+            ...tracked.counts,
+            ofStatuses: tracked.ofStatuses,
+            ...(tracked.direct && {
+              direct: { workers: tracked.direct.workers, dyingJobs: tracked.direct.dyingJobs },
+            }),
+          },
     ),
     takenUntil: id === null ? -1 : await scheduler.unique.takenUntil(id),
   }

@@ -12,7 +12,7 @@ import type {
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { NotNow } from '../schedule/not-now.ts'
-import type { Acknowledgement, Leaders } from '../workers/leaders.ts'
+import { type Acknowledgement, GIVE_BACK_TIMEOUT_MS, type Leaders } from '../workers/leaders.ts'
 import { WaitingLine } from '../workers/waiting-line.ts'
 import type { Schedules } from './schedules.ts'
 import type { TrackedJobs } from './tracked-jobs.ts'
@@ -21,7 +21,11 @@ import type { TrackedJobs } from './tracked-jobs.ts'
 const POLL_MS = 1_000
 
 type Asked = { readonly topicId: string }
-type Serve<Request, Response> = (tracked: TrackedJobs, request: Request) => Promise<Response>
+type Serve<Request, Response> = (
+  tracked: TrackedJobs,
+  request: Request,
+  left?: EndSignal,
+) => Promise<Response>
 
 /** Brings requests about tracked jobs to the leader of their schedule, and answers those for the schedules that this node leads. */
 export class TrackedClient {
@@ -39,15 +43,29 @@ export class TrackedClient {
   readonly #read
   readonly #list
   readonly #events
+  readonly #take
+  readonly #giveBack
+  readonly #hold
+  #calls = 0
 
   constructor(broker: Broker, schedules: Schedules, leaders: Leaders) {
     this.#broker = broker
     this.#schedules = schedules
     this.#leaders = leaders
-    this.#change = this.#call(messages.changeTracked, async (tracked, { body }) => {
-      await schedules.makeRoom(tracked.store.schedule, body.changes.filter(({ add }) => add).length)
-      return tracked.change(body)
+    this.#change = this.#call(messages.changeTracked, async (tracked, request) => {
+      const adds = request.body.changes.reduce((sum, { add }) => sum + Number(add !== undefined), 0)
+      if (adds > 0) await schedules.makeRoom(tracked.store.schedule, adds)
+      return tracked.change(request.body, request)
     })
+    this.#take = this.#call(messages.takeJobs, ({ direct }, request, left) =>
+      direct.take(left ? { ...request, left } : request),
+    )
+    this.#giveBack = this.#call(messages.giveBackDirect, ({ direct }, { worker, call }) =>
+      direct.giveBack(worker, call).then(() => true),
+    )
+    this.#hold = this.#call(messages.holdDirect, ({ direct }, { holdMs }) =>
+      direct.hold(holdMs).then(() => true),
+    )
     this.#begin = this.#call(messages.beginRuns, (tracked, request) => tracked.begin(request))
     this.#flush = this.#call(messages.flushRuns, tracked => tracked.flush())
     this.#end = this.#call(messages.endRuns, (tracked, { endings }) => tracked.end(endings))
@@ -62,29 +80,29 @@ export class TrackedClient {
     })
   }
 
-  /** Serves a message, and returns a function that asks the leader of a schedule for it. `timeoutMs` 0: it asks once. */
+  /** Serves a message, and returns a function that asks the leader of a schedule for it. `timeoutMs` 0: it asks once. `left` reaches only a leader at this node. */
   #call<Request extends Asked, Response>(
     message: PeerMessage<Request, Response | null>,
     serve: NoInfer<Serve<Request, Response>>,
   ) {
     const broker = this.#broker
-    const here = async (request: Request): Promise<Response | null> => {
+    const here = async (request: Request, left?: EndSignal): Promise<Response | null> => {
       const led = broker.led(broker.clusterView.image.topicById(request.topicId), 0)
       const scheduler = 'refused' in led ? null : await this.#schedules.loaded(led.held)
       try {
-        return scheduler && (await serve(scheduler.tracked, request))
+        return scheduler && (await serve(scheduler.tracked, request, left))
       } catch (error) {
         if (error instanceof NotNow) return null
         throw error
       }
     }
-    broker.peers.serve(message, here)
-    return async (request: Request, timeoutMs?: number): Promise<Response | Unknown> => {
+    broker.peers.serve(message, request => here(request))
+    return async (request: Request, timeoutMs?: number, left?: EndSignal): Promise<Response | Unknown> => {
       const [response] = await broker.peerClient.askLeaders([{ topicId: request.topicId, partition: 0 }], {
         message,
         requestOf: () => request,
         resultsOf: one => [one ?? UNKNOWN],
-        here: async () => [(await here(request)) ?? UNKNOWN],
+        here: async () => [(await here(request, left)) ?? UNKNOWN],
         ifDeleted: UNKNOWN,
         ...(timeoutMs !== undefined && { timeoutMs }),
       })
@@ -98,9 +116,10 @@ export class TrackedClient {
     queue: string,
     body: ChangesBody,
     mayRepeat = body.client !== undefined,
+    more: Pick<RequestIn<typeof messages.changeTracked>, 'call' | 'faults'> = {},
   ): Promise<Changed | Unknown> {
-    const changed = await this.#change({ topicId, body }, mayRepeat ? undefined : 0)
-    if (changed === UNKNOWN) return changed
+    const changed = await this.#change({ topicId, body, ...more }, mayRepeat ? undefined : 0)
+    if (changed === UNKNOWN || changed.followUps.length === 0) return changed
     const following = this.followUp(queue, changed.followUps)
     // The record of an attempt that has ended is passed over if it comes again, so nobody need wait until the queue has heard of it.
     return changed.followUps.every(({ type }) => type === 'accept') || (await following) ? changed : UNKNOWN
@@ -112,6 +131,30 @@ export class TrackedClient {
     timeoutMs: number,
   ): Promise<Begun[] | Unknown> {
     return this.#begin({ topicId, ...request }, timeoutMs)
+  }
+
+  /** Names one attempt to get jobs of a direct queue, among those of all nodes. */
+  newCall(): string {
+    return `${this.#broker.clusterView.incarnationId.slice(0, 8)}${(this.#calls++).toString(36)}`
+  }
+
+  /** It asks once. With `left`, it waits for jobs if this node leads. */
+  take(
+    { id: topicId }: Topic,
+    request: Omit<RequestIn<typeof messages.takeJobs>, 'topicId'>,
+    left?: EndSignal,
+  ): Promise<NonNullable<ResponseIn<typeof messages.takeJobs>> | Unknown> {
+    return this.#take({ topicId, ...request }, 0, left)
+  }
+
+  /** Gives back what a worker holds in a direct queue; with `call`, only what that has got. */
+  giveBack({ id: topicId }: Topic, worker: string, call: string | null): Promise<boolean | Unknown> {
+    return this.#giveBack({ topicId, worker, call }, call === null ? undefined : GIVE_BACK_TIMEOUT_MS)
+  }
+
+  /** `holdMs` -1 ends the hold of a direct queue. */
+  hold({ id: topicId }: Topic, holdMs: number): Promise<boolean | Unknown> {
+    return this.#hold({ topicId, holdMs })
   }
 
   /** Resolves with whether a job is known to wait in the queue. */

@@ -1,8 +1,15 @@
+import type { Soon } from '../../../shared/base/soon.ts'
 import { within } from '../../../shared/io/clock.ts'
 import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type {
+  Begun,
+  Changed,
+  DirectFacts,
+  Ending,
+  FollowUp,
+} from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { NEXT_RUN, unstoredResultReason } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type {
@@ -11,12 +18,16 @@ import type {
   EventsAnswer,
   ReadAnswer,
   ReadBody,
+  Taken,
   TrackedSummary,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { TimesByQueue } from '../../queues/job-times.ts'
-import { isScheduled, type Status, stateOf } from '../../queues/tracked/status.ts'
+import { isDirect } from '../../queues/tracked/attempt.ts'
+import { MARKS } from '../../queues/tracked/row-marks.ts'
+import { isScheduled, type Status } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
+import { type DirectParts, DirectQueue } from '../direct/direct-queue.ts'
 import { begin } from '../runs/attempts.ts'
 import { Dispatcher } from '../runs/dispatcher.ts'
 import { Reconciler } from '../runs/reconciler.ts'
@@ -26,16 +37,17 @@ import { NotNow, unlessNotNow } from '../schedule/not-now.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
-import { keyOf } from '../schedule/tracked-keys.ts'
-import { apply, remove } from '../tracked/changes.ts'
-import { end } from '../tracked/end-attempt.ts'
+import { remove } from '../tracked/changes.ts'
+import { end, renew } from '../tracked/end-attempt.ts'
 import { JobSchedulers } from '../tracked/job-schedulers.ts'
 import { listStatuses, statusCountsOf } from '../tracked/phases.ts'
 import { IdsChanged, judgeMarkers, type MarkerVerdicts, NO_VERDICTS } from '../tracked/plain-ids.ts'
 import { fullUntil } from '../tracked/rate-window.ts'
+import type { RecentRecords } from '../tracked/recent-records.ts'
+import { applyRequest, mayJoin, mayTouchFailed, type Request, tooLarge } from '../tracked/requests.ts'
 import { freeId } from '../tracked/reservations.ts'
 import { carryOut, dueAtOf, type RoomCheck, refusal } from '../tracked/steps.ts'
-import { Store } from '../tracked/store.ts'
+import { ALONE, Store } from '../tracked/store.ts'
 import type { Transaction, Trim } from '../tracked/transaction.ts'
 import {
   countBeyond,
@@ -46,17 +58,12 @@ import {
   trim,
   writeSnapshot,
 } from '../tracked/upkeep.ts'
-import { countOf, countsOf, eventsAfter, read } from '../tracked/views.ts'
+import { countsOf, eventsAfter, read } from '../tracked/views.ts'
 
-/** A client's last request is remembered for longer than it is repeated. */
-const CLIENT_MS = 600_000
 const FLUSH_MS = 1_000
 const UPKEEP_MS = 1_000
 /** The queue is asked soon again when it has had news, and else ever more rarely. */
 const RECONCILE_MS = { min: 20, max: 2_000 }
-/** What the stored response takes for each change. */
-const RESULT_BYTES = 200
-const SUCCESSOR_CHANGES = 4
 /** How often a request begins at once if plain jobs take its ids meanwhile. After that its sender repeats it. */
 const TRIES = 4
 const EVICTIONS_SHOWN_MS = 3_600_000
@@ -66,6 +73,8 @@ export type TrackedParts = {
   readonly writer: TargetWriter
   readonly markers: Markers
   readonly times: TimesByQueue
+  readonly recent: RecentRecords
+  readonly direct: Omit<DirectParts, 'times'>
   /** For how many more rows the node has room. */
   readonly room: () => number
   /** Tells the queue what no request waits for. */
@@ -75,15 +84,17 @@ export type TrackedParts = {
 type Summary = {
   readonly counts: TrackedSummary
   readonly ofStatuses: StatusCounts
+  readonly direct: DirectFacts | undefined
   readonly lateMs: number
   readonly fault: string | null
 }
 type MoveResult = (typeof MOVE_RESULTS)[number]
-type StoredRequest = Changed & { readonly request: number }
+type ChangeRequest = Omit<RequestIn<typeof messages.changeTracked>, 'topicId'>
 
 /** The tracked jobs of one schedule, at its leader. Its methods resolve when their answers hold for ever, and throw `NotNow`. */
 export class TrackedJobs {
   readonly store: Store
+  readonly direct: DirectQueue
   readonly dispatcher: Dispatcher
   readonly reconciler: Reconciler
   readonly jobSchedulers: JobSchedulers
@@ -93,15 +104,22 @@ export class TrackedJobs {
   #reconcileMs = RECONCILE_MS.max
   /** The nodes at which readers wait for events. */
   readonly #readers = new Set<number>()
-  /** The transactions of requests. Their callers see to the follow-ups. */
-  readonly #ofRequests = new WeakSet<Transaction>()
   readonly #trims = new Map<string, Trim>()
   #evicted: { readonly at: number; readonly counts: TrackedSummary['droppedEarly'] } | null = null
 
   constructor(schedule: ScheduleLeader, parts: TrackedParts) {
     const { broker } = parts
     this.#parts = parts
-    this.store = new Store(broker, schedule, transaction => this.#written(transaction))
+    this.store = new Store(schedule, {
+      broker,
+      recent: parts.recent,
+      beforeAppend: transaction => this.direct.handOut(transaction),
+      written: transaction => this.#written(transaction),
+    })
+    this.direct = new DirectQueue(this.store, {
+      ...parts.direct,
+      times: () => parts.times.of(this.store.queue),
+    })
     this.jobSchedulers = new JobSchedulers(this.store)
     this.reconciler = new Reconciler(this.store)
     this.dispatcher = new Dispatcher(this.store, parts.writer, this.reconciler)
@@ -116,12 +134,22 @@ export class TrackedJobs {
 
   stop(): void {
     for (const routine of this.#routines) routine.stop()
+    this.direct.stop()
     this.#wakeReaders()
+  }
+
+  metadataChanged(): void {
+    // The queue may be direct no longer.
+    if (this.direct.metadataChanged()) this.dispatcher.routine.runWithin(0)
   }
 
   // Requests.
 
-  async change(body: ChangesBody): Promise<Changed> {
+  async change(
+    body: ChangesBody,
+    { call, faults }: Pick<ChangeRequest, 'call' | 'faults'> = {},
+  ): Promise<Changed> {
+    const request = { body, call, faults }
     const { schedule } = this.store
     for (let tries = 1; ; tries++)
       try {
@@ -129,46 +157,38 @@ export class TrackedJobs {
           schedule.markers === 0
             ? NO_VERDICTS
             : await judgeMarkers(schedule, this.#parts.markers, body.changes)
-        return await this.#change(body, verdicts)
+        return await this.#change(request, verdicts)
       } catch (error) {
         if (!(error instanceof IdsChanged) || tries === TRIES) throw error
       }
   }
 
-  #change({ changes, client, ifNotes, ifJobs }: ChangesBody, verdicts: MarkerVerdicts): Promise<Changed> {
-    return this.#serve(async transaction => {
-      transaction.markerVerdicts = verdicts
-      // The turn of its row is the number of its last request, so only a repeat reads that.
-      const row = client && this.store.rowOf('client', client.id)
-      const last =
-        row && row.turn >= client.request ? await this.store.valueAt<StoredRequest>(row) : undefined
-      if (last !== undefined) return repeatOf(last, client!.request)
-      for (const { name, value } of ifNotes ?? [])
-        if (((await transaction.note(name))?.value ?? null) !== value) return { results: [], followUps: [] }
-      for (const { id, state } of ifJobs ?? []) {
-        const status = await transaction.status(id)
-        if ((status === undefined ? null : stateOf(status)) !== state) return { results: [], followUps: [] }
-      }
-
-      // A running job that cannot add its successor would end a whole series, and room is only freed by jobs that go on.
-      const isSuccessor =
-        ifJobs?.some(({ state }) => state === 'active') === true &&
-        changes.length <= SUCCESSOR_CHANGES &&
-        changes.filter(({ add }) => add).length === 1
-      const noRoom = isSuccessor ? () => null : this.#roomCheck()
-      const results = await this.#applyAll(transaction, changes, (ifNotes ?? ifJobs) !== undefined, noRoom)
-      const { followUps, leftLetters } = transaction
-      const changed = { results, followUps: [...followUps], ...(leftLetters.length > 0 && { leftLetters }) }
-      if (client !== undefined && !transaction.isEmpty) {
-        const stored: StoredRequest = { request: client.request, ...changed }
-        transaction.addRow(keyOf('client', client.id), stored, {
-          list: 'notes',
-          sortKey: transaction.now + CLIENT_MS,
-          turn: client.request,
-        })
-      }
+  async #change(
+    request: Request & { readonly call: string | undefined },
+    verdicts: MarkerVerdicts,
+  ): Promise<Changed> {
+    const { store, direct } = this
+    const { body, call = '' } = request
+    const since = store.schedule.held.end
+    const takeAt = body.changes.findIndex(({ take }) => take !== undefined)
+    let taking: Promise<Taken> | undefined
+    const work = async (transaction: Transaction): Promise<Changed | typeof ALONE> => {
+      if (verdicts !== NO_VERDICTS) transaction.markerVerdicts = verdicts
+      const changed = await applyRequest(transaction, request, this.#roomCheck(transaction))
+      if (changed === ALONE) return ALONE
+      const result = changed.results[takeAt]
+      if (result !== undefined && result.error === undefined && store.rules.isDirect)
+        taking = direct.takeWith(transaction, body.changes[takeAt]!.take!, call)
       return changed
-    })
+    }
+    const write = (): Promise<Changed> => store.write(work, verdicts === NO_VERDICTS && mayJoin(body))
+    const changed = await (mayTouchFailed(body) ? direct.letters.between(write) : write())
+    for (const [i, { error }] of changed.results.entries())
+      if (error?.code === 'UNKNOWN_JOB') direct.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
+    const taken = taking && (await taking)
+    if (this.#trims.size > 0) await this.#afterRequest()
+    await store.confirmed(since)
+    return taken === undefined ? changed : { ...changed, results: changed.results.with(takeAt, { taken }) }
   }
 
   /** Resolves with whether any job waits, when those that are on their way have reached the queue. */
@@ -179,52 +199,17 @@ export class TrackedJobs {
     return table.count('waiting') + table.count('offered') > 0
   }
 
-  async #applyAll(
-    transaction: Transaction,
-    changes: ChangesBody['changes'],
-    isWhole: boolean,
-    noRoom: RoomCheck,
-  ): Promise<ChangeResult[]> {
-    const results: ChangeResult[] = []
-    const applyNext = async (): Promise<void> => {
-      const followUps = transaction.followUps.length
-      const result = await apply(transaction, changes[results.length]!, noRoom)
-      const texts =
-        (result.id?.length ?? 0) +
-        (result.error?.message.length ?? 0) +
-        (transaction.followUps[followUps]?.reason?.length ?? 0)
-      transaction.reserve(RESULT_BYTES + 6 * texts)
-      results.push(result)
-    }
-    if (isWhole) {
-      const fits = await transaction.ifItFits(async () => {
-        while (results.length < changes.length && results.at(-1)?.error === undefined) await applyNext()
-        // So that all of it is taken back.
-        if (results.at(-1)!.error !== undefined) transaction.reserve(Number.POSITIVE_INFINITY)
-      })
-      const refused = results.at(-1)!.error === undefined ? this.#tooLarge : results.at(-1)!
-      return fits ? results : changes.map(() => refused)
-    }
-    while (results.length < changes.length)
-      if (!(await transaction.ifItFits(applyNext)))
-        return results.length === 1 ? [this.#tooLarge] : results.slice(0, -1)
-    return results
-  }
-
-  get #tooLarge(): ChangeResult {
-    return refusal(
-      'MESSAGE_TOO_LARGE',
-      `it does not fit into one write of the schedule, whose max.message.bytes is ${this.store.schedule.batchBytesMax}. A larger jobBytesMax of the queue raises that`,
-    )
-  }
-
-  #roomCheck(): RoomCheck {
+  #roomCheck(transaction: Transaction): RoomCheck {
     const { broker } = this.#parts
     let room: number | undefined
     return isNew => {
       if (broker.writeFault !== null) return refusal('KAFKA_STORAGE_ERROR', broker.writeFault)
       room ??= this.#parts.room()
-      if (!isNew || room-- > 0) return null
+      if (!isNew) return null
+      if (transaction.newRows < room) {
+        transaction.newRows += 1
+        return null
+      }
       return refusal(
         'SCHEDULE_FULL',
         `the leader of the schedule of ${this.store.queue} has no room for another tracked job, and forgets no unfinished one. Let workers catch up, send jobs without tracking, or raise its --memory`,
@@ -233,16 +218,20 @@ export class TrackedJobs {
   }
 
   async begin({ worker, jobs, window, wanted }: RequestIn<typeof messages.beginRuns>): Promise<Begun[]> {
-    const noRoom = this.#roomCheck()
     const times = this.#parts.times.of(this.store.queue)
-    const beginner = { worker, window, times, hasRoom: () => noRoom(true) === null }
+    const wasTakenIn = await this.direct.intake.takenIn()
     // One that does not fit into a write has no status yet, and goes without.
     const results = jobs.map((): Begun => 'untracked')
     const since = this.store.schedule.held.end
     this.#noteDemand(Math.min(wanted, window?.max ?? wanted))
     await this.store.writeEach(
       [...jobs.keys()],
-      (transaction, i) => begin(transaction, jobs[i]!, beginner),
+      (transaction, i): Soon<Begun> => {
+        // The asking node has not heard yet that the queue is direct. It gives the record back, and the intake gets it.
+        if (this.store.rules.isDirect) return 'unknown'
+        const hasRoom = (): boolean => this.#roomCheck(transaction)(true) === null
+        return begin(transaction, jobs[i]!, { worker, window, times, hasRoom, wasTakenIn })
+      },
       (i, begun) => (results[i] = begun),
     )
     await this.store.confirmed(since)
@@ -258,36 +247,34 @@ export class TrackedJobs {
     this.dispatcher.window.want(Math.min(wanted, byRate, byRunning), broker.clock.monotonic())
   }
 
+  /** The follow-ups in its result are those of the endings that name a record. */
   async end(endings: readonly Ending[]): Promise<Changed> {
     const { store } = this
-    const changed: Changed = {
-      results: Array(endings.length).fill(this.#tooLarge),
-      followUps: [],
-    }
+    const changed: Changed = { results: Array(endings.length).fill(null), followUps: [] }
     const followUpsOf: FollowUp[][] = []
     const since = store.schedule.held.end
-    const endEach = (indexes: readonly number[], endOf: (given: Ending['end']) => Ending['end']) =>
-      store.writeEach(
+    const endEach = async (indexes: readonly number[], endOf: (given: Ending['end']) => Ending['end']) => {
+      await store.writeEach(
         indexes,
         async (transaction, i) => {
-          const { hash, end: given, ...position } = endings[i]!
-          const status = await transaction.statusAt(store.table.get([hash[0]!, hash[1]!]))
-          const result = status
-            ? await end(transaction, status, { ...position, lock: given.lock ?? 0 }, endOf(given))
-            : refusal('UNKNOWN_JOB', '')
-          return { result, followUps: transaction.followUps.splice(0) }
+          const before = transaction.followUps.length
+          const result = await this.#endOne(transaction, endings[i]!, endOf(endings[i]!.end))
+          return { result, followUps: isDirect(endings[i]) ? [] : transaction.followUps.splice(before) }
         },
         (i, { result, followUps }) => {
           changed.results[i] = result
           followUpsOf[i] = followUps
         },
+        true,
       )
+      for (const i of indexes) changed.results[i] ??= tooLarge(store)
+    }
     await endEach([...endings.keys()], given => given)
     // An acknowledgement has no refusal. So the job fails here.
-    const tooLarge = [...endings.keys()].filter(
+    const unstored = [...endings.keys()].filter(
       i => changed.results[i]!.error?.code === 'MESSAGE_TOO_LARGE' && endings[i]!.end.result !== undefined,
     )
-    for (const i of tooLarge) {
+    for (const i of unstored) {
       const reason = unstoredResultReason(changed.results[i]!.error!.message)
       await endEach([i], ({ result: _, ...given }) => ({ ...given, outcome: 'failed', reason }))
     }
@@ -295,6 +282,20 @@ export class TrackedJobs {
     await this.#afterRequest()
     await store.confirmed(since)
     return changed
+  }
+
+  async #endOne(
+    transaction: Transaction,
+    { hash, renews, partition, offset }: Ending,
+    given: Ending['end'],
+  ): Promise<ChangeResult> {
+    const attempt = { partition, offset, lock: given.lock ?? 0 }
+    const reading = transaction.statusAt(this.store.table.get([hash[0]!, hash[1]!]))
+    const status = reading instanceof Promise ? await reading : reading
+    if (status !== undefined)
+      return renews ? renew(transaction, status, attempt) : end(transaction, status, attempt, given)
+    if (!renews && isDirect(attempt)) this.direct.endDropped(({ lock }) => lock === attempt.lock)
+    return refusal('UNKNOWN_JOB', '')
   }
 
   async read(body: ReadBody): Promise<ReadAnswer> {
@@ -345,7 +346,8 @@ export class TrackedJobs {
   async reschedule(id: string, dueAt: number, version: number): Promise<MoveResult> {
     const { store } = this
     let result: MoveResult = 'missing'
-    const moving = this.#serve(async transaction => {
+    const since = store.schedule.held.end
+    const moving = store.write(async transaction => {
       const status = await transaction.status(id)
       if (status !== undefined && isOfSenders(status))
         result = version >= 0 && store.rowOf('status', id)!.offset >= version ? 'changed' : 'moved'
@@ -354,10 +356,9 @@ export class TrackedJobs {
           type: 'move',
           dueAt: dueAtOf(transaction, { deliverAt: dueAt }),
         })
-      return { results: [], followUps: [] }
     })
     return unlessNotNow(
-      moving.then(() => result),
+      moving.then(() => store.confirmed(since)).then(() => result),
       'unknown',
     )
   }
@@ -368,6 +369,8 @@ export class TrackedJobs {
     const counts = await unlessNotNow(countsOf(this.store), undefined)
     const ofStatuses = await unlessNotNow(statusCountsOf(this.store), undefined)
     const limitedUntil = await unlessNotNow(fullUntil(this.store), null)
+    const direct = await unlessNotNow(this.direct.facts(), null)
+    if (direct === null) return undefined
     const nextDueAt = table.first('delayed')?.sortKey ?? null
     const droppedEarly = this.#recentlyEvicted
     const unsent = table.count('ready') + table.count('prioritized')
@@ -375,7 +378,8 @@ export class TrackedJobs {
     return (
       counts &&
       ofStatuses && {
-        ofStatuses,
+        ofStatuses: direct === undefined ? ofStatuses : { ...ofStatuses, direct: direct.counts },
+        direct,
         counts: { ...counts, unsent, nextDueAt, limitedUntil, ...(droppedEarly && { droppedEarly }) },
         lateMs,
         fault: this.dispatcher.fault,
@@ -421,17 +425,6 @@ export class TrackedJobs {
     return this.store.broker.clock.monotonic() - at < EVICTIONS_SHOWN_MS ? counts : undefined
   }
 
-  async #serve(work: (transaction: Transaction) => Promise<Changed>): Promise<Changed> {
-    const since = this.store.schedule.held.end
-    const changed = await this.store.write(transaction => {
-      this.#ofRequests.add(transaction)
-      return work(transaction)
-    })
-    await this.#afterRequest()
-    await this.store.confirmed(since)
-    return changed
-  }
-
   /** Jobs that a finished one has asked to go are gone in the same commit. */
   async #afterRequest(): Promise<void> {
     const trims = [...this.#trims.values()]
@@ -445,7 +438,7 @@ export class TrackedJobs {
     const { store } = this
     const { followUps, events, trims } = transaction
     for (const one of trims) this.#trims.set(`${one.list} ${one.count} ${one.ms}`, one)
-    const hasFollowUps = followUps.length > 0 && !this.#ofRequests.has(transaction)
+    const hasFollowUps = followUps.length > 0
     if (hasFollowUps || events.length > 0)
       store.schedule.held.whenCommitted(store.schedule.held.end, isCommitted =>
         // Not within the commit.
@@ -454,6 +447,7 @@ export class TrackedJobs {
           if (events.length > 0) this.#wakeReaders()
         }),
       )
+    this.direct.written(transaction)
     this.dispatcher.written(transaction)
     this.#upkeep.runWithin(needsSnapshot(store) ? 0 : UPKEEP_MS)
     this.#reconciling.runWithin(RECONCILE_MS.max)
@@ -479,7 +473,10 @@ export class TrackedJobs {
   async #reconcile(): Promise<number> {
     const { store, dispatcher } = this
     const inQueue =
-      store.table.count('waiting') + store.table.count('offered') + countOf(store.table, 'active')
+      store.table.count('waiting') +
+      store.table.count('offered') +
+      store.table.count('active') -
+      store.table.countMarked('active', MARKS.direct)
     if (!store.schedule.isOurs || inQueue === 0) return Number.POSITIVE_INFINITY
     const { ended, unknown } = await this.reconciler.check()
     dispatcher.window.stuck = unknown
@@ -488,14 +485,6 @@ export class TrackedJobs {
     if (ended + unknown > 0) void dispatcher.routine.run()
     this.#reconcileMs = ended > 0 ? RECONCILE_MS.min : Math.min(RECONCILE_MS.max, 2 * this.#reconcileMs)
     return this.#reconcileMs
-  }
-}
-
-function repeatOf({ request, ...changed }: StoredRequest, asked: number): Changed {
-  if (request === asked) return changed
-  return {
-    results: [refusal('INVALID_REQUEST', `the client has sent request ${request} since; this is ${asked}`)],
-    followUps: [],
   }
 }
 

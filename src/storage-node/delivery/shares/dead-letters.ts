@@ -24,6 +24,9 @@ const RETRY_MS = 250
 /** Appends a batch with `acks=all`. Resolves with why that is not known to be done; null: it is. */
 export type Produce = (topic: string, partition: number, batch: Buffer) => Promise<string | null>
 
+/** The headers of a dead letter, in their order. */
+export type Death = Readonly<Record<Exclude<keyof typeof LETTER_HEADERS, 'omitted'>, string | number>>
+
 export type DeadLettersParts = {
   readonly broker: Broker
   readonly produce: Produce
@@ -72,6 +75,24 @@ export class DeadLetters {
   }
 
   async #writeSome(share: SharePartitionLeader, name: string): Promise<string | null> {
+    const dead = [...share.partition.dead.values().take(LETTERS_AT_ONCE)].sort((a, b) => a - b)
+    let letters = new Map<number, KeyAndValue>()
+    const fault = await this.send(name, async bytesMax => {
+      if (!(await share.commit())) return 'the coordinator of the group does not answer'
+      letters = await lettersOf(share, dead, bytesMax)
+      return letters.size === 0 ? 'the records cannot be read now' : [...letters.values()]
+    })
+    if (fault !== null) return fault
+    for (const offset of letters.keys()) share.partition.archive(offset)
+    share.changed()
+    return null
+  }
+
+  /** Writes one batch of letters. Resolves with why that is not known to be done; null: it is. `make` may return such a reason too. */
+  async send(
+    name: string,
+    make: (bytesMax: number) => Promise<KeyAndValue[] | string>,
+  ): Promise<string | null> {
     const { clusterView, expiryClock } = this.#broker
     if (isLetterTopicDue(clusterView.image, name)) await this.#createTopic(name)
     const fault = letterTopicFault(clusterView.image, name)
@@ -81,18 +102,32 @@ export class DeadLetters {
       clusterView.image.configOf(topic, clusterView.brokerId),
       'max.message.bytes',
     )
-
-    const dead = [...share.partition.dead.values().take(LETTERS_AT_ONCE)].sort((a, b) => a - b)
-    if (!(await share.commit())) return 'the coordinator of the group does not answer'
-    const letters = await lettersOf(share, dead, bytesMax - BATCH_HEADER_BYTES)
-    if (letters.size === 0) return 'the records cannot be read now'
-
-    const batch = batchWith([...letters.values()], { timestamp: Math.floor(expiryClock.epoch()) })
+    const letters = await make(bytesMax - BATCH_HEADER_BYTES)
+    if (typeof letters === 'string') return letters
+    const batch = batchWith(letters, { timestamp: Math.floor(expiryClock.epoch()) })
     const refusal = await this.#produce(name, this.#turn++ % topic.rows.length, batch)
-    if (refusal !== null) return `${name} does not take them: ${refusal}`
-    for (const offset of letters.keys()) share.partition.archive(offset)
-    share.changed()
-    return null
+    return refusal === null ? null : `${name} does not take them: ${refusal}`
+  }
+}
+
+/** Gathers the letters of one batch. */
+export class LetterBatch<Key> {
+  readonly letters = new Map<Key, KeyAndValue>()
+  readonly #bytesMax: number
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  /** Returns false if the batch is full. `record`: a text says why there is none; undefined: the group copies none. */
+  add(key: Key, death: Death, record: KeyAndValue | string | undefined): boolean {
+    const own = Object.entries(death).map(([name, value]) => header(name as keyof Death, value))
+    const letter = letterOf(own, record, this.#bytesMax - RECORD_OVERHEAD)
+    this.#bytes += contentBytes(letter) + RECORD_OVERHEAD
+    if (this.letters.size > 0 && this.#bytes > Math.min(this.#bytesMax, BATCH_BYTES)) return false
+    this.letters.set(key, letter)
+    return true
   }
 }
 
@@ -102,43 +137,35 @@ async function lettersOf(
   offsets: readonly number[],
   bytesMax: number,
 ): Promise<Map<number, KeyAndValue>> {
-  const letters = new Map<number, KeyAndValue>()
-  let bytes = 0
+  const batch = new LetterBatch<number>(bytesMax)
   for (const offset of offsets) {
     const record = share.partition.rules.copiesRecords ? await recordOf(share, offset) : undefined
     if (record === null || !share.partition.dead.has(offset)) continue
-    const letter = letterOf(headersOf(share, offset), record, bytesMax - RECORD_OVERHEAD)
-    bytes += contentBytes(letter) + RECORD_OVERHEAD
-    if (letters.size > 0 && bytes > Math.min(bytesMax, BATCH_BYTES)) break
-    letters.set(offset, letter)
+    if (!batch.add(offset, deathOf(share, offset), record)) break
   }
-  return letters
+  return batch.letters
 }
 
 function header(name: keyof typeof LETTER_HEADERS, value: string | number): Header {
   return { name: LETTER_HEADERS[name], value: Buffer.from(`${value}`) }
 }
 
-function headersOf(
-  { key, log, partition: { state }, topicName }: SharePartitionLeader,
-  offset: number,
-): Header[] {
+function deathOf({ key, log, partition: { state }, topicName }: SharePartitionLeader, offset: number): Death {
   const job = state.jobs.get(offset)
   assert(job?.state === 'dead', 'only a dead job gets a dead letter')
-  return [
-    header('topic', topicName),
-    header('partition', key.partition),
-    header('offset', offset),
-    header('group', key.group),
-    header('deliveryCount', job.deliveryCount),
-    header('message', failureText(job)),
-    header('topicId', key.topicId),
-    header('leaderEpoch', log.epochAt(offset) ?? -1),
-    header('death', `${key.partition}-${offset}-${job.lock}-${job.diedAt}`),
-  ]
+  return {
+    topic: topicName,
+    partition: key.partition,
+    offset,
+    group: key.group,
+    deliveryCount: job.deliveryCount,
+    message: failureText(job),
+    topicId: key.topicId,
+    leaderEpoch: log.epochAt(offset) ?? -1,
+    death: `${key.partition}-${offset}-${job.lock}-${job.diedAt}`,
+  }
 }
 
-/** `record`: a text says why there is none; undefined: the group copies none. */
 function letterOf(own: Header[], record: KeyAndValue | string | undefined, bytesMax: number): KeyAndValue {
   const bare = (why: string): KeyAndValue => ({
     key: null,

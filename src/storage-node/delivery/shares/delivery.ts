@@ -52,7 +52,7 @@ export class Delivery {
   readonly #times: TimesByQueue
   readonly #writer: StateWriter
   readonly #cache: BatchCache
-  readonly #letters: DeadLetters
+  readonly letters: DeadLetters
   #stopWatching: (() => void) | null = null
   #isStopped = false
 
@@ -63,7 +63,7 @@ export class Delivery {
     this.#times = parts.times
     this.#writer = new StateWriter(broker, parts.shareStore)
     this.#cache = new BatchCache(broker.clock, parts.budgets.jobBatchBytes)
-    this.#letters = new DeadLetters(parts)
+    this.letters = new DeadLetters(parts)
 
     broker.peers.serve(messages.remindOfShares, async ({ partitions }) => {
       await Promise.all(partitions.map(key => this.#remind(key)))
@@ -168,7 +168,7 @@ export class Delivery {
         counters,
         times: this.#times.of(key.group),
         memory: this.memory,
-        hasDead: one => void this.#letters.write(one),
+        hasDead: one => void this.letters.write(one),
         ended: () => {
           this.#shares.delete(nameOf(key))
           this.#last = undefined

@@ -20,7 +20,6 @@ import { NotNow } from '../schedule/not-now.ts'
 import { runIdOf } from '../schedule/run-id.ts'
 import { verdictOnId } from '../schedule/unique-rules.ts'
 import { end } from './end-attempt.ts'
-import { jobBytesMaxOf } from './job-size.ts'
 import { note, publish, removeNotes } from './notes.ts'
 import { isOwnHeader } from './own-headers.ts'
 import { plainVerdictOf } from './plain-ids.ts'
@@ -32,6 +31,8 @@ import {
   dueAtOf,
   fieldsFault,
   isRefusal,
+  keepForLetter,
+  keyHashOf,
   leaveLetter,
   logLineKey,
   type RoomCheck,
@@ -57,6 +58,8 @@ export async function apply(
   noRoom: RoomCheck,
 ): Promise<ChangeResult> {
   if (change.add) return add(transaction, change.add, noRoom)
+  // Jobs are locked at the end of the transaction.
+  if (change.take) return {}
   if (change.moveAll)
     return forOldest(
       transaction,
@@ -114,7 +117,7 @@ function timeFault(
 }
 
 function sizeFault({ store }: Transaction, data: KeyAndValue): ChangeResult | null {
-  const bytesMax = jobBytesMaxOf(store.broker.clusterView, store.queue)
+  const bytesMax = store.jobBytesMax
   const bytes = contentBytes(data) + 2 * data.key!.length
   return bytes <= bytesMax
     ? null
@@ -174,6 +177,7 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     {
       id,
       name,
+      keyHash: keyHashOf(job.key),
       list: 'ready',
       turn: 0,
       priority,
@@ -204,6 +208,7 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
   const refused = sizeFault(transaction, data) ?? noRoom(true)
   if (refused !== null) return refused
 
+  if (known?.isLetterDue) await keepForLetter(transaction, known)
   if (known !== undefined) await carryOut(transaction, known, SILENT_REMOVAL)
   if (reserves !== undefined) transaction.takeId({ id, isUnique })
   if (reserves === 'no') await freeId(transaction, id)

@@ -1,6 +1,8 @@
 // A record in the queue may have no status for two reasons. Its job was removed, or this schedule is a copy or was restored, and
 // has never had it. In the first case the record must not run, and in the second it must. So a run names its leader's era.
 
+import type { DirectState } from '../../queues/tracked/direct-limits.ts'
+
 const ERAS_KEPT = 8
 
 /** The jobs that had finished by `at` are kept as a worker has asked then, also beyond the history of their queue. */
@@ -17,6 +19,8 @@ export type Counters = {
   readonly failed: number
   /** The last leaders that have written, the oldest first, each with its first turn. */
   readonly eras: readonly (readonly [name: string, firstTurn: number])[]
+  /** Left out: its queue has never been direct. */
+  readonly direct?: DirectState | undefined
   readonly kept?: { readonly completed?: KeptByWorker; readonly failed?: KeptByWorker } | undefined
 }
 

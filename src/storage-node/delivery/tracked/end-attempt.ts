@@ -1,11 +1,10 @@
 import { resultFault } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import type { AttemptName } from '../../queues/tracked/attempt.ts'
+import { type AttemptName, isAttempt, isDirect } from '../../queues/tracked/attempt.ts'
 import { followUpOf } from '../../queues/tracked/attempt-steps.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { endRule, listsOf, stateOf } from '../../queues/tracked/status.ts'
 import type { StatusTable } from '../../queues/tracked/status-table.ts'
-import { resultBytesMaxOf } from './job-size.ts'
 import { leaveWindow } from './rate-window.ts'
 import { carryOut, isRefusal, refusal, withFields, wrongState } from './steps.ts'
 import type { Transaction } from './transaction.ts'
@@ -21,15 +20,16 @@ export async function end(
 ): Promise<ChangeResult> {
   const { id } = before
   const rule = endRule(before, name)
-  if (rule === 'lockLost') return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
+  // Its leader gives a direct lock back when its worker leaves. A later word of that worker is no repeat.
+  const wasGivenBack = rule === 'repeat' && isDirect(before.ended) && before.ended!.type === 'giveBack'
+  if (rule === 'lockLost' || (wasGivenBack && given.outcome !== 'postponed'))
+    return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
   if (rule === 'repeat') {
-    transaction.followUps.push(followUpOf(before))
+    if (!isDirect(before.ended)) transaction.followUps.push(followUpOf(before))
     return { id, state: stateOf(before), at: before.ended!.at }
   }
   const { store } = transaction
-  const fault =
-    given.result &&
-    resultFault(store.queue, given.result, resultBytesMaxOf(store.broker.clusterView, store.queue))
+  const fault = given.result && resultFault(store.queue, given.result, store.resultBytesMax)
   if (fault) return refusal('MESSAGE_TOO_LARGE', fault)
   const fielded = withFields(before, given.fields)
   if (isRefusal(fielded)) return fielded
@@ -45,4 +45,12 @@ function isMoreUrgentWaiting(table: StatusTable, { priority }: Status): boolean 
   if (priority === 0) return false
   const lists = [...listsOf('waiting'), ...listsOf('prioritized')]
   return lists.some(list => (table.first(list)?.sortKey ?? priority) < priority)
+}
+
+/** Lets a direct lock begin again. */
+export function renew(transaction: Transaction, status: Status, name: AttemptName): ChangeResult {
+  if (status.list !== 'active' || !isAttempt(name, status.claim))
+    return wrongState(status, 'LOCK_LOST', 'and this attempt counts no more')
+  transaction.put({ ...status, claim: { ...status.claim, until: transaction.now + status.claim.ms! } })
+  return { id: status.id }
 }

@@ -3,10 +3,11 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ShownRecord, StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
-import type { JobList, Status } from '../../queues/tracked/status.ts'
+import { isJobList, type JobList, type Status } from '../../queues/tracked/status.ts'
 import type { Place, Row, StatusTable } from '../../queues/tracked/status-table.ts'
 import { shownRecord } from '../shares/shown-record.ts'
 import type { Store } from './store.ts'
+import { isLetterDue } from './upkeep.ts'
 import { viewWithResult } from './views.ts'
 
 // The tracked jobs that only their statuses know of, by the phases in which users see them.
@@ -22,6 +23,7 @@ const LISTS_OF = {
   scheduled: ['scheduled'],
   retrying: ['retrying'],
   available: ['ready', 'prioritized'],
+  running: ['active'],
   completed: ['completed'],
   dead: ['failed'],
 } as const
@@ -34,7 +36,9 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
   const counts = {
     retrying: table.count('retrying'),
     dead:
-      rules.letterTopic === null ? table.count('failed') : table.countMarked('failed', MARKS.noDeadLetter),
+      rules.letterTopic === null
+        ? table.count('failed') - table.countMarked('failed', MARKS.letterDue)
+        : table.countMarked('failed', MARKS.noDeadLetter),
     nextRuns: {
       scheduled: nextRuns('delayed') - retryingNextRuns,
       retrying: retryingNextRuns,
@@ -68,19 +72,19 @@ export async function listStatuses(store: Store, { which, valueBytes }: Asked): 
     listed.expiredLetters = countExpiredLetters(store.table, which.lettersSince)
   let bytes = 0
   let rows = 0
-  for (const { row, cursor } of 'ids' in which ? rowsWith(store, which.ids) : rowsIn(store, which)) {
+  for (const { row, cursor } of 'phase' in which ? rowsIn(store, which) : rowsWith(store, which)) {
     const status = await store.statusAt(row && store.table.get(row.id))
-    if (status !== undefined && ('ids' in which || status.list === row!.list)) {
+    if (status !== undefined && (!('phase' in which) || status.list === row!.list)) {
       const job = {
         status: await viewWithResult(store, status),
         record: await recordOf(store, status, valueBytes),
         cursor,
       }
-      listed.jobs.push(job)
+      listed.jobs.push(status.isLetterDue ? { ...job, isDying: true } : job)
       bytes += JSON.stringify(job).length
     }
     if (
-      listed.jobs.length === ('ids' in which ? -1 : which.limit) ||
+      listed.jobs.length === ('phase' in which ? which.limit : -1) ||
       bytes >= LISTED_BYTES ||
       ++rows === ROWS_MAX
     )
@@ -103,24 +107,34 @@ function countExpiredLetters(table: StatusTable, lettersSince: number): number {
 type Candidate = { readonly row: Row | undefined; readonly cursor: string }
 
 /** A cursor is the number of ids that were looked at. */
-function* rowsWith(store: Store, ids: readonly string[]): Generator<Candidate> {
-  for (const [i, id] of ids.entries()) yield { row: store.rowOf('status', id), cursor: `${i + 1}` }
+function* rowsWith(store: Store, which: Exclude<Asked['which'], { phase: unknown }>): Generator<Candidate> {
+  if ('ids' in which)
+    for (const [i, id] of which.ids.entries()) yield { row: store.rowOf('status', id), cursor: `${i + 1}` }
+  else {
+    const row = store.table.withHighHalf(which.directOffset)
+    yield { row: row && isJobList(row.list) ? row : undefined, cursor: '1' }
+  }
 }
 
 /** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
 function* rowsIn(
   store: Store,
-  { phase, after, limit, lettersSince }: Exclude<Asked['which'], { ids: unknown }>,
+  { phase, after, limit, lettersSince }: Extract<Asked['which'], { phase: unknown }>,
 ): Generator<Candidate> {
   const [first = 0, sortKey, turn] = after?.split(' ').map(Number) ?? []
   const isReversed = phase === 'completed' || phase === 'dead'
   // The dead-letter queue lists the others.
   const marks = phase === 'dead' && store.rules.letterTopic !== null ? MARKS.noDeadLetter : 0
-  const hasOnlyLetters = marks > 0 && store.table.countMarked('failed', marks) === 0
+  const hasOnlyLetters =
+    marks > 0 &&
+    store.table.countMarked('failed', marks) + store.table.countMarked('failed', MARKS.letterDue) === 0
   if (hasOnlyLetters && lettersSince === undefined) return
   const start = hasOnlyLetters ? { sortKey: lettersSince! - 1, turn: Number.MAX_SAFE_INTEGER } : null
   const isListed = (row: Row): boolean =>
-    (marksIn(row.turn) & marks) === marks || row.sortKey <= (lettersSince ?? 0) - 1
+    // The topic lists the other running jobs.
+    phase === 'running'
+      ? (marksIn(row.turn) & MARKS.direct) > 0
+      : (marksIn(row.turn) & marks) === marks || isLetterDue(row) || row.sortKey <= (lettersSince ?? 0) - 1
   for (const [i, list] of LISTS_OF[phase].entries()) {
     let place: Place | null = i === first && turn !== undefined ? { sortKey: sortKey!, turn } : start
     for (let hasMore = i >= first; hasMore; ) {

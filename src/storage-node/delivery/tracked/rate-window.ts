@@ -6,6 +6,10 @@ import type { StoredNote, Transaction } from './transaction.ts'
 /** `heldMs`: the job must not begin for so long, since its window is full. `windowEnd`: of the window that has counted it. */
 export type Entry = { readonly heldMs?: number; readonly windowEnd?: number }
 
+export function hasWindow(store: Store, given: RateWindow): boolean {
+  return given.max !== undefined || store.rowOf('note', WINDOW_NOTES.rule) !== undefined
+}
+
 /** Counts a job that begins. */
 export async function enterWindow(transaction: Transaction, given: RateWindow): Promise<Entry> {
   const { now, store } = transaction

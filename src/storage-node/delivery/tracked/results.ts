@@ -27,7 +27,7 @@ export function withResultApart(transaction: Transaction, step: Step): Stored {
   const resultAt = transaction.add(
     isKept
       ? { key: keyOf('result', status.id), value: Buffer.from(status.result!) }
-      : rowRecord(keyOf('eventResult', status.turn), status.result!, {
+      : rowRecord('eventResult', status.turn, status.result!, {
           list: 'notes',
           sortKey: transaction.now + EVENTS_MS,
           turn: 0,

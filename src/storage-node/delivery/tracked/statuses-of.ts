@@ -1,6 +1,7 @@
 import { JOBS_ARE_TRACKED, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 
@@ -18,4 +19,9 @@ export function areStatusesCopied(image: Image, queue: string): boolean {
 function scheduleOf(image: Image, queue: string): Topic | null {
   const schedule = supports(image.cluster, JOBS_ARE_TRACKED) ? image.topic(scheduleNameOf(queue)) : undefined
   return schedule !== undefined && scheduleTargetOf(schedule) === queue ? schedule : null
+}
+
+/** Returns the schedule of a direct queue. Null: it is none, or its schedule cannot serve. */
+export function directScheduleOf(image: Image, queue: string): Topic | null {
+  return shareRulesOf(image.cluster, queue).isDirect ? statusesOf(image, queue) : null
 }

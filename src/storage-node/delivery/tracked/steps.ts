@@ -4,16 +4,19 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { deduplicationIdIn, successorNoteName } from '../../../shared/protocol/rest/bullmq-deduplication.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
+import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { isDirect } from '../../queues/tracked/attempt.ts'
 import { advance, type Command } from '../../queues/tracked/life.ts'
 import { hasDeadLetter } from '../../queues/tracked/row-marks.ts'
-import { isFinished, type Status, stateOf } from '../../queues/tracked/status.ts'
+import { type Finished, idBeside, isFinished, type Status, stateOf } from '../../queues/tracked/status.ts'
 import type { Step } from '../../queues/tracked/step.ts'
+import { idHash } from '../schedule/id-hash.ts'
 import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
 import { reserve } from './reservations.ts'
 import { dropResult, withResultApart } from './results.ts'
-import type { Transaction } from './transaction.ts'
+import type { DirectEnd, Transaction } from './transaction.ts'
 
 /** Returns why nothing more can be stored now; null: it can. `isNew`: it would take another row. */
 export type RoomCheck = (isNew: boolean) => ChangeResult | null
@@ -62,6 +65,7 @@ export async function carryOut(transaction: Transaction, before: Status, command
   for (const event of events) transaction.emit(event)
   tellQueue(transaction, step)
   if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
+  if (command.type !== 'lock' && isDirect(before.claim)) noteDirectEnd(transaction, before, command, status)
 
   if (!step.isKept) await forget(transaction, status)
   else if (isFinished(status)) {
@@ -76,6 +80,48 @@ export async function carryOut(transaction: Transaction, before: Status, command
   } else if (status.run === before.run) transaction.put(status)
   else transaction.put(reserve(transaction, status))
   return status
+}
+
+/** A late worker may end an attempt whose lock has expired. */
+function noteDirectEnd(transaction: Transaction, before: Status, command: Command, after: Status): void {
+  const hasDied = after.list === 'failed' && before.list !== 'failed'
+  const outcome = directOutcomeOf(before, command, after)
+  if (outcome === null) return
+  transaction.directEnds.push({ outcome, hasDied, before })
+  if (outcome === 'postponed' || outcome === 'dropped') return
+  const { allowedAtUs, heldUntil, finished, failed } = transaction.direct
+  const isSuccess = outcome === 'accepted'
+  transaction.direct = {
+    allowedAtUs,
+    heldUntil,
+    finished: finished + Number(isSuccess),
+    failed: failed + Number(!isSuccess),
+  }
+}
+
+function directOutcomeOf(before: Status, command: Command, after: Status): DirectEnd['outcome'] | null {
+  if (command.type === 'expire') return 'expired'
+  if (command.type === 'remove') return before.list === 'active' ? 'dropped' : null
+  if (command.type !== 'end') return null
+  if (after.list === 'completed') return 'accepted'
+  return command.outcome === 'failed'
+    ? 'rejected'
+    : after.failures === before.failures
+      ? 'postponed'
+      : 'released'
+}
+
+/** Keeps a failed job under another id until its dead letter is written, since a new job takes its own. */
+export async function keepForLetter(transaction: Transaction, status: Finished): Promise<void> {
+  const data = await transaction.record(status.dataAt)
+  if (data === null) return
+  const id = idBeside(status.id, status.position!)
+  const dataAt = transaction.add({ key: keyOf('data', id), value: data.value, headers: data.headers ?? [] })
+  transaction.put({ ...status, id, formerId: status.id, dataAt, log: undefined })
+}
+
+export function keyHashOf(key: Content | undefined): number | undefined {
+  return key == null ? undefined : idHash(bytesOf(key)!)[0] || 1
 }
 
 export function tellQueue(transaction: Transaction, { followUps, withdrawnRun }: Step): void {

@@ -1,55 +1,117 @@
-import { BoundedMap } from '../../../shared/base/bounded-map.ts'
-import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { after, type Soon } from '../../../shared/base/soon.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
+import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import type { Row, StatusTable } from '../../queues/tracked/status-table.ts'
-import { idHash } from '../schedule/id-hash.ts'
 import { NotNow } from '../schedule/not-now.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
-import { type Kind, keyOf } from '../schedule/tracked-keys.ts'
+import { hashOf, type Kind } from '../schedule/tracked-keys.ts'
 import { type Counters, countersOfNewLeader } from './counters.ts'
+import { jobBytesMaxOf, resultBytesMaxOf } from './job-size.ts'
+import { isStillLeader } from './leadership.ts'
+import type { RecentRecords } from './recent-records.ts'
 import { Transaction } from './transaction.ts'
 
-/** A job is changed several times within moments. Larger statuses are read again. */
-const CACHED = { statuses: 1_024, lengthMax: 2_048 }
+/** Returned by work that has changed nothing, and needs a transaction of its own. */
+export const ALONE = Symbol('alone')
+
+export type StoreParts = {
+  readonly broker: Broker
+  readonly recent: RecentRecords
+  /** The last step of each transaction. */
+  readonly beforeAppend: (transaction: Transaction) => Soon<void>
+  readonly written: (transaction: Transaction) => void
+}
+
+type Work = {
+  readonly run: (transaction: Transaction) => Soon<unknown>
+  readonly resolve: (result: never) => void
+  readonly reject: (error: unknown) => void
+  joins: boolean
+  result: unknown
+}
+
+/** What holds until the metadata changes. */
+type Facts = {
+  readonly image: Image
+  readonly version: number
+  readonly queue: string
+  readonly target: Topic | undefined
+  readonly rules: ShareRules
+  readonly batchBytesMax: number
+  readonly jobBytesMax: number
+  readonly resultBytesMax: number | undefined
+}
 
 /** Reads and writes the records of a schedule's tracked jobs. One transaction runs at a time, and none waits for a commit. */
 export class Store {
   readonly broker: Broker
   readonly schedule: ScheduleLeader
-  readonly #turns = new Semaphore(1)
-  /** By their offsets. */
-  readonly #cached = new BoundedMap<number, Status>(CACHED.statuses)
-  readonly #written: (transaction: Transaction) => void
+  readonly #parts: StoreParts
+  readonly #owner: number
+  readonly #waiting: Work[] = []
+  #isWriting = false
+  #known: Facts | null = null
   #counters: Counters | null = null
   /** The proof that the reads of this moment share. */
   #proof: Promise<boolean> | null = null
 
-  constructor(broker: Broker, schedule: ScheduleLeader, written: (transaction: Transaction) => void) {
-    this.broker = broker
+  constructor(schedule: ScheduleLeader, parts: StoreParts) {
+    this.broker = parts.broker
     this.schedule = schedule
-    this.#written = written
+    this.#parts = parts
+    this.#owner = parts.recent.newOwner()
   }
 
   get table(): StatusTable {
     return this.schedule.tracked.table
   }
 
+  get #facts(): Facts {
+    const { clusterView } = this.broker
+    const { image } = clusterView
+    if (this.#known?.image === image && this.#known.version === image.version) return this.#known
+    const { targetName: queue, batchBytesMax } = this.schedule
+    this.#known = {
+      image,
+      version: image.version,
+      queue,
+      target: image.topic(queue),
+      rules: shareRulesOf(image.cluster, queue),
+      batchBytesMax,
+      jobBytesMax: jobBytesMaxOf(clusterView, queue),
+      resultBytesMax: resultBytesMaxOf(clusterView, queue),
+    }
+    return this.#known
+  }
+
   /** Statuses belong to the queue that has the name of the schedule's target. */
   get queue(): string {
-    return this.schedule.targetName
+    return this.#facts.queue
   }
 
   get target(): Topic | undefined {
-    return this.broker.clusterView.image.topic(this.queue)
+    return this.#facts.target
   }
 
   get rules(): ShareRules {
-    return shareRulesOf(this.broker.clusterView.image.cluster, this.queue)
+    return this.#facts.rules
+  }
+
+  get batchBytesMax(): number {
+    return this.#facts.batchBytesMax
+  }
+
+  get jobBytesMax(): number {
+    return this.#facts.jobBytesMax
+  }
+
+  /** Undefined: below level 20. */
+  get resultBytesMax(): number | undefined {
+    return this.#facts.resultBytesMax
   }
 
   /** A full disk does not count here: jobs must finish, and be removed, to free it. */
@@ -58,7 +120,7 @@ export class Store {
   }
 
   rowOf(kind: Kind, name?: string | number): Row | undefined {
-    return this.table.get(idHash(keyOf(kind, name)))
+    return this.table.get(hashOf(kind, name))
   }
 
   /** Null: it was deleted. */
@@ -84,11 +146,20 @@ export class Store {
   }
 
   statusAt(row: Row | undefined): Soon<Status | undefined> {
-    return row && (this.#cached.get(row.offset) ?? this.valueAt<Status>(row))
+    return (
+      row &&
+      ((this.#parts.recent.get(this.#owner, row.offset) as Status | undefined) ?? this.valueAt<Status>(row))
+    )
   }
 
-  remember(offset: number, status: Status, length: number): void {
-    if (length <= CACHED.lengthMax) this.#cached.set(offset, status)
+  /** Null: it was deleted. */
+  dataAt(offset: number): Soon<KeyAndValue | null> {
+    const known = offset < this.schedule.held.start ? undefined : this.#parts.recent.get(this.#owner, offset)
+    return (known as KeyAndValue | undefined) ?? this.recordAt(offset)
+  }
+
+  remember(offset: number, value: Status | KeyAndValue, length: number): void {
+    this.#parts.recent.set(this.#owner, offset, value, length)
   }
 
   async counters(): Promise<Counters> {
@@ -101,19 +172,57 @@ export class Store {
     return this.#counters
   }
 
-  /** Runs `work`, and appends what it has changed as one batch. Nobody may hear of it before {@link confirmed}. */
-  write<T>(work: (transaction: Transaction) => Promise<T>): Promise<T> {
-    return this.#turns.run(async () => {
-      if (!this.isCommitting) throw new NotNow()
-      this.schedule.followStart()
-      const transaction = new Transaction(this, this.#counters ?? (await this.counters()))
-      const result = await work(transaction)
-      if (transaction.isEmpty) return result
-      if (!transaction.append()) throw new NotNow()
-      this.#counters = transaction.counters
-      this.#written(transaction)
-      return result
+  /**
+   * Runs `work`, and appends what it has changed as one batch. Nobody may hear of it before {@link confirmed}. `joins`: it reads no
+   * list of the table, so it may share the transaction of the work before it.
+   */
+  write<T>(run: (transaction: Transaction) => Soon<T | typeof ALONE>, joins = false): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ run, joins, resolve, reject, result: undefined })
+      if (!this.#isWriting) void this.#writeAll()
     })
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#isWriting = true
+    // The calls that one read of a socket has brought are all there by then.
+    await undefined
+    while (this.#waiting.length > 0) {
+      const works = [this.#waiting.shift()!]
+      try {
+        await this.#writeTogether(works)
+        for (const { resolve, result } of works) resolve(result as never)
+      } catch (error) {
+        for (const { reject } of works) reject(error)
+      }
+    }
+    this.#isWriting = false
+  }
+
+  /** Adds the works that join to the first one. */
+  async #writeTogether(works: Work[]): Promise<void> {
+    if (!this.isCommitting) throw new NotNow()
+    this.schedule.followStart()
+    const transaction = new Transaction(this, this.#counters ?? (await this.counters()))
+    let isStored = false
+    try {
+      for (const work of works) {
+        const running = work.run(transaction)
+        work.result = running instanceof Promise ? await running : running
+        if (work.result === ALONE) this.#waiting.unshift(Object.assign(works.pop()!, { joins: false }))
+        else if (this.#waiting[0]?.joins && !transaction.isHalfFull) works.push(this.#waiting.shift()!)
+      }
+      const last = this.#parts.beforeAppend(transaction)
+      if (last instanceof Promise) await last
+      const { isEmpty } = transaction
+      isStored = isEmpty || transaction.append()
+      if (!isStored) throw new NotNow()
+      if (isEmpty) return
+      this.#counters = transaction.counters
+      this.#parts.written(transaction)
+    } finally {
+      for (const tell of transaction.onEnd) tell(isStored)
+    }
   }
 
   /** Does something for each item, in as many transactions as that takes. `done` is left out for one that does not fit into any. */
@@ -121,19 +230,20 @@ export class Store {
     items: readonly Item[],
     work: (transaction: Transaction, item: Item) => Soon<Result>,
     done?: (item: Item, result: Result) => unknown,
+    joins = false,
   ): Promise<void> {
-    for (let next = 0; next < items.length; )
+    for (let next = 0, mayJoin = joins; next < items.length; mayJoin = false)
       await this.write(async transaction => {
         do {
           const item = items[next]!
           let result!: Result
-          const fits = await transaction.ifItFits(() =>
+          const fitting = transaction.ifItFits(() =>
             after(work(transaction, item), value => (result = value)),
           )
-          if (fits) done?.(item, result)
+          if (fitting instanceof Promise ? await fitting : fitting) done?.(item, result)
           else if (!transaction.isEmpty) return
         } while (++next < items.length)
-      })
+      }, mayJoin)
   }
 
   /**
@@ -146,10 +256,15 @@ export class Store {
       this.#proof ??= new Promise(resolve =>
         this.broker.clock.afterPending(() => {
           this.#proof = null
-          resolve(this.isCommitting && schedule.appendProof() && schedule.committed())
+          resolve(this.isCommitting && this.#prove())
         }),
       )
     const isCommitted = await (schedule.held.end === since ? this.#proof : schedule.committed())
     if (!isCommitted || !schedule.isOurs) throw new NotNow()
+  }
+
+  async #prove(): Promise<boolean> {
+    const { schedule } = this
+    return ((await isStillLeader(this.broker, schedule)) || schedule.appendProof()) && schedule.committed()
   }
 }

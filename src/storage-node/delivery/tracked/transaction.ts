@@ -4,12 +4,13 @@ import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/r
 import type { FollowUp, LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { type DirectState, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
 import { markedTurnOf } from '../../queues/tracked/row-marks.ts'
 import { type JobList, type Keep, type Status, sortKeyOf } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
-import { keyOf, type Placing, rowRecord, tombstone } from '../schedule/tracked-keys.ts'
+import { type Kind, type Placing, rowRecord, rowTombstone } from '../schedule/tracked-keys.ts'
 import { type Counters, runOf } from './counters.ts'
 import { type MarkerVerdicts, NO_VERDICTS, type TakenId, tombstonesFor } from './plain-ids.ts'
 import type { Store } from './store.ts'
@@ -36,6 +37,13 @@ export type StoredNote = {
 }
 export type Trim = Keep & { readonly list: 'completed' | 'failed' }
 
+/** `dropped`: the job was removed, and its worker may still run it. */
+export type DirectEnd = {
+  readonly outcome: 'accepted' | 'released' | 'rejected' | 'expired' | 'postponed' | 'dropped'
+  readonly hasDied: boolean
+  readonly before: Status
+}
+
 /** `base`: the offset of the batch. */
 type NewRecord = KeyAndValue | ((base: number) => KeyAndValue)
 
@@ -57,6 +65,14 @@ export class Transaction {
   /** How many runs have begun, and which finished jobs are to go now. */
   begins = 0
   readonly trims: Trim[] = []
+  /** The direct locks that have ended, with how that was. */
+  readonly directEnds: DirectEnd[] = []
+  /** How many rows it has been allowed to add. */
+  newRows = 0
+  /** The clients whose requests it has. */
+  readonly clients: string[] = []
+  /** Called when it is appended, or has failed. */
+  readonly onEnd: ((isStored: boolean) => void)[] = []
   readonly events: NewEvent[] = []
   /** What was found out about the markers of plain jobs before it began. */
   markerVerdicts: MarkerVerdicts = NO_VERDICTS
@@ -69,13 +85,12 @@ export class Transaction {
   #latest = new Map<string, Status | null>()
   #bytes = BATCH_HEADER_BYTES + RESERVED_BYTES
   readonly #bytesMax: number
-  #rules: Moment['rules'] | undefined
 
   constructor(store: Store, counters: Counters) {
     this.store = store
     this.now = store.schedule.now
     this.counters = this.#before = counters
-    this.#bytesMax = store.schedule.batchBytesMax
+    this.#bytesMax = store.batchBytesMax
   }
 
   get isEmpty(): boolean {
@@ -88,6 +103,11 @@ export class Transaction {
   /** True: work on many jobs should stop here, and leave the rest to the next transaction. */
   get isHalfFull(): boolean {
     return this.#bytes > Math.min(BYTES_USUAL, this.#bytesMax) / 2
+  }
+
+  /** True: the largest status may not fit any more. */
+  get isNearlyFull(): boolean {
+    return !this.isEmpty && this.#bytes > 0.75 * Math.min(BYTES_USUAL, this.#bytesMax)
   }
 
   /** Counts bytes that will be stored at the end. */
@@ -107,6 +127,7 @@ export class Transaction {
       this.leftLetters,
       this.withdrawn,
       this.trims,
+      this.directEnds,
     ]
     const lengths = lists.map(list => list.length)
     const { counters, begins, isEmpty } = this
@@ -122,21 +143,34 @@ export class Transaction {
     })
   }
 
-  count(name: Exclude<keyof Counters, 'eras' | 'kept'>): number {
-    this.counters = { ...this.counters, [name]: this.counters[name] + 1 }
-    return this.counters[name]
+  count(name: 'lastTurn' | 'lastId' | 'lastEvents' | 'completed' | 'failed'): number {
+    // It runs several times for each job, and a spread would take far longer.
+    const { lastTurn, lastId, lastEvents, completed, failed, eras, direct, kept } = this.counters
+    const counters = { lastTurn, lastId, lastEvents, completed, failed, eras, direct, kept }
+    this.counters = counters
+    return ++counters[name]
+  }
+
+  get direct(): DirectState {
+    return this.counters.direct ?? NO_DIRECT_STATE
+  }
+
+  set direct(direct: DirectState) {
+    if (direct !== this.counters.direct) this.counters = { ...this.counters, direct }
   }
 
   /** Returns the moment of one step, which uses up a sequence number. */
   nextMoment(): Moment {
-    const { lastTurn, lastId, lastEvents, completed, failed, eras, kept } = this.counters
-    const sequence = lastTurn + 1
-    this.counters = { lastTurn: sequence, lastId, lastEvents, completed, failed, eras, kept }
-    this.#rules ??= this.store.rules
-    return { now: this.now, sequence, run: runOf(this.counters, sequence), rules: this.#rules }
+    const sequence = this.count('lastTurn')
+    return { now: this.now, sequence, run: runOf(this.counters, sequence), rules: this.store.rules }
   }
 
   // Statuses.
+
+  /** Those that it has changed. Null: it is removed. */
+  get latest(): ReadonlyMap<string, Status | null> {
+    return this.#latest
+  }
 
   status(id: string): Soon<Status | undefined> {
     const own = this.#latest.get(id)
@@ -180,11 +214,11 @@ export class Transaction {
 
   /** Reads the data of a job, which this transaction may have written. */
   record(offset: number): Soon<KeyAndValue | null> {
-    return offset < 0 ? (this.#records[-offset - 1] as KeyAndValue) : this.store.recordAt(offset)
+    return offset < 0 ? (this.#records[-offset - 1] as KeyAndValue) : this.store.dataAt(offset)
   }
 
-  addRow(key: Buffer, value: object, placing: Placing): void {
-    this.add(rowRecord(key, JSON.stringify(value), placing))
+  addRow(kind: Kind, name: string | number, value: object, placing: Placing): void {
+    this.add(rowRecord(kind, name, JSON.stringify(value), placing))
   }
 
   emit(event: NewEvent): void {
@@ -201,11 +235,10 @@ export class Transaction {
   }
 
   setNote(name: string, note: StoredNote | null): void {
-    const key = keyOf('note', name)
     this.#notes.push([name, note])
-    if (note === null) return void this.add(tombstone(key))
+    if (note === null) return void this.add(rowTombstone('note', name))
     const list = note.sortKey === null ? 'notes' : 'sortedNotes'
-    this.addRow(key, note, {
+    this.addRow('note', name, note, {
       list,
       sortKey: note.sortKey ?? note.expiresAt ?? Number.POSITIVE_INFINITY,
       turn: 0,
@@ -244,16 +277,22 @@ export class Transaction {
     const remembered: (readonly [number, Status, number])[] = []
     for (const [id, changed, text] of this.#statuses) {
       if (this.#latest.get(id) !== changed) continue
-      const key = keyOf('status', id)
       if (changed === null) {
-        records.push(tombstone(key))
+        records.push(rowTombstone('status', id))
         continue
       }
       const status = placedAt(changed, base)
       const json = status === changed ? text : JSON.stringify(status)
       remembered.push([base + records.length, status, json.length])
       const turn = markedTurnOf(status, Boolean(status.fields?.[NEXT_RUN]))
-      records.push(rowRecord(key, json, { list: status.list, sortKey: sortKeyOf(status), turn }))
+      records.push(
+        rowRecord('status', id, json, {
+          list: status.list,
+          sortKey: sortKeyOf(status),
+          turn,
+          keyHash: status.keyHash ?? 0,
+        }),
+      )
     }
     if (events.length > 0) {
       const number = this.count('lastEvents')
@@ -262,7 +301,7 @@ export class Transaction {
       )
       const json = JSON.stringify({ at: now, events: placed } satisfies StoredEvents)
       records.push(
-        rowRecord(keyOf('events', number % EVENT_RECORDS), json, {
+        rowRecord('events', number % EVENT_RECORDS, json, {
           list: 'events',
           sortKey: number,
           turn: now,
@@ -271,14 +310,18 @@ export class Transaction {
     }
     if (this.counters !== this.#before)
       records.push(
-        rowRecord(keyOf('counters'), JSON.stringify(this.counters), {
+        rowRecord('counters', '', JSON.stringify(this.counters), {
           list: 'counters',
           sortKey: 0,
           turn: 0,
         }),
       )
     if (!store.schedule.append(records)) return false
-    for (const [offset, status, length] of remembered) store.remember(offset, status, length)
+    for (const [offset, status, length] of remembered) {
+      store.remember(offset, status, length)
+      const data = status.dataAt >= base ? records[status.dataAt - base]! : null
+      if (data !== null && status.list !== 'active') store.remember(status.dataAt, data, contentBytes(data))
+    }
     return true
   }
 }

@@ -1,8 +1,9 @@
 // What a leader deletes and writes by itself, so that a schedule with tracked jobs stays small, and is quick to load.
 
 import { nextTurn } from '../../../shared/io/in-steps.ts'
+import { QUEUES_CAN_BE_DIRECT } from '../../../shared/metadata/features.ts'
 import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
-import type { Row } from '../../queues/tracked/status-table.ts'
+import { OLD_SNAPSHOT_WIDTH, type Row, SNAPSHOT_WIDTH } from '../../queues/tracked/status-table.ts'
 import { NotNow } from '../schedule/not-now.ts'
 import type { Snapshot } from '../schedule/tracked-index.ts'
 import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
@@ -42,7 +43,8 @@ export async function trim(store: Store, rule: Trim, keptMs = 0, from = 0): Prom
   // One whose removal fits into no write stays. If it counted, the callers would try it for ever.
   let gone = 0
   await store.writeEach(
-    table.slice(list, from, from + Math.min(going, AT_ONCE)),
+    // A dead letter that is still to be written has no other source.
+    table.slice(list, from, from + Math.min(going, AT_ONCE)).filter(row => !isLetterDue(row)),
     async (transaction, row) => {
       const status = isCurrent(store, row) ? await transaction.statusAt(row) : undefined
       if (status !== undefined) await forget(transaction, status)
@@ -50,6 +52,10 @@ export async function trim(store: Store, rule: Trim, keptMs = 0, from = 0): Prom
     () => (gone += 1),
   )
   return gone
+}
+
+export function isLetterDue({ list, turn }: Row): boolean {
+  return list === 'failed' && (marksIn(turn) & MARKS.letterDue) > 0
 }
 
 function isCurrent({ table }: Store, { id, offset }: Row): boolean {
@@ -117,7 +123,9 @@ export async function writeSnapshot({ schedule, broker }: Store): Promise<void> 
   const from = held.end
   const partsBefore = tracked.snapshot?.parts.length ?? 0
   const parts: number[] = []
-  for (const part of tracked.snapshotParts(schedule.batchBytesMax - PART_OVERHEAD)) {
+  const hasKeys = schedule.supports(QUEUES_CAN_BE_DIRECT)
+  const width = hasKeys ? SNAPSHOT_WIDTH : OLD_SNAPSHOT_WIDTH
+  for (const part of tracked.snapshotParts(schedule.batchBytesMax - PART_OVERHEAD, width)) {
     parts.push(held.end)
     if (!schedule.append([part]) || !(await schedule.committed())) throw new NotNow()
     await nextTurn(broker.clock)
@@ -125,6 +133,6 @@ export async function writeSnapshot({ schedule, broker }: Store): Promise<void> 
   const unused = Array.from({ length: Math.max(0, partsBefore - parts.length) }, (_, i) =>
     tombstone(keyOf('snapshotPart', parts.length + i)),
   )
-  const value = Buffer.from(JSON.stringify({ from, parts } satisfies Snapshot))
+  const value = Buffer.from(JSON.stringify({ from, parts, ...(hasKeys && { width }) } satisfies Snapshot))
   schedule.appendAll([{ key: keyOf('snapshot'), value }, ...unused])
 }

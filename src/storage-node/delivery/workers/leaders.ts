@@ -27,7 +27,7 @@ export type JobPosition = TopicIdPartition & { readonly offset: number }
 type Here = { acknowledge(group: string, all: readonly Acknowledgement[]): Promise<AcknowledgeResult[]> }
 
 /** Nobody waits for the jobs of a call to be given back, and their locks may last for hours. */
-const GIVE_BACK_TIMEOUT_MS = 120_000
+export const GIVE_BACK_TIMEOUT_MS = 120_000
 
 /** Brings what workers and operators say of jobs to the leaders of their partitions. All of it may be repeated. */
 export class Leaders {

@@ -4,7 +4,8 @@ import type { IdHash } from '../../queues/due-table.ts'
 
 export type Receipt = Claim & { readonly topicId: string; readonly partition: number }
 
-const FORM = /^([0-9a-f-]{36})\.(\d{1,9})\.(\d{1,16})\.([0-9a-z]{1,11})\.([0-9a-z]{1,11})\.([0-9a-z]{1,7})$/
+const FORM =
+  /^([0-9a-f-]{36})\.(\d{1,9}|-1)\.(\d{1,16})\.([0-9a-z]{1,11})\.([0-9a-z]{1,11})\.([0-9a-z]{1,7})$/
 
 /**
  * Returns a receipt as workers get it. It ends with a checksum, so that one that was altered, or is of another queue, accepts

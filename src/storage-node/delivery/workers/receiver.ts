@@ -48,6 +48,12 @@ export type Receiving = {
   readonly stream?: object | undefined
   /** Throws if the worker may not have jobs any more. */
   readonly checkRights: () => void
+  /** True: the queue has become direct, or is no longer. The request then ends without jobs. */
+  readonly isOutdated?: (() => boolean) | undefined
+  /** Given by a caller that waits itself, for leaders too. True: they wake this node when they have jobs. */
+  readonly wantsWake?: boolean
+  /** True: it gets only the jobs that it has got before. */
+  readonly takesNoMore?: boolean
   /** Begins with the first acquisition, so that both share a commit. If it fails, the jobs are given back. */
   readonly beside?: (() => Promise<void>) | undefined
 }
@@ -103,6 +109,11 @@ export class Receiver {
     this.#lines.get(`${topicId} ${group}`)?.wake()
   }
 
+  wakeAt(brokerId: number, group: string, topicId: string): void {
+    if (brokerId === this.#broker.clusterView.brokerId) this.wake(group, topicId)
+    else void this.#broker.peerClient.ask(brokerId, messages.wakeWorkers, { group, topicId })
+  }
+
   /** Ends all waits, as if their time were over. */
   stop(): void {
     this.#isStopped = true
@@ -115,12 +126,46 @@ export class Receiver {
     if (line?.awaitsSuspects === true) line.wake()
   }
 
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
   async receive(asked: Receiving & Source): Promise<DeliveredJob[]> {
     return (await this.receiveInOrder([asked], asked))[0] ?? []
   }
 
   /** Resolves with the jobs of each queue. A later one gets only the slots that those before it leave. */
-  async receiveInOrder(sources: readonly Source[], asked: Receiving): Promise<DeliveredJob[][]> {
+  receiveInOrder(sources: readonly Source[], asked: Receiving): Promise<DeliveredJob[][]> {
+    const began = this.#broker.clock.monotonic()
+    return this.#inLines(sources, lines => this.#receive({ asked, queues: sources, lines, began }))
+  }
+
+  /** Looks for jobs until `look` resolves with some, and waits in the lines of the queues between two looks. Null: the time is over. */
+  lookUntil<Jobs>(
+    sources: readonly Source[],
+    { waitMs, left }: Pick<Receiving, 'waitMs' | 'left'>,
+    look: (leftMs: number) => Promise<Jobs | null>,
+  ): Promise<Jobs | null> {
+    const { clock } = this.#broker
+    const end = clock.monotonic() + waitMs
+    const leftMs = (): number =>
+      this.#isStopped || left.aborted ? 0 : Math.max(0, Math.floor(end - clock.monotonic()))
+    return this.#inLines(sources, async lines => {
+      const countWakes = (): number => lines.reduce((sum, { wakes }) => sum + wakes, 0)
+      for (;;) {
+        const wakes = countWakes()
+        const jobs = await look(leftMs())
+        if (jobs !== null || leftMs() === 0) return jobs
+        await (countWakes() === wakes ? WaitingLine.wait(lines, leftMs(), POLL_MS, left) : nextTurn(clock))
+        if (left.aborted) return null
+      }
+    })
+  }
+
+  async #inLines<T>(
+    sources: readonly Source[],
+    work: (lines: readonly WaitingLine[]) => Promise<T>,
+  ): Promise<T> {
     const names = sources.map(({ topicId, group }) => `${topicId} ${group}`)
     const lines = names.map(name => {
       const line = this.#lines.get(name) ?? new WaitingLine(this.#waitClock)
@@ -128,9 +173,8 @@ export class Receiver {
       line.users += 1
       return line
     })
-    const began = this.#broker.clock.monotonic()
     try {
-      return await this.#receive({ asked, queues: sources, lines, began })
+      return await work(lines)
     } finally {
       lines.forEach((line, i) => {
         line.users -= 1
@@ -149,22 +193,25 @@ export class Receiver {
     for (let { beside } = asked; !asked.left.aborted; beside = undefined) {
       const wakes = countWakes()
       asked.checkRights()
+      if (beside === undefined && asked.isOutdated?.()) return []
       const polling = allOf(queues.map(queue => this.#poll(request, queue)))
       const polls = polling instanceof Promise ? await polling : polling
       const isServed = polls.some(({ offers }) => offers.length > 0)
       const isWhole = polls.every(poll => poll.isWhole)
       const hasLeft = polls.some(poll => poll.hasLeft)
       const mayRetry = clock.monotonic() < retryEnd && !this.#isStopped
-      const awaitsLeaders = mayRetry && !isWhole && (asked.isRepeat || !isServed)
+      const awaitsLeaders =
+        mayRetry && !isWhole && (asked.isRepeat || (!isServed && asked.wantsWake === undefined))
       const max = this.unsent.jobsFor(queues, asked.stream, asked.max)
       const wanted = polls.map(({ offers }, i) => {
         const { partitions } = queues[i]!
+        if (asked.takesNoMore) return offers.filter(({ hasRedelivery }) => hasRedelivery)
         return partitions === undefined
           ? offers
           : offers.filter(({ partition }) => partitions.includes(partition))
       })
       const mayTake = !awaitsLeaders && max > 0 && !hasLeft
-      const ready = mayTake ? planInOrder(wanted, max, this.#turn) : []
+      const ready = mayTake ? planInOrder(wanted, Math.min(max, partOf(wanted, lines)), this.#turn) : []
       const hasPlan = ready.some(plan => plan.length > 0)
       if (hasPlan) this.#turn += 1
       // Acknowledgements must not wait for the commit of a new record.
@@ -223,7 +270,10 @@ export class Receiver {
   }
 
   /** Asks all leaders what they have. Where this node leads, that is one call and no wait. */
-  #poll({ asked: { worker, request, waitMs }, began }: Running, { group, topicId }: Source): Soon<Poll> {
+  #poll(
+    { asked: { worker, request, waitMs, wantsWake }, began }: Running,
+    { group, topicId }: Source,
+  ): Soon<Poll> {
     const { clusterView, clock, peerClient } = this.#broker
     const { image, brokerId: own } = clusterView
     const topic = image.topicById(topicId)
@@ -235,7 +285,15 @@ export class Receiver {
       if (leader !== null && !leaders.includes(leader)) leaders.push(leader)
     }
     const ageMs = Math.floor(clock.monotonic() - began)
-    const question = { group, topicId, worker, request, wakes: waitMs > 0 ? own : -1, ageMs, waitMs }
+    const question = {
+      group,
+      topicId,
+      worker,
+      request,
+      wakes: waitMs > 0 || wantsWake ? own : -1,
+      ageMs,
+      waitMs,
+    }
     const asking = leaders.map(
       (brokerId): Soon<ResponseIn<typeof messages.pollJobs> | null> =>
         brokerId === own
@@ -329,6 +387,15 @@ export class Receiver {
       return { queue, jobs, giveBack, staleAt: askedAt + handOutMs(jobs[0]?.lockMs ?? 0) }
     })
   }
+}
+
+/** Returns an equal part of the available jobs, if other workers wait at this node. So a burst is dealt among them. */
+function partOf(offers: readonly (readonly PartitionOffer[])[], lines: readonly WaitingLine[]): number {
+  if (lines.length > 1 || lines[0]!.waiting === 0) return Number.POSITIVE_INFINITY
+  // A repeat gets all that it has got before.
+  if (offers[0]!.some(({ hasRedelivery }) => hasRedelivery)) return Number.POSITIVE_INFINITY
+  const available = offers[0]!.reduce((sum, offer) => sum + offer.available, 0)
+  return Math.max(1, Math.ceil(available / (1 + lines[0]!.waiting)))
 }
 
 export function unknownQueue(group: string): DmqError {

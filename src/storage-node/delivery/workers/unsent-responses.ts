@@ -4,6 +4,8 @@ import type { EndSignal } from '../../../shared/base/end-signal.ts'
 const OF_STREAM = 8 * 1024 * 1024
 /** The size of a response is known only when its jobs are locked. So a stream has only this many of one queue in the making. */
 const IN_THE_MAKING_MAX = 4
+/** A request that waits at a direct queue is in the making all the time. More wait without that, and ask again when they are woken. */
+const WAITING_MAX = 8
 /** Beyond `tight`, a queue gives single jobs, and only to connections that have read everything. Beyond `full` it gives none. */
 const OF_QUEUE = { tight: 32 * 1024 * 1024, full: 256 * 1024 * 1024 }
 
@@ -14,6 +16,16 @@ export class UnsentResponses {
   /** Bytes, by the name of a group and by a stream. */
   readonly #bytes = new Map<string | object, number>()
   readonly #inTheMaking = new WeakMap<object, Map<string, number>>()
+
+  readonly #waiting = new WeakMap<object, Map<string, number>>()
+
+  /** Notes that a request of a stream begins to wait at a direct queue (1), or is done with that (-1). Returns false if it may not. */
+  waiting(group: string, stream: object, change: 1 | -1): boolean {
+    const counts = this.#waiting.get(stream) ?? new Map<string, number>()
+    const count = (counts.get(group) ?? 0) + change
+    if (count <= WAITING_MAX) this.#waiting.set(stream, counts.set(group, count))
+    return count <= WAITING_MAX
+  }
 
   /** Notes that a request of a stream begins to lock jobs (1), or is done with that (-1). */
   making(queues: Queues, stream: object, change: 1 | -1): void {

@@ -20,6 +20,10 @@ export class WaitingLine {
     this.#clock = clock
   }
 
+  get waiting(): number {
+    return this.#waiting.size
+  }
+
   wake(): void {
     this.wakes += 1
     this.wakeNext()

@@ -5,6 +5,7 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Delivered } from '../../delivery/schedule/own-records.ts'
 import { takesIdUntilDone } from '../../delivery/schedule/run-id.ts'
 import type { PutResult } from '../../delivery/schedule/unique-jobs.ts'
+import { isDirect } from '../../queues/tracked/attempt.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { Letter } from './letter.ts'
 
@@ -44,7 +45,8 @@ export class DeadIds {
     const { image } = this.#records.broker.clusterView
     const results = new Map<Job, PutResult>()
     const byTopic = Map.groupBy(
-      supports(image.cluster, RETRIES_TAKE_THEIR_IDS) ? jobs : [],
+      // A job of a direct queue has its id by its status.
+      supports(image.cluster, RETRIES_TAKE_THEIR_IDS) ? jobs.filter(({ letter }) => !isDirect(letter)) : [],
       job => job.letter.topic,
     )
     for (const [topic, own] of byTopic) {

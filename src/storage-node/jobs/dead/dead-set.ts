@@ -50,7 +50,10 @@ export class DeadSet {
   /** `after` empty: from the newest on. */
   async #statusPage(after: string, filter: JobTest | null): Promise<SourcePage> {
     const page = await this.#statuses.list({ phase: 'dead', after: after || null, limit: PAGE, filter })
-    return { ...page, jobs: page.jobs.filter(({ job }) => filter?.(searchedOf(job)) ?? true) }
+    return {
+      ...page,
+      jobs: page.jobs.filter(({ job }) => job.state === 'dead' && (filter?.(searchedOf(job)) ?? true)),
+    }
   }
 
   /** Lists only the dead letters, with their own offsets. */

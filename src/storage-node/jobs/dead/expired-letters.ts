@@ -6,6 +6,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { JobView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { scheduleOf } from '../../delivery/operators/schedule-side.ts'
 import { LETTERS_AT_ONCE } from '../../delivery/shares/dead-letters.ts'
 import { rangesFrom } from '../../topics/records-from.ts'
 import type { JobAccess } from '../record-access.ts'
@@ -51,7 +52,11 @@ export class LetterExpiry {
     // It looks in the order in which jobs move, so no letter is written unseen.
     const now = broker.expiryClock.epoch()
     const { dyingJobs = [] } = await jobs.queues.describeTopics(this.#queue)
-    const times = [Math.min(now, ...dyingJobs.map(({ since }) => since)) - FOLLOW_UP_MS]
+    const dying = [
+      ...dyingJobs,
+      ...((await scheduleOf(broker, this.#queue, [this.#queue])).direct?.dyingJobs ?? []),
+    ]
+    const times = [Math.min(now, ...dying.map(({ since }) => since)) - FOLLOW_UP_MS]
     for (const { partition } of ranges)
       for (const { sentAt } of await this.#oldest(name, partition, 1)) times.push(sentAt ?? 0)
     // Mostly the statuses go first, and the first letter is enough to show that.

@@ -1,5 +1,6 @@
 import { isLetterHeader, LETTER_HEADERS } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobView, LetterView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { JobTest } from '../job-filter.ts'
 import { jobIdOf, jobNameOf } from '../job-id.ts'
@@ -28,7 +29,7 @@ export function letterIn(queue: string, headers: Headers): Letter | null {
   const number = (name: keyof typeof LETTER_HEADERS, max = 2 ** 31 - 1): number | null =>
     /^\d{1,16}$/.test(text(name) ?? '') && Number(text(name)) <= max ? Number(text(name)) : null
   const topic = text('topic')
-  const partition = number('partition')
+  const partition = text('partition') === `${NO_PARTITION}` ? NO_PARTITION : number('partition')
   const offset = number('offset', Number.MAX_SAFE_INTEGER)
   if (text('group') !== queue || topic === null || partition === null || offset === null) return null
   return {

@@ -14,8 +14,10 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { asRedriven } from '../../delivery/runs/run-record.ts'
 import type { Delivered } from '../../delivery/schedule/own-records.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
+import { isDirect } from '../../queues/tracked/attempt.ts'
 import { jobTestOf } from '../job-filter.ts'
 import type { JobAccess } from '../record-access.ts'
+import { addAgain } from './add-again.ts'
 import { DeadIds } from './dead-ids.ts'
 import type { LetterTest } from './letter.ts'
 import { type Letter, letterIn, letterTestOf } from './letter.ts'
@@ -173,12 +175,12 @@ export class Redrive {
     const stays = (job: Taken): boolean => failed.has(job) && unchanged.has(failed.get(job)!)
     const tracked = withIds.filter(job => failed.has(job) && !stays(job))
     this.#done.reopened += tracked.length
-    const { revived, undecided } = await this.#bringBack(
-      await this.#stillHeld(withIds.filter(job => !failed.has(job))),
-    )
+    const held = await this.#stillHeld(withIds.filter(job => !failed.has(job)))
+    const { revived, undecided } = await this.#bringBack(held.filter(({ letter }) => !isDirect(letter)))
+    const added = await this.#addAgain(held.filter(({ letter }) => isDirect(letter)))
     const decided = withIds.filter(job => !undecided.has(job))
     await ids.confirm(decided, job => revived.get(job) ?? job.letter)
-    return [...tracked, ...revived.keys()]
+    return [...tracked, ...revived.keys(), ...added]
   }
 
   /**
@@ -192,6 +194,21 @@ export class Redrive {
     const results = await this.#records.jobs.leaders.acknowledge(this.#group, renewals)
     if (results.includes(UNKNOWN)) throw notServed(this.#asked.letterTopic)
     return all.filter((_, i) => results[i] !== 'lockLost')
+  }
+
+  /** Resolves with those that are added. */
+  async #addAgain(all: readonly Taken[]): Promise<Taken[]> {
+    const whole = all.filter(({ letter }) => letter.omitted === null)
+    this.#done.unusable += all.length - whole.length
+    const results = await addAgain(this.#records, this.#queue, whole)
+    return whole.filter((_, i) => {
+      const { error, duplicateOf } = results[i]!
+      if (duplicateOf !== undefined) this.#done.idTaken = (this.#done.idTaken ?? 0) + 1
+      else if (error === undefined) this.#done.reopened += 1
+      else if (/^(SCHEDULE_FULL|KAFKA_STORAGE_ERROR)$/.test(error.code)) this.#done.stalled = error.message
+      else this.#done.unusable += 1
+      return (error ?? duplicateOf) === undefined
+    })
   }
 
   /** `revived`: with the positions that their jobs have now. */

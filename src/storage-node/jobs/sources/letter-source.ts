@@ -5,12 +5,14 @@ import type { DyingJobs } from '../../../shared/protocol/peers/queue-messages.ts
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChangeResult, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { runHeaderIn } from '../../delivery/runs/run-record.ts'
 import type { JobAction, ReopenResult } from '../../delivery/workers/leaders.ts'
+import { isDirect } from '../../queues/tracked/attempt.ts'
 import type { TopicRecord } from '../../topics/topic-record.ts'
+import { addAgain } from '../dead/add-again.ts'
 import { DeadIds } from '../dead/dead-ids.ts'
 import { deathsIn, SKEW_MS, searchDead } from '../dead/dead-jobs.ts'
 import type { Letter } from '../dead/letter.ts'
@@ -180,7 +182,8 @@ export class LetterSource implements JobSource<LetterFacts | null> {
 
   async act(found: Found, action: JobAction): Promise<Acted> {
     // The job comes first, so a crash leaves it in both places and not in none.
-    if (action === 'retry') await this.#reopen(found)
+    if (action === 'retry')
+      await (isDirect(found.letters[0]!.letter) ? this.#addAgain(found) : this.#reopen(found))
     await this.drop(found)
     return 'changed'
   }
@@ -196,6 +199,25 @@ export class LetterSource implements JobSource<LetterFacts | null> {
     if (result === UNKNOWN) throw unknownOutcome(this.#topics.queue)
     if (result === 'reopened') await this.drop(found)
     return result === 'reopened'
+  }
+
+  async #addAgain({ letters: [dead] }: Found): Promise<void> {
+    const { omitted } = dead!.letter
+    if (omitted !== null)
+      throw new DmqError(
+        'UNKNOWN_JOB',
+        `this job is no longer kept, and its dead letter lacks it: ${omitted}`,
+      )
+    const [{ error, duplicateOf }] = (await addAgain(this.#records, this.#topics.queue, [dead!])) as [
+      ChangeResult,
+    ]
+    if (error !== undefined)
+      throw new DmqError(error.code === 'SCHEDULE_FULL' ? error.code : 'INVALID_REQUEST', error.message)
+    if (duplicateOf !== undefined)
+      throw new DmqError(
+        'JOB_ID_TAKEN',
+        'another job has taken the id of this one. Retry it when that one is finished, or remove it',
+      )
   }
 
   async #reopen(found: Found): Promise<void> {

@@ -1,10 +1,12 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
@@ -14,6 +16,7 @@ import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { runHeaderIn } from '../../delivery/runs/run-record.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
+import { isDirect } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import { type ExpiredLetters, LetterExpiry } from '../dead/expired-letters.ts'
 import { statusesNotServed } from '../faults.ts'
@@ -69,7 +72,9 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   async list(request: PageRequest): Promise<SourcePage> {
     const { phase, after, limit } = request
     const schedule = this.#topics.schedule && this.#schedule
-    if (schedule === null || phase === 'running' || phase === 'blocked') return NO_JOBS
+    if (schedule === null || phase === 'blocked') return NO_JOBS
+    if (phase === 'running' && !supports(this.#access.node.image.cluster, QUEUES_CAN_BE_DIRECT))
+      return NO_JOBS
     const expired = phase === 'dead' ? await this.#expiredLetters(schedule) : null
     const listed = await this.#access.jobs.tracked.list(schedule, {
       which: { phase, after, limit, ...(expired !== null && { lettersSince: expired.since }) },
@@ -82,9 +87,9 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     }
   }
 
-  #listedOf(schedule: Topic, { status, record }: Listed['jobs'][number]): Found {
+  #listedOf(schedule: Topic, { status, record, isDying }: Listed['jobs'][number]): Found {
     const found = this.#foundOf(schedule, status)
-    return { ...found, job: { ...found.job, record } }
+    return { ...found, job: { ...found.job, record, ...(isDying && { state: 'dying' as const }) } }
   }
 
   #foundOf(schedule: Topic, status: JobStatus): Found {
@@ -133,7 +138,10 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     return { ...page, jobs }
   }
 
-  async find({ id }: FindJobQuery, _lookup: Lookup, schedule = this.#schedule): Promise<Found[]> {
+  async find(which: FindJobQuery, _lookup: Lookup, schedule = this.#schedule): Promise<Found[]> {
+    const { id } = which
+    if (schedule !== null && which.partition === NO_PARTITION)
+      return this.#findDirect(schedule, which.offset!)
     if (schedule === null || id === undefined || id === '' || id.length > TRACKED_LIMITS.idLength) return []
     const answer = await this.#access.jobs.tracked.read(schedule, { ids: [id], withData: true })
     if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
@@ -143,6 +151,26 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     return [
       (await this.#isBlocked(found.job)) ? { ...found, job: { ...found.job, state: 'blocked' } } : found,
     ]
+  }
+
+  /** A worker names a job of a direct queue by the position that it has got with it. */
+  async #findDirect(schedule: Topic, directOffset: number): Promise<Found[]> {
+    if (!supports(this.#access.node.image.cluster, QUEUES_CAN_BE_DIRECT)) return []
+    const listed = await this.#access.jobs.tracked.list(schedule, {
+      which: { directOffset },
+      valueBytes: VALUE_BYTES.found,
+    })
+    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    return listed.jobs.map(one => this.#listedOf(schedule, one))
+  }
+
+  /** To be called when the record of a job is removed. A direct queue may have taken it in since it was found. */
+  async removeIfTakenIn({ job }: Found): Promise<void> {
+    if (job.id === null || !shareRulesOf(this.#access.node.image.cluster, this.#topics.queue).isDirect) return
+    for (const id of idsOf(job))
+      for (const found of await this.find({ id }, newLookup()))
+        if (found.job.status!.addedAt === job.record?.timestamp && found.job.status!.finishedAt === null)
+          await this.act(found, 'remove')
   }
 
   /** Only the queue knows of the other jobs with its key. */
@@ -180,7 +208,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     // Where keys matter, a job waits for its retry in the queue.
     if (change === null) return job.state === 'waiting' ? topic.act(found, 'retry') : 'unchanged'
     const schedule = this.#schedule!
-    const dead = job.state === 'dead' ? await this.#lettersOf(job) : undefined
+    const dead = job.status!.state === 'failed' ? await this.#lettersOf(job) : undefined
     const ids = action === 'retry' && dead !== undefined ? await letters.takeIdOf(dead) : null
     if (ids === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
     // The dead letter goes before the status changes, which has all of the job. Left behind by a request that ends halfway, it would
@@ -199,6 +227,8 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     )
     if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
     await ids?.confirm()
+    // A direct queue may have written the dead letter since it was looked for.
+    if (dead === undefined && changed.leftLetters?.some(isDirect)) await letters.dropLeft(changed.leftLetters)
     // A request that was sent again finds the job gone.
     if (changed.results.length === 0)
       return (await this.find({ id }, newLookup())).length === 0 ? 'changed' : 'moved'
@@ -223,7 +253,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   /** A status is failed before the queue has heard of it. Once its record is finished, no dead letter can come any more. */
   async #finishRecords(all: readonly TrackedRecord[]): Promise<void> {
     const topic = onlyTopicOf(this.#topics)
-    const unfinished = await this.#others.topic.unfinishedAmong(all)
+    const unfinished = await this.#others.topic.unfinishedAmong(all.filter(one => !isDirect(one)))
     if (unfinished.length === 0) return
     const positions = unfinished.map(({ partition, offset }) => ({ topicId: topic.id, partition, offset }))
     const results = await this.#access.jobs.leaders.change(this.#topics.queue, 'remove', positions)
@@ -231,10 +261,10 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   }
 }
 
-function changeFor({ state, status }: FoundJob, action: 'retry' | 'remove'): Change | null {
+function changeFor({ status }: FoundJob, action: 'retry' | 'remove'): Change | null {
   const { id, state: from } = status!
   if (action === 'remove') return { remove: { id, evenIfActive: true } }
-  if (state === 'dead') return { move: { id, from: [from], resets: ['attempts'] } }
+  if (from === 'failed') return { move: { id, from: [from], resets: ['attempts'] } }
   return from === 'delayed' ? { move: { id, from: [from] } } : null
 }
 

@@ -217,6 +217,7 @@ export class TopicSource implements JobSource<TopicFacts> {
 
   /** Resolves with those records of tracked jobs that the queue has yet to finish. */
   async unfinishedAmong(all: readonly TrackedRecord[]): Promise<TrackedRecord[]> {
+    if (all.length === 0) return []
     const states = await this.#records.jobs.queues.unfinished(this.#topics.queue, this.#topic.name)
     const unfinished: TrackedRecord[] = []
     for (const one of all) {

@@ -17,7 +17,7 @@ import { lacking } from '../rights.ts'
 import { type Applied, applyAcknowledgements, hasAcknowledgements, outcomeOf } from './acknowledging.ts'
 import { JobFetch } from './job-fetch.ts'
 import { PartitionAnswers, type SessionRequest } from './session-request.ts'
-import { idsFault, shareHandler } from './share-handler.ts'
+import { directFault, idsFault, shareHandler } from './share-handler.ts'
 import type { ShareSession } from './share-sessions.ts'
 
 type Request = RequestOf<typeof shareFetch>
@@ -34,7 +34,12 @@ export const handleShareFetch = shareHandler(
   async (context, asked, call) => {
     const { broker, delivery } = context
     const session =
-      idsFault(asked.groupId, asked.memberId) ?? faultOf(asked) ?? sessionOf(context, asked, call)
+      idsFault(asked.groupId, asked.memberId) ??
+      faultOf(asked) ??
+      (asked.shareSessionEpoch === CLOSES_SESSION
+        ? null
+        : directFault(broker.clusterView.image, asked.groupId!)) ??
+      sessionOf(context, asked, call)
     const answer: Response | ApiError =
       'errorCode' in session ? session : await serve(context, { delivery, session, call }, asked)
     if (isResponse(answer)) return answer

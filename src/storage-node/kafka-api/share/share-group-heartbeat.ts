@@ -7,7 +7,7 @@ import { wireListOf } from '../../coordinators/groups/stored-consumer-groups.ts'
 import { JOINING, LEAVING } from '../../groups/share/share-group.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import { TOPICS_MAX } from '../groups/consumer-group-heartbeat.ts'
-import { idsFault, shareHandler } from './share-handler.ts'
+import { directFault, idsFault, shareHandler } from './share-handler.ts'
 import { shareRefusal } from './share-refusal.ts'
 
 /** ShareGroupHeartbeat, version 1. Unlike in Kafka, a member has its partitions in the first answer, and shares them with all others. */
@@ -22,7 +22,10 @@ export const handleShareGroupHeartbeat = shareHandler(
   async ({ broker, groups }, request, { clientId, client, version }) => {
     const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request
     const refused = (error: ApiError) => shareGroupHeartbeat.refuse(request, error, version)
-    const fault = idsFault(groupId, memberId) ?? faultOf(request)
+    const fault =
+      idsFault(groupId, memberId) ??
+      faultOf(request) ??
+      (memberEpoch === LEAVING ? null : directFault(broker.clusterView.image, groupId))
     if (fault !== null) return refused(fault)
     const shard = await groups.shardOf(groupId)
     if (typeof shard === 'string') return refused(shareRefusal(shard))

@@ -1,4 +1,6 @@
 import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { AnyApi, ApiError, ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { refusal } from '../admin/controller-change.ts'
 import { handler, type KafkaHandler } from '../handler.ts'
@@ -30,5 +32,14 @@ export function idsFault(groupId: string | null, memberId: string | null): ApiEr
   return refusal(
     'INVALID_REQUEST',
     `the member id has ${memberId?.length ?? 0} characters; expected 1 to ${MEMBER_ID_LENGTH_MAX}`,
+  )
+}
+
+/** Null: share consumers may have the jobs of this group. */
+export function directFault({ cluster }: Image, groupId: string): ApiError | null {
+  if (!shareRulesOf(cluster, groupId).isDirect) return null
+  return refusal(
+    'INVALID_REQUEST',
+    `${groupId} is a direct queue, whose jobs only workers over HTTP can get. Choose another group id, or end direct delivery with: dmq queue create ${groupId} --no-direct`,
   )
 }

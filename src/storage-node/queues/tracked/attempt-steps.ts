@@ -3,8 +3,9 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { backoffMs } from '../backoff.ts'
 import { REASON_LENGTH_MAX } from '../share-partition.ts'
-import { type Claim, isAt, isAttempt, tokenOf, type Verdict } from './attempt.ts'
-import { type Active, isInQueue, type Keep, type Queued, type Status, stateOf } from './status.ts'
+import { type Claim, isAt, isAttempt, isDirect, tokenOf, type Verdict } from './attempt.ts'
+import { finishedDirectly } from './direct-steps.ts'
+import { type Active, type Finished, isFinished, type Keep, type Status, stateOf } from './status.ts'
 import {
   type FollowUp,
   finished,
@@ -13,6 +14,7 @@ import {
   runAnew,
   type Step,
   stepTo,
+  withdrawing,
   withFailure,
   withNewRun,
 } from './step.ts'
@@ -58,6 +60,8 @@ export function begin(before: Status, { claim: locked, worker }: Begin, { now, s
     startedAt: now,
     finishedAt: undefined,
     result: undefined,
+    isLetterDue: undefined,
+    formerId: undefined,
     dueAt: undefined,
     worker,
   }
@@ -74,12 +78,15 @@ function stallsBefore({ claim: last, ended }: Status, claim: Claim): number {
 }
 
 export function end(before: Status, given: End, moment: Moment): Step {
-  assert(isInQueue(before) && before.claim !== undefined, 'only an attempt that has begun can end')
+  assert(!isFinished(before) && before.claim !== undefined, 'only an attempt that has begun can end')
   const step = stepAfter(before, before.claim, given, moment)
-  return { ...step, followUps: [followUpOf(step.status)] }
+  if (!isDirect(before.claim)) return { ...step, followUps: [followUpOf(step.status)] }
+  // After its lock has expired the job may have got a record, if its queue is no longer direct.
+  const isLetterWanted = step.status.ended?.type === 'reject'
+  return withdrawing(before, isFinished(step.status) ? finishedDirectly(step, isLetterWanted, moment) : step)
 }
 
-function stepAfter(before: Queued | Active, claim: Claim, given: End, moment: Moment): Step {
+function stepAfter(before: Exclude<Status, Finished>, claim: Claim, given: End, moment: Moment): Step {
   const { now, rules, sequence } = moment
   const { outcome, reason } = given
   const attempts = before.attempts + (outcome === 'postponed' ? 0 : 1)
@@ -88,7 +95,12 @@ function stepAfter(before: Queued | Active, claim: Claim, given: End, moment: Mo
     (outcome === 'released' && attempts >= (before.attemptsMax ?? rules.deliveriesMax))
   const isFailure = isLast || outcome === 'released' || (outcome === 'retried' && reason !== undefined)
   const job = isFailure ? withFailure(before, reason ?? 'its worker has given no reason', now) : before
-  const ended = (verdict: Verdict) => ({ ...job, attempts, ended: { ...claim, ...verdict, at: now } })
+  const { partition, offset, stateEpoch, lock, deliveryCount, token } = claim
+  const ended = ({ type, delayMs }: Verdict) => ({
+    ...job,
+    attempts,
+    ended: { partition, offset, stateEpoch, lock, deliveryCount, token, type, delayMs, at: now },
+  })
 
   if (outcome === 'completed') return finished(ended({ type: 'accept' }), 'completed', moment, given)
   if (isLast) {
@@ -100,15 +112,17 @@ function stepAfter(before: Queued | Active, claim: Claim, given: End, moment: Mo
     outcome === 'released' ? backoffMs(before.backoff ?? rules.backoff, attempts, before.turn) : 0
   const at = given.deliverAt ?? now + (given.delayMs ?? usualMs)
   const dueAt = at > now ? at : undefined
-  const keepsItsPlace = rules.runningPerKey > 0 || (outcome === 'postponed' && dueAt === undefined)
+  const hasRecord = !isDirect(claim)
+  const keepsItsPlace =
+    (hasRecord && rules.runningPerKey > 0) || (outcome === 'postponed' && dueAt === undefined)
   if (!keepsItsPlace) return runAnew(ended({ type: 'accept' }), dueAt, moment)
 
   const type = outcome === 'postponed' ? 'giveBack' : 'release'
   // Its record keeps the job ahead of those with its key, and of all others in the queue. It must not pass a more urgent job.
   const next =
-    rules.runningPerKey === 0 && given.isOvertaken
-      ? withNewRun(ended({ type: 'accept' }), undefined, moment)
-      : { ...inQueue(ended({ type, delayMs: (dueAt ?? now) - now }), before.position), dueAt }
+    !hasRecord || (rules.runningPerKey === 0 && given.isOvertaken)
+      ? withNewRun(ended({ type: hasRecord ? 'accept' : type }), undefined, moment)
+      : { ...inQueue(ended({ type, delayMs: (dueAt ?? now) - now }), before.position!), dueAt }
   const starts = next.starts - (given.wasUnseen === true && type === 'giveBack' ? 1 : 0)
   // A negative number makes it the first of its list.
   const status = { ...next, starts, turn: -sequence }

@@ -1,4 +1,4 @@
-// One attempt at a tracked job: the lock of a worker on one of its records.
+// One attempt at a tracked job: the lock of a worker on one of its records, or in a direct queue on the job itself.
 
 export type Position = { readonly partition: number; readonly offset: number }
 
@@ -11,6 +11,10 @@ export type Claim = Position & {
   readonly token?: number | undefined
   /** The end of the window of a rate limit that has counted it. */
   readonly windowEnd?: number | undefined
+  /** Only a direct lock has these: its duration, its end, and the request that has got it. */
+  readonly ms?: number | undefined
+  readonly until?: number | undefined
+  readonly request?: string | undefined
 }
 
 /** How a worker names its attempt: by its receipt, or by the token that it got with the status. */
@@ -22,7 +26,14 @@ export type Verdict = {
   readonly delayMs?: number
 }
 
-export type EndedAttempt = Claim & Verdict & { readonly at: number }
+export type EndedAttempt = Claim &
+  Pick<Verdict, 'type'> & { readonly delayMs?: number | undefined; readonly at: number }
+
+/** True if it names no record: the leader of the schedule has handed the job out. */
+export function isDirect(position: Position | undefined): boolean {
+  // The protocol has this number as `NO_PARTITION`.
+  return position?.partition === -1
+}
 
 export function isAt({ partition, offset }: Position, other: Position | undefined): boolean {
   return other?.partition === partition && other.offset === offset

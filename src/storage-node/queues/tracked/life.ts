@@ -3,6 +3,7 @@
 import { assert } from '../../../shared/base/assert.ts'
 import type { Position } from './attempt.ts'
 import { type Begin, begin, type End, end } from './attempt-steps.ts'
+import { expire, expiredTooOften, type Lock, lock, takeIn } from './direct-steps.ts'
 import type { Finding } from './finding.ts'
 import { isFinished, isInQueue, isUnsent, type Status, stateOf } from './status.ts'
 import {
@@ -26,6 +27,10 @@ export type Command =
   /** It leaves the queue for a more urgent job. */
   | { readonly type: 'recall' }
   | Begin
+  | Lock
+  /** Its direct lock has ended. */
+  | { readonly type: 'expire' }
+  | { readonly type: 'takeIn' }
   | End
   /** It cannot run at all. */
   | { readonly type: 'fail'; readonly reason: string }
@@ -69,6 +74,12 @@ function stepFor(status: Status, command: Command, moment: Moment): Step {
       return withdrawing(status, stepTo({ ...withNewRun(status, undefined, moment), turn: status.turn }))
     case 'begin':
       return begin(status, command, moment)
+    case 'lock':
+      return lock(status, command, moment)
+    case 'expire':
+      return expire(status, moment)
+    case 'takeIn':
+      return takeIn(status, moment)
     case 'end':
       return end(status, command, moment)
     case 'fail':
@@ -105,7 +116,7 @@ function reconciled(status: Status, finding: Finding, moment: Moment): Step {
       const reason =
         status.claim === undefined
           ? 'a share consumer has rejected it, or has used up its attempts'
-          : `its lock has expired too often: its queue delivers a record ${moment.rules.deliveriesMax} times at most`
+          : expiredTooOften(moment)
       return finished(withFailure(status, reason, moment.now), 'failed', moment)
     }
     case 'waiting':

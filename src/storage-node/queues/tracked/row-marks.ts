@@ -3,16 +3,22 @@
 // Release 0.6 reads the same rows, and they have no spare number. So the marks are the fraction of a row's turn, which keeps its order.
 
 import { isAt } from './attempt.ts'
-import type { Status } from './status.ts'
+import { isFinished, isLockedDirectly, type Status } from './status.ts'
 
 export const MARKS = {
   /** Delayed and failed jobs have it, unless release 0.6 has stored them. */
   known: 1,
   /** A delayed job is in a backoff. */
   retrying: 2,
-  /** A failed job has no dead letter. No row has both marks, so they share a bit. */
+  /** A failed job has no dead letter. Marks of different lists share their bits. */
   noDeadLetter: 2,
-  /** A job scheduler of BullMQ waits for it. */
+  /** An active job has a direct lock. */
+  direct: 2,
+  /** A ready job has come from the topic. */
+  takenIn: 2,
+  /** A direct queue has yet to write the dead letter of a failed job. */
+  letterDue: 4,
+  /** A job scheduler of BullMQ waits for an unfinished job. */
   nextRun: 4,
 } as const
 
@@ -25,12 +31,19 @@ export function hasDeadLetter({ position, ended }: Status): boolean {
 }
 
 export function markedTurnOf(status: Status, isNextRun: boolean): number {
-  return status.turn + (marksOf(status) | (isNextRun ? MARKS.nextRun : 0)) / MARK_SETS
+  return status.turn + (marksOf(status) | (isNextRun && !isFinished(status) ? MARKS.nextRun : 0)) / MARK_SETS
 }
 
 function marksOf(status: Status): number {
   if (status.list === 'delayed') return MARKS.known | (status.starts > 0 ? MARKS.retrying : 0)
-  return status.list === 'failed' ? MARKS.known | (hasDeadLetter(status) ? 0 : MARKS.noDeadLetter) : 0
+  if (status.list === 'active') return isLockedDirectly(status) ? MARKS.direct : 0
+  if (status.list === 'ready') return status.origin === undefined ? 0 : MARKS.takenIn
+  if (status.list !== 'failed') return 0
+  return (
+    MARKS.known |
+    (hasDeadLetter(status) ? 0 : MARKS.noDeadLetter) |
+    (status.isLetterDue ? MARKS.letterDue : 0)
+  )
 }
 
 export function marksIn(turn: number): number {

@@ -30,6 +30,8 @@ export type Row = {
   readonly list: List
   readonly sortKey: number
   readonly turn: number
+  /** Of the key of a job. 0 or left out: it has none, or release 0.6 has stored it. */
+  readonly keyHash?: number
 }
 
 /** The two parts of the delayed jobs, each in the order of that list. */
@@ -43,13 +45,16 @@ const ID = 0
 const OFFSET = 2
 const SORT_KEY = 3
 const TURN = 4
-const WIDTH = 5
-/** In a snapshot it also has its list. */
+const KEY_HASH = 5
+const WIDTH = 6
+/** A snapshot has the list of a row after its turn. Below level 20 that is its last number. */
+const SNAPSHOT_LIST = 5
 export const SNAPSHOT_WIDTH = WIDTH + 1
+export const OLD_SNAPSHOT_WIDTH = SNAPSHOT_LIST + 1
 const ROWS_MIN = 16
 const NONE = -1
 
-/** The rows of a schedule's tracked jobs, by id and in their lists. A row takes about 55 bytes, and a million no object. */
+/** The rows of a schedule's tracked jobs, by id and in their lists. A row takes about 65 bytes, and a million no object. */
 export class StatusTable {
   size = 0
   #numbers = new Float64Array(0)
@@ -84,6 +89,13 @@ export class StatusTable {
 
   get(id: IdHash): Row | undefined {
     const row = this.#find(id[0], id[1])
+    return row === NONE ? undefined : this.#rowAt(row)
+  }
+
+  /** Finds a row by the first half of its id. */
+  withHighHalf(high: number): Row | undefined {
+    let row = this.#buckets[this.#bucketOf(high)]!
+    while (row !== NONE && this.#numbers[WIDTH * row + ID] !== high) row = this.#next[row]!
     return row === NONE ? undefined : this.#rowAt(row)
   }
 
@@ -129,17 +141,26 @@ export class StatusTable {
     return this.slice(list, 0, 1)[0]
   }
 
-  set({ id, offset, list, sortKey, turn }: Row): void {
-    this.#set(id[0], id[1], offset, sortKey, turn, LISTS.indexOf(list))
+  set({ id, offset, list, sortKey, turn, keyHash = 0 }: Row): void {
+    this.#set(id[0], id[1], offset, sortKey, turn, LISTS.indexOf(list), keyHash)
   }
 
-  #set(high: number, low: number, offset: number, sortKey: number, turn: number, list: number): void {
+  #set(
+    high: number,
+    low: number,
+    offset: number,
+    sortKey: number,
+    turn: number,
+    list: number,
+    keyHash: number,
+  ): void {
     let row = this.#find(high, low)
     if (row === NONE) row = this.#add(high, low)
     else this.#unlist(row)
     this.#numbers[WIDTH * row + OFFSET] = offset
     this.#numbers[WIDTH * row + SORT_KEY] = sortKey
     this.#numbers[WIDTH * row + TURN] = turn
+    this.#numbers[WIDTH * row + KEY_HASH] = keyHash
     this.#lists[row] = list
     this.#sorted[list]!.add(row)
     const marks = marksIn(turn)
@@ -188,20 +209,21 @@ export class StatusTable {
   }
 
   /** Returns all rows, list by list and in their order. */
-  snapshot(): Float64Array {
-    const all = new Float64Array(SNAPSHOT_WIDTH * this.size)
+  snapshot(width = SNAPSHOT_WIDTH): Float64Array {
+    const all = new Float64Array(width * this.size)
     let at = 0
     for (const [list, sorted] of this.#sorted.entries())
       for (const row of sorted.slice(0, sorted.size)) {
-        for (let i = 0; i < WIDTH; i++) all[at++] = this.#numbers[WIDTH * row + i]!
+        for (let i = 0; i < SNAPSHOT_LIST; i++) all[at++] = this.#numbers[WIDTH * row + i]!
         all[at++] = list
+        if (width === SNAPSHOT_WIDTH) all[at++] = this.#numbers[WIDTH * row + KEY_HASH]!
       }
     return all
   }
 
   /** Takes rows of a snapshot, but for those before an offset. */
-  load(rows: Float64Array, fromOffset = 0): void {
-    for (let at = 0; at < rows.length; at += SNAPSHOT_WIDTH)
+  load(rows: Float64Array, fromOffset = 0, width = SNAPSHOT_WIDTH): void {
+    for (let at = 0; at < rows.length; at += width)
       if (rows[at + OFFSET]! >= fromOffset)
         this.#set(
           rows[at + ID]!,
@@ -209,7 +231,8 @@ export class StatusTable {
           rows[at + OFFSET]!,
           rows[at + SORT_KEY]!,
           rows[at + TURN]!,
-          rows[at + WIDTH]!,
+          rows[at + SNAPSHOT_LIST]!,
+          width === SNAPSHOT_WIDTH ? rows[at + SNAPSHOT_LIST + 1]! : 0,
         )
   }
 
@@ -222,6 +245,7 @@ export class StatusTable {
       list: LISTS[this.#lists[row]!]!,
       sortKey: numbers[at + SORT_KEY]!,
       turn: numbers[at + TURN]!,
+      keyHash: numbers[at + KEY_HASH]!,
     }
   }
 

@@ -8,11 +8,21 @@
  *     +------> prioritized -> offered -+      +------> a new run: delayed, ready or prioritized
  * ```
  *
+ * In a direct queue a job goes from `ready` or `prioritized` to `active` at once, and has no record.
+ *
  * `life.ts` has the steps between them. Statuses are immutable, and are stored as JSON. Times are epoch milliseconds.
  */
 
 import type { Backoff } from '../../../shared/metadata/share-config.ts'
-import { type AttemptName, type Claim, type EndedAttempt, isAt, isAttempt, type Position } from './attempt.ts'
+import {
+  type AttemptName,
+  type Claim,
+  type EndedAttempt,
+  isAt,
+  isAttempt,
+  isDirect,
+  type Position,
+} from './attempt.ts'
 import type { LogSpan } from './job-log.ts'
 import type { List } from './status-table.ts'
 
@@ -27,6 +37,8 @@ export type Failure = { readonly at: number; readonly worker: string | null; rea
 export type JobFacts = {
   readonly id: string
   readonly name?: string | undefined
+  /** Of its key, if it has one. */
+  readonly keyHash?: number | undefined
   /** A sequence number, which orders jobs with one sort key. No two have the same. */
   readonly turn: number
   readonly priority: number
@@ -73,13 +85,13 @@ export type JobFacts = {
   readonly reservesMs?: number | undefined
 }
 
-type StateFields = 'dueAt' | 'position' | 'claim' | 'finishedAt' | 'result'
+type StateFields = 'dueAt' | 'position' | 'claim' | 'finishedAt' | 'result' | 'isLetterDue' | 'formerId'
 /** A state has these fields, and none of the others. */
 type With<Own> = JobFacts & Own & { readonly [Field in Exclude<StateFields, keyof Own>]?: undefined }
 
 export type Delayed = With<{ readonly list: 'delayed'; readonly dueAt: number }>
-/** Its run is due, and is not known to be in the queue. */
-export type Unsent = With<{ readonly list: 'ready' | 'prioritized' }>
+/** Its run is due, and is not known to be in the queue. `claim`: a direct lock that has expired. */
+export type Unsent = With<{ readonly list: 'ready' | 'prioritized'; readonly claim?: Claim | undefined }>
 /** `claim`: the last lock that has begun this run. `dueAt`: the end of a backoff that the queue keeps. */
 export type Queued = With<{
   readonly list: 'waiting' | 'offered'
@@ -95,6 +107,10 @@ export type Finished = With<{
   readonly position?: Position | undefined
   readonly claim?: Claim | undefined
   readonly result?: string | undefined
+  /** A direct queue has yet to write its dead letter. */
+  readonly isLetterDue?: true | undefined
+  /** Another job has taken this id of it, and it stays only for its dead letter. */
+  readonly formerId?: string | undefined
 }>
 
 export type Status = Delayed | Unsent | Queued | Active | Finished
@@ -110,6 +126,10 @@ const STATES = {
   failed: 'failed',
 } as const satisfies Record<JobList, string>
 export type State = (typeof STATES)[JobList]
+
+export function isJobList(list: List): list is JobList {
+  return list in STATES
+}
 
 /** Returns the state that users see. */
 export function stateOf({ list }: Pick<Status, 'list'>): State {
@@ -135,7 +155,20 @@ export function isUnsent(status: Status): status is Unsent {
 
 /** True if the status counts on a record in the queue. */
 export function isInQueue(status: Status): status is Queued | Active {
-  return status.list === 'waiting' || status.list === 'offered' || status.list === 'active'
+  return (
+    status.list === 'waiting' ||
+    status.list === 'offered' ||
+    (status.list === 'active' && !isDirect(status.claim))
+  )
+}
+
+/** True if a direct queue can hand it out. */
+export function isRunnable(status: Status): status is Unsent | Queued {
+  return isUnsent(status) || status.list === 'waiting' || status.list === 'offered'
+}
+
+export function isLockedDirectly(status: Status): boolean {
+  return status.list === 'active' && isDirect(status.claim)
 }
 
 export function sortKeyOf(status: Status): number {

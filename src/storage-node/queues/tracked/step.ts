@@ -46,7 +46,7 @@ export type Moment = {
   readonly now: number
   readonly sequence: number
   readonly run: string
-  readonly rules: Pick<ShareRules, 'deliveriesMax' | 'backoff' | 'runningPerKey'>
+  readonly rules: Pick<ShareRules, 'deliveriesMax' | 'backoff' | 'runningPerKey' | 'letterTopic'>
 }
 
 export type Step = {
@@ -88,6 +88,8 @@ export function withNewRun(
     claim: undefined,
     finishedAt: undefined,
     result: undefined,
+    isLetterDue: undefined,
+    formerId: undefined,
   }
   if (dueAt !== undefined) return { ...next, list: 'delayed', dueAt }
   return { ...next, list: status.priority > 0 ? 'prioritized' : 'ready', dueAt }

@@ -10,6 +10,7 @@ import { visibleQueue } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { directScheduleOf } from '../../delivery/tracked/statuses-of.ts'
 import { jobTestOf } from '../../jobs/job-filter.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
@@ -112,6 +113,9 @@ export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, 
         'LEADER_NOT_AVAILABLE',
         `a partition of ${name} has no leader, and is still held; try again`,
       )
+  const schedule = directScheduleOf(context.node.image, group)
+  if (schedule !== null && (await context.jobs.tracked.hold(schedule, -1)) === UNKNOWN)
+    throw new DmqError('LEADER_NOT_AVAILABLE', `${schedule.name} has no leader, and is still held; try again`)
   return new Answer(204)
 })
 

@@ -24,6 +24,7 @@ import { pathsIn } from '../../topics/where.ts'
 import type { TicketOwner } from '../../topics/write-ticket.ts'
 import { ticketText } from '../../topics/write-ticket.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
+import { refuseIfDirect } from '../queues/direct-sends.ts'
 import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
 import { requireServing } from './serving.ts'
@@ -102,6 +103,7 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
   if (held) await held
   // The topic may have been deleted during that wait.
   const { writer } = accessOf(context, topic)
+  refuseIfDirect(context, call, topic)
   const written =
     query.ticket === undefined
       ? await writer.write(topic, body, call.caller)

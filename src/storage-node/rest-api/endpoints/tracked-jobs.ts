@@ -1,18 +1,25 @@
 import { Ending } from '../../../shared/base/end-signal.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { RESULTS_HAVE_RECORDS, supports } from '../../../shared/metadata/features.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
-import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { Changed, LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Change, ReadAnswer } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
+import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { jobBytesMaxOf } from '../../delivery/tracked/job-size.ts'
+import { directScheduleOf } from '../../delivery/tracked/statuses-of.ts'
 import { statusesNotServed } from '../../jobs/faults.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import type { JobAccess } from '../../jobs/record-access.ts'
-import { storageEndpoint } from '../context.ts'
+import { handOutMs } from '../../queues/job.ts'
+import { type StorageContext, storageEndpoint } from '../context.ts'
+import { bytesOfJobs } from '../queues/direct-jobs.ts'
+import { schemaFaultsOf } from '../queues/direct-sends.ts'
 import { bareStatus, requireStatuses } from '../queues/tracked-queue.ts'
 import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
@@ -35,7 +42,13 @@ export const handleChangeTrackedJobs = storageEndpoint(routes.changeTrackedJobs,
     return { results: [], ...(isTold && { jobBytesMax: jobBytesMaxOf(context.node, queue) }) }
   }
   const client = context.client.as(caller)
-  await awaitQuota(client, produce, call, brokerId => brokerId === context.node.brokerId)
+  const isOwn = (brokerId: number): boolean => brokerId === context.node.brokerId
+  const takes = body.changes.filter(({ take }) => take !== undefined).length
+  if (takes > 1)
+    throw new DmqError('INVALID_REQUEST', `the request has ${takes} changes with take; expected one at most`)
+  const held =
+    awaitQuota(client, produce, call, isOwn) ?? (takes > 0 ? awaitQuota(client, fetch, call, isOwn) : null)
+  if (held !== null) await held
   client.countProduced(call.rawBody?.length ?? 0)
 
   const { audit } = context.security
@@ -44,12 +57,67 @@ export const handleChangeTrackedJobs = storageEndpoint(routes.changeTrackedJobs,
       body.changes.flatMap(change => AUDITED[Object.keys(change)[0] as keyof Change] ?? []),
     ))
       audit.changed(caller, { action, resourceType: 'GROUP', resourceName: queue })
-  const changed = await context.jobs.tracked.change(schedule, queue, body)
+  const checking = schemaFaultsOf(context, queue, body.changes)
+  const more = checking === null ? {} : { faults: await checking }
+  const changed = await (takes > 0
+    ? changeAndTake(context, call, schedule, more)
+    : context.jobs.tracked.change(schedule, queue, body, undefined, more))
   if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
   if (changed.leftLetters !== undefined) await dropLeftLetters(context, queue, changed.leftLetters)
   nameLeader(context, call, schedule)
   return { results: changed.results }
 })
+
+/** Jobs that do not go out to the worker are given back. */
+async function changeAndTake(
+  context: StorageContext,
+  call: CallOf<typeof routes.changeTrackedJobs>,
+  schedule: Topic,
+  more: { readonly faults?: Record<string, string> },
+): Promise<Changed | Unknown> {
+  const {
+    tracked,
+    receiver: { unsent },
+  } = context.jobs
+  const {
+    params: { groupId: group },
+    body,
+    caller,
+    stream,
+  } = call
+  const queues = [{ group }]
+  const at = body.changes.findIndex(({ take }) => take !== undefined)
+  const asked = body.changes[at]!.take!
+  const name = tracked.newCall()
+  const worker = asked.worker.toWellFormed()
+  const take = {
+    ...asked,
+    worker,
+    request: asked.request.toWellFormed() || name,
+    max: unsent.jobsFor(queues, stream, asked.max),
+  }
+  const left = call.ended ?? call.left?.()
+  const askedAt = context.clock.monotonic()
+  if (stream !== undefined) unsent.making(queues, stream, 1)
+  const changed = await tracked
+    .change(schedule, group, { ...body, changes: body.changes.with(at, { take }) }, undefined, {
+      ...more,
+      call: name,
+    })
+    .finally(() => stream !== undefined && unsent.making(queues, stream, -1))
+  const taken = changed === UNKNOWN ? undefined : changed.results[at]?.taken
+  const [first] = taken?.jobs ?? []
+  const isStale =
+    first !== undefined && (left?.aborted || context.clock.monotonic() - askedAt >= handOutMs(first.lockMs))
+  if (changed === UNKNOWN ? directScheduleOf(context.node.image, group) !== null : isStale)
+    void tracked.giveBack(schedule, worker, name)
+  if (changed === UNKNOWN || taken === undefined) return changed
+  if (isStale) return { ...changed, results: changed.results.with(at, { taken: { ...taken, jobs: [] } }) }
+  const bytes = bytesOfJobs(taken.jobs)
+  context.client.as(caller).countFetched(bytes)
+  if (left !== undefined) unsent.add(group, stream, bytes, left)
+  return changed
+}
 
 async function dropLeftLetters(context: JobAccess, queue: string, all: readonly LeftLetter[]): Promise<void> {
   try {
@@ -85,7 +153,7 @@ export const handleReadJobEvents = storageEndpoint(routes.readJobEvents, async (
   const answer = await context.jobs.tracked.events(schedule, {
     after: body.after ?? null,
     waitMs: body.waitMs ?? 0,
-    left: call.left?.() ?? new Ending(),
+    left: call.ended ?? call.left?.() ?? new Ending(),
     check() {
       if (!context.security.accessOf(caller).sees(need)) throw refusal(caller, need)
     },

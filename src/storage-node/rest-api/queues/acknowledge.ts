@@ -3,12 +3,14 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, AcknowledgeBody } from '../../../shared/protocol/rest/job-schemas.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { type Need, onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { directScheduleOf } from '../../delivery/tracked/statuses-of.ts'
 import type { Acknowledgement, AcknowledgeResult } from '../../delivery/workers/leaders.ts'
 import { receiptIn, splitTracked } from '../../delivery/workers/receipt.ts'
 import { acknowledgeTracked, type Outcome } from '../../jobs/tracked-attempts.ts'
@@ -45,6 +47,11 @@ export function acknowledgementsIn(
       )
     const tracked = splitTracked(receipt)
     const { topicId, partition, offset, stateEpoch, lock } = receiptIn(group, tracked?.plain ?? receipt)
+    if (partition === NO_PARTITION && tracked === null)
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `the receipt ${receipt} is cut short. Send receipts as receive has returned them`,
+      )
     all.set(receipt, {
       topicId,
       partition,
@@ -54,7 +61,7 @@ export function acknowledgementsIn(
       type,
       delayMs,
       reason: reason?.slice(0, REASON_LENGTH_MAX),
-      hash: type === 'renew' ? undefined : tracked?.hash,
+      hash: type === 'renew' && partition !== NO_PARTITION ? undefined : tracked?.hash,
     })
   }
   for (const receipt of accept) add(receipt, 'accept')
@@ -132,9 +139,17 @@ async function hold(
     one => one.topicId,
   )) {
     const request = { group, topicId, holdMs: Math.max(...holding.map(({ delayMs }) => delayMs!)) }
-    const own = [...new Set(holding.map(({ partition }) => partition))]
+    const schedule = directScheduleOf(context.node.image, group)
+    if (schedule !== null) {
+      if ((await context.jobs.tracked.hold(schedule, request.holdMs)) === UNKNOWN)
+        for (const one of holding) unheld.add(one)
+      continue
+    }
+    // A job may still run from the time when its queue was direct.
+    const partitionOf = ({ partition }: Acknowledgement): number => Math.max(0, partition)
+    const own = [...new Set(holding.map(partitionOf))]
     const results = await leaders.hold(request, own, isPartial)
-    for (const one of holding) if (results[own.indexOf(one.partition)] === UNKNOWN) unheld.add(one)
+    for (const one of holding) if (results[own.indexOf(partitionOf(one))] === UNKNOWN) unheld.add(one)
     const others = [...(context.node.image.topicById(topicId)?.rows.keys() ?? [])].filter(
       one => !own.includes(one),
     )

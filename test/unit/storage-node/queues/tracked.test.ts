@@ -24,6 +24,7 @@ test('the table of statuses has what a sorted list has, while it grows and shrin
       model.set(number, {
         id,
         offset,
+        keyHash: number % 3,
         list: chance.pick(lists),
         sortKey: chance.between(0, 20),
         turn: chance.between(-5, 5),
@@ -64,6 +65,7 @@ test('rows are counted and paged by their marks, also after a snapshot, and a ch
   const rowOf = (turn: number, marks: number): Row => ({
     id: [turn + 10, 0],
     offset: turn + 10,
+    keyHash: 0,
     list: 'delayed',
     sortKey: 7,
     turn: turn + marks / MARK_SETS,

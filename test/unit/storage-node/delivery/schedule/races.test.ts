@@ -13,6 +13,7 @@ import { Scheduler } from '../../../../../src/storage-node/delivery/schedulers/s
 import { BatchCache } from '../../../../../src/storage-node/delivery/shares/batch-cache.ts'
 import { apply } from '../../../../../src/storage-node/delivery/tracked/changes.ts'
 import { IdsChanged } from '../../../../../src/storage-node/delivery/tracked/plain-ids.ts'
+import { RecentRecords } from '../../../../../src/storage-node/delivery/tracked/recent-records.ts'
 import { Store } from '../../../../../src/storage-node/delivery/tracked/store.ts'
 import { TimesByQueue } from '../../../../../src/storage-node/queues/job-times.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
@@ -37,7 +38,12 @@ async function start(t: TestContext) {
   for (const id of [1, 2]) await brokers.start(id)
   const schedule = new ScheduleLeader(brokers.broker(1), brokers.held(1), new BatchCache(nodeClock, 2 ** 20))
   await schedule.loading
-  const store = new Store(brokers.broker(1), schedule, () => {})
+  const store = new Store(schedule, {
+    broker: brokers.broker(1),
+    recent: new RecentRecords(2 ** 20),
+    beforeAppend() {},
+    written() {},
+  })
   const markers = new Markers(brokers.broker(1), schedule, () => false)
   return { brokers, schedule, store, unique: new UniqueJobs(schedule, markers, row => store.statusAt(row)) }
 }
@@ -146,6 +152,8 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     room: () => 0,
     followUp() {},
     times: new TimesByQueue(),
+    recent: new RecentRecords(2 ** 20),
+    direct: null as never,
   })
   using _ = { [Symbol.dispose]: () => scheduler.stop() }
   const recordAt = schedule.recordAt.bind(schedule)

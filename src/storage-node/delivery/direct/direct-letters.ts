@@ -1,0 +1,125 @@
+import { Semaphore } from '../../../shared/base/semaphore.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
+import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
+import { MARKS } from '../../queues/tracked/row-marks.ts'
+import type { Status } from '../../queues/tracked/status.ts'
+import type { Row } from '../../queues/tracked/status-table.ts'
+import { runRecord } from '../runs/run-record.ts'
+import { Routine } from '../schedule/routine.ts'
+import { type DeadLetters, type Death, LETTERS_AT_ONCE, LetterBatch } from '../shares/dead-letters.ts'
+import { forget } from '../tracked/steps.ts'
+import type { Store } from '../tracked/store.ts'
+import { isLetterDue } from '../tracked/upkeep.ts'
+
+const RETRY_MS = 250
+const ROWS_AT_ONCE = 1_000
+
+/**
+ * Writes the dead letters of a direct queue. The failed status says that its letter is due, and is kept until that is committed. So a
+ * crash gives two letters, and never none.
+ */
+export class DirectLetters {
+  readonly routine: Routine
+  /** Why the last letters were not written; null: they were. */
+  fault: string | null = null
+  readonly #store: Store
+  readonly #letters: DeadLetters
+  readonly #turns = new Semaphore(1)
+
+  constructor(store: Store, letters: DeadLetters) {
+    this.#store = store
+    this.#letters = letters
+    this.routine = new Routine(store.broker.clock, () => this.#turns.run(() => this.#writeSome()))
+    this.written()
+  }
+
+  get count(): number {
+    return this.#store.table.countMarked('failed', MARKS.letterDue)
+  }
+
+  /** Called after each transaction. */
+  written(): void {
+    if (this.count > 0 && this.fault === null) this.routine.runWithin(0)
+  }
+
+  /** For a request that may retry or remove a failed job. A letter that is on its way would come after that, and bring the job back. */
+  between<T>(request: () => Promise<T>): Promise<T> {
+    return this.#turns.isFree ? request() : this.#turns.run(request)
+  }
+
+  /** Returns the rows whose letters are due, the oldest first. They are among the newest failed jobs. */
+  due(): Row[] {
+    const { table } = this.#store
+    const rows: Row[] = []
+    for (
+      let end = table.count('failed'), wanted = this.count;
+      end > 0 && rows.length < wanted;
+      end -= ROWS_AT_ONCE
+    )
+      rows.push(
+        ...table
+          .slice('failed', Math.max(0, end - ROWS_AT_ONCE), end)
+          .filter(isLetterDue)
+          .reverse(),
+      )
+    return rows.reverse()
+  }
+
+  async #writeSome(): Promise<number> {
+    const store = this.#store
+    if (!store.schedule.isOurs || this.count === 0) {
+      this.fault = null
+      return Number.POSITIVE_INFINITY
+    }
+    const since = store.schedule.held.end
+    // In a transaction, so that the requests which have begun before come first.
+    let dead = await store.write(async transaction => {
+      const all: (Status | undefined)[] = []
+      for (const row of this.due().slice(0, LETTERS_AT_ONCE)) all.push(await transaction.statusAt(row))
+      return all.filter(status => status !== undefined)
+    })
+    await store.confirmed(since)
+    const { letterTopic, copiesRecords } = store.rules
+    if (letterTopic !== null && dead.length > 0)
+      this.fault = await this.#letters.send(letterTopic, async bytesMax => {
+        const batch = new LetterBatch<Status>(bytesMax)
+        for (const status of dead) {
+          const data = copiesRecords ? await store.dataAt(status.dataAt) : undefined
+          const record =
+            data === null ? 'its data was deleted from the schedule' : data && runRecord(status, data)
+          if (!batch.add(status, this.#deathOf(status), record)) break
+        }
+        dead = [...batch.letters.keys()]
+        return [...batch.letters.values()]
+      })
+    else this.fault = null
+    if (this.fault !== null) return RETRY_MS
+
+    await store.writeEach(dead, async (transaction, { id, turn }) => {
+      const status = await transaction.status(id)
+      if (status?.list !== 'failed' || status.turn !== turn) return
+      if (status.formerId !== undefined) return forget(transaction, status)
+      transaction.put({
+        ...status,
+        isLetterDue: undefined,
+        ...(letterTopic === null && { position: undefined }),
+      })
+    })
+    return this.count > 0 ? 0 : Number.POSITIVE_INFINITY
+  }
+
+  #deathOf({ position, attempts, starts, failures, finishedAt }: Status): Death {
+    const { queue, target } = this.#store
+    return {
+      topic: queue,
+      partition: NO_PARTITION,
+      offset: position!.offset,
+      group: queue,
+      deliveryCount: attempts || starts,
+      message: failures?.at(-1)?.reason.slice(0, REASON_LENGTH_MAX) ?? '',
+      topicId: target?.id ?? '',
+      leaderEpoch: -1,
+      death: `${NO_PARTITION}-${position!.offset}-0-${finishedAt}`,
+    }
+  }
+}

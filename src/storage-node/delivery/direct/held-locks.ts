@@ -1,0 +1,147 @@
+import {
+  type HeldSuspects,
+  NO_LIMIT,
+  NO_SUSPECTS,
+  type SuspectLimit,
+  together,
+} from '../../queues/suspects.ts'
+import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
+import { MARKS } from '../../queues/tracked/row-marks.ts'
+import { isLockedDirectly, type Status } from '../../queues/tracked/status.ts'
+import type { Store } from '../tracked/store.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+
+/** A new leader keeps each lock for this long at least, so that its worker can find that leader. */
+const TAKE_OVER_MS = 5_000
+
+export type HeldLock = {
+  readonly id: string
+  readonly lock: number
+  readonly worker: string
+  readonly request: string
+  readonly startedAt: number
+  readonly suspectLimit: SuspectLimit | null
+  until: number
+  /** The call that has got it last. Null: an earlier leader has served that. */
+  call: string | null
+}
+
+/** The direct locks of one schedule. Their statuses have them, and this finds them without a read. */
+export class HeldLocks {
+  isLoaded = false
+  readonly #store: Store
+  /** By the ids of their jobs. */
+  readonly #all = new Map<string, HeldLock>()
+  readonly #byRequest = new Map<string, Set<HeldLock>>()
+  readonly #suspects = new Set<HeldLock>()
+  /** The locks of removed jobs, by their numbers. Their workers may still run, so they count towards the limits. */
+  readonly #dropped = new Map<number, HeldLock>()
+
+  constructor(store: Store) {
+    this.#store = store
+    this.isLoaded = store.table.countMarked('active', MARKS.direct) === 0
+  }
+
+  /** To be called within a transaction. */
+  async load(): Promise<void> {
+    const store = this.#store
+    const all: (Status | undefined)[] = []
+    for (const row of store.table.slice('active', 0, Number.POSITIVE_INFINITY))
+      all.push(await store.statusAt(row))
+    for (const status of all)
+      if (status !== undefined) this.#note(status.id, status, store.schedule.now + TAKE_OVER_MS)
+    this.isLoaded = true
+  }
+
+  get size(): number {
+    return this.#all.size
+  }
+
+  get droppedCount(): number {
+    return this.#dropped.size
+  }
+
+  get all(): IteratorObject<HeldLock> {
+    return this.#all.values()
+  }
+
+  get isolatedCount(): number {
+    return this.#suspects
+      .values()
+      .reduce((sum, { suspectLimit }) => sum + Number(suspectLimit !== NO_LIMIT), 0)
+  }
+
+  get(id: string): HeldLock | undefined {
+    return this.#all.get(id)
+  }
+
+  ofRequest(worker: string, request: string): HeldLock[] {
+    return request === '' ? [] : [...(this.#byRequest.get(requestName(worker, request)) ?? [])]
+  }
+
+  suspectsOf(worker: string): HeldSuspects {
+    let held = NO_SUSPECTS
+    for (const one of this.#suspects)
+      if (one.worker === worker) held = together(held, { count: 1, limit: one.suspectLimit! })
+    return held
+  }
+
+  /** Called after each transaction. */
+  written({ latest, directEnds }: Transaction): void {
+    if (!this.isLoaded) return
+    for (const { outcome, before } of directEnds) {
+      const held = outcome === 'dropped' ? this.#all.get(before.id) : undefined
+      if (held !== undefined) this.#dropped.set(held.lock, held)
+    }
+    for (const [id, status] of latest) this.#note(id, status, 0)
+  }
+
+  #note(id: string, status: Status | null, untilMin: number): void {
+    const before = this.#all.get(id)
+    const claim = status !== null && isLockedDirectly(status) ? status.claim! : undefined
+    if (before !== undefined && before.lock === claim?.lock) {
+      before.until = Math.max(before.until, claim.until!)
+      return
+    }
+    if (before !== undefined) this.forget(before)
+    if (claim === undefined) return
+    const held: HeldLock = {
+      id,
+      lock: claim.lock,
+      worker: status!.worker!,
+      request: claim.request!,
+      startedAt: status!.startedAt!,
+      suspectLimit: suspectLimitOf(status!, this.#store.rules),
+      until: Math.max(claim.until!, untilMin),
+      call: null,
+    }
+    const name = requestName(held.worker, held.request)
+    this.#all.set(id, held)
+    this.#byRequest.set(name, (this.#byRequest.get(name) ?? new Set()).add(held))
+    if (held.suspectLimit !== null) this.#suspects.add(held)
+  }
+
+  forget(held: HeldLock): void {
+    const name = requestName(held.worker, held.request)
+    const ofRequest = this.#byRequest.get(name)
+    if (ofRequest?.delete(held) && ofRequest.size === 0) this.#byRequest.delete(name)
+    if (this.#all.get(held.id) === held) this.#all.delete(held.id)
+    this.#suspects.delete(held)
+  }
+
+  /** Forgets the locks of removed jobs whose workers have ended them, or have had the time for that. Returns whether there was any. */
+  endDropped(isOver: (held: HeldLock) => boolean): boolean {
+    const before = this.#dropped.size
+    for (const held of this.#dropped.values()) if (isOver(held)) this.#dropped.delete(held.lock)
+    return this.#dropped.size < before
+  }
+
+  /** For a clock that a test moves. */
+  extend(ms: number): void {
+    for (const held of [...this.#all.values(), ...this.#dropped.values()]) held.until += ms
+  }
+}
+
+function requestName(worker: string, request: string): string {
+  return `${request.length} ${request}${worker}`
+}

@@ -1,0 +1,282 @@
+import { Ending } from '../../../shared/base/end-signal.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
+import { LOCK_MS_MAX } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
+import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
+import { INTAKE_WORKER } from '../../../shared/protocol/rest/job-limits.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { JobTimes } from '../../queues/job-times.ts'
+import { MARKS } from '../../queues/tracked/row-marks.ts'
+import { begin } from '../runs/attempts.ts'
+import { runHeaderIn } from '../runs/run-record.ts'
+import { Routine } from '../schedule/routine.ts'
+import type { Store } from '../tracked/store.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+import { type Acknowledgement, askFinished, type Leaders } from '../workers/leaders.ts'
+import type { Receiver } from '../workers/receiver.ts'
+
+/** It pauses while so many of its jobs could run. So the backlog of a topic takes no memory. */
+export const TAKEN_IN_MAX = 1_000
+const AT_ONCE = 200
+const WAIT_MS = 5_000
+const RETRY_MS = 250
+/** It goes on for so long after a worker has asked. */
+const WANTED_MS = 10_000
+
+/** A record that has had its status, and is not known to be accepted. Its time tells it from another at its offset. */
+type Entry = readonly [partition: number, offset: number, timestamp: number]
+
+export type IntakeParts = {
+  readonly store: Store
+  readonly times: () => JobTimes
+  readonly leaders: () => Leaders
+  readonly receiver: () => Receiver
+  /** Resolves with for how many more jobs the node has room, after it has tried to free that for so many. */
+  readonly makeRoom: (jobs: number) => Promise<number>
+  readonly hasWorkers: () => boolean
+}
+
+/**
+ * The only worker of a direct queue's share group. It gives each record a status, and accepts the record when that is committed. The
+ * same commit names the record, so that it is passed over if it comes again, also when its job has finished and is gone by then.
+ */
+export class Intake {
+  readonly routine: Routine
+  readonly #parts: IntakeParts
+  readonly #left = new Ending()
+  /** By partition and offset. Null: they are not loaded yet. */
+  #entries: Map<string, Entry> | null = null
+  /** True: records may be locked that no round will acknowledge. */
+  #mayHoldRecords = true
+  #wantedUntil = 0
+  /** `waiting`: for records. `full`: for room among its jobs. */
+  #state: 'idle' | 'busy' | 'waiting' | 'full' = 'idle'
+  #looked = Promise.withResolvers<void>()
+
+  constructor(parts: IntakeParts) {
+    this.#parts = parts
+    this.routine = new Routine(parts.store.broker.clock, () => this.#run())
+    // An earlier leader may have left records locked.
+    if (parts.store.rowOf('intake') !== undefined) this.routine.runWithin(0)
+  }
+
+  stop(): void {
+    this.routine.stop()
+    this.#left.end()
+    this.#looked.resolve()
+  }
+
+  /** Called when a worker asks. Returns a promise if the topic may have jobs that no round has looked at yet. */
+  want(): Promise<void> | null {
+    this.#wantedUntil = this.#parts.store.broker.clock.monotonic() + WANTED_MS
+    if (this.#state === 'idle') {
+      this.#state = 'busy'
+      void this.routine.run()
+    }
+    return this.#state === 'busy' ? this.#looked.promise : null
+  }
+
+  /** Called after each transaction. */
+  written(): void {
+    if (this.#state !== 'full' || this.#room < AT_ONCE) return
+    this.#state = 'busy'
+    void this.routine.run()
+  }
+
+  get #room(): number {
+    return TAKEN_IN_MAX - this.#parts.store.table.countMarked('ready', MARKS.takenIn)
+  }
+
+  /** Resolves with a test for the records that have had their statuses. */
+  async takenIn(): Promise<(job: Beginning) => boolean> {
+    const entries = await this.#load()
+    return ({ partition, offset, record }) =>
+      entries.size > 0 &&
+      record !== undefined &&
+      entries.get(`${partition} ${offset}`)?.[2] === record.timestamp
+  }
+
+  async #load(): Promise<Map<string, Entry>> {
+    const { store } = this.#parts
+    const stored = this.#entries === null ? await store.valueAt<Entry[]>(store.rowOf('intake')) : undefined
+    this.#entries ??= new Map(stored?.map(entry => [`${entry[0]} ${entry[1]}`, entry]))
+    return this.#entries
+  }
+
+  #store(transaction: Transaction, entries: Iterable<Entry>): void {
+    transaction.addRow('intake', '', [...entries], { list: 'counters', sortKey: 1, turn: 0 })
+  }
+
+  async #run(): Promise<number> {
+    try {
+      return await this.#rounds()
+    } catch (error) {
+      this.#mayHoldRecords = true
+      if (error instanceof DmqError) return RETRY_MS
+      throw error
+    } finally {
+      if (this.#state !== 'full') this.#state = 'idle'
+      this.#tellLooked()
+    }
+  }
+
+  #tellLooked(): void {
+    this.#looked.resolve()
+    this.#looked = Promise.withResolvers()
+  }
+
+  async #rounds(): Promise<number> {
+    const { store, makeRoom, hasWorkers } = this.#parts
+    const { schedule, broker } = store
+    this.#state = 'busy'
+    for (let waitMs = 0; schedule.isOurs && !this.#left.aborted && store.target !== undefined; ) {
+      const { target } = store
+      if (this.#mayHoldRecords && !(await this.#settle(target))) return RETRY_MS
+      if (!store.rules.isDirect || (broker.clock.monotonic() > this.#wantedUntil && !hasWorkers())) break
+      if (this.#room <= 0) {
+        this.#state = 'full'
+        break
+      }
+      const wanted = Math.min(AT_ONCE, this.#room)
+      if (broker.writeFault !== null) return RETRY_MS
+      const jobs = await this.#receive(target, wanted, waitMs)
+      this.#state = jobs.length === 0 ? 'waiting' : 'busy'
+      const isTaken = jobs.length === 0 || (await this.#takeIn(target, jobs, await makeRoom(jobs.length)))
+      this.#tellLooked()
+      if (!isTaken) return RETRY_MS
+      waitMs = jobs.length === 0 ? WAIT_MS : 0
+    }
+    return Number.POSITIVE_INFINITY
+  }
+
+  /** Gives back what the intake holds, and forgets the records that are accepted. Resolves with whether that is done. */
+  async #settle({ id: topicId, rows }: Topic): Promise<boolean> {
+    const { store, leaders } = this.#parts
+    const group = store.queue
+    const entries = await this.#load()
+    // With this row, each later leader knows that it has to do the same.
+    if (store.rowOf('intake') === undefined) await store.write(transaction => this.#store(transaction, []))
+    await store.confirmed(store.schedule.held.end)
+    if (
+      (await leaders().giveBack({ group, topicId, worker: INTAKE_WORKER, call: null }, [...rows.keys()])) ===
+      UNKNOWN
+    )
+      return false
+    const asked = [...entries].map(([name, [partition, offset]]) => ({ name, topicId, partition, offset }))
+    const known = asked.filter(({ partition }) => partition < rows.length)
+    const results = await askFinished(store.broker.peerClient, group, known)
+    await this.#forget(
+      asked.filter(one => (results[known.indexOf(one)] ?? 'finished') === 'finished').map(({ name }) => name),
+    )
+    this.#mayHoldRecords = false
+    return true
+  }
+
+  async #forget(names: readonly string[]): Promise<void> {
+    if (names.length === 0) return
+    const entries = await this.#load()
+    for (const name of names) entries.delete(name)
+    await this.#parts.store.write(transaction => this.#store(transaction, entries.values()), true)
+  }
+
+  #receive({ id: topicId }: Topic, max: number, waitMs: number): Promise<DeliveredJob[]> {
+    const { store, receiver } = this.#parts
+    return receiver().receive({
+      group: store.queue,
+      topicId,
+      worker: INTAKE_WORKER,
+      max,
+      waitMs,
+      // A lock that expires would use an attempt. The next leader gives them back.
+      lockMs: LOCK_MS_MAX,
+      request: '',
+      isRepeat: false,
+      left: this.#left,
+      checkRights: () => {},
+      isOutdated: () => !store.rules.isDirect,
+    })
+  }
+
+  /** Resolves with whether all are taken in and accepted. */
+  async #takeIn({ id: topicId }: Topic, jobs: readonly DeliveredJob[], room: number): Promise<boolean> {
+    const { store, leaders, times } = this.#parts
+    this.#mayHoldRecords = true
+    const entries = await this.#load()
+    const beginner = {
+      worker: null,
+      window: undefined,
+      times: times(),
+      hasRoom: () => true,
+      wasTakenIn: await this.takenIn(),
+    }
+    const results = new Map<DeliveredJob, Begun>()
+    const left = jobs.slice(0, Math.max(0, room))
+    const since = store.schedule.held.end
+    while (left.length > 0)
+      await store.write(async transaction => {
+        const taken: Entry[] = []
+        transaction.reserve(ENTRY_BYTES * (entries.size + left.length))
+        do {
+          const job = left[0]!
+          let begun: Begun = 'untracked'
+          const fits = await transaction.ifItFits(
+            async () => (begun = await begin(transaction, beginningOf(job), beginner)),
+          )
+          if (!fits && !transaction.isEmpty) break
+          results.set(left.shift()!, fits ? begun : 'untracked')
+          if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
+        } while (left.length > 0)
+        this.#store(transaction, [...entries.values(), ...taken])
+        transaction.onEnd.push(isStored => {
+          for (const entry of isStored ? taken : []) entries.set(`${entry[0]} ${entry[1]}`, entry)
+        })
+      })
+    await store.confirmed(since)
+
+    const acknowledgements = jobs.map(job => acknowledgementOf(topicId, job, results.get(job)))
+    const applied = await leaders().acknowledge(store.queue, acknowledgements)
+    const accepted = acknowledgements.filter(({ type }, i) => type === 'accept' && applied[i] === 'applied')
+    await this.#forget(accepted.map(({ partition, offset }) => `${partition} ${offset}`))
+    this.#mayHoldRecords = applied.some(result => result !== 'applied')
+    return results.size === jobs.length && !applied.includes(UNKNOWN)
+  }
+}
+
+const ENTRY_BYTES = 48
+
+function acknowledgementOf(topicId: string, job: DeliveredJob, begun: Begun | undefined): Acknowledgement {
+  const { partition, offset, stateEpoch, lock } = job
+  const claim = { topicId, partition, offset, stateEpoch, lock }
+  if (begun === undefined) return { ...claim, type: 'giveBack' }
+  if (begun === 'accept') return { ...claim, type: 'accept', countsAs: 'none' }
+  const reason =
+    begun === 'reject'
+      ? 'its last attempt has failed; its status has the reason'
+      : `the direct queue cannot take it in: it is too large for the schedule, or its id is empty or has over ${TRACKED_LIMITS.idLength} characters`
+  return { ...claim, type: 'reject', reason }
+}
+
+function beginningOf(job: DeliveredJob): Beginning {
+  const { partition, offset, stateEpoch, lock, deliveryCount, isRedriven = false, timestamp } = job
+  const headers = job.headers.map(({ name, value }) => ({ name: name.toString(), value: contentOf(value) }))
+  const text = (name: string): string | undefined => {
+    const value = headers.findLast(one => one.name === name)?.value
+    return typeof value === 'string' ? value : undefined
+  }
+  const run = text(RUN_HEADER) ?? null
+  return {
+    id: text(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`,
+    run,
+    partition,
+    offset,
+    stateEpoch,
+    lock,
+    deliveryCount,
+    isRedriven: isRedriven || (run !== null && runHeaderIn(run).isRedriven && deliveryCount === 1),
+    record: { key: contentOf(job.key), value: contentOf(job.value), headers, timestamp },
+  }
+}

@@ -1,0 +1,35 @@
+import { RecentMap } from '../../../shared/base/recent-map.ts'
+
+/** What an entry takes beside its text. */
+const OVERHEAD = 256
+/** Larger ones are read again. */
+const LENGTH_MAX = 16 * 1024
+
+/** The statuses and data that the schedules of a node have written last. A job is changed several times within moments. */
+export class RecentRecords {
+  readonly #all: RecentMap<number, { readonly owner: number; readonly value: object }>
+  #owners = 0
+
+  constructor(bytesMax: number) {
+    this.#all = new RecentMap(bytesMax / 2)
+  }
+
+  /** Each leader epoch of a schedule takes one, since its offsets may mean other records than before. */
+  newOwner(): number {
+    return ++this.#owners
+  }
+
+  get(owner: number, offset: number): object | undefined {
+    const entry = this.#all.get(keyOf(owner, offset))
+    return entry?.owner === owner ? entry.value : undefined
+  }
+
+  set(owner: number, offset: number, value: object, length: number): void {
+    if (length <= LENGTH_MAX) this.#all.set(keyOf(owner, offset), { owner, value }, OVERHEAD + 2 * length)
+  }
+}
+
+/** Two owners may share a key, and one owner's offsets never do. */
+function keyOf(owner: number, offset: number): number {
+  return offset + (owner % 4_096) * 2 ** 40
+}

@@ -1,0 +1,44 @@
+// A job of a direct queue has no record to reopen. When its status is no longer kept, its dead letter is all that is left of it.
+
+import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import type { Change, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { isOwnHeader } from '../../delivery/tracked/own-headers.ts'
+import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { statusesNotServed } from '../faults.ts'
+import { jobIdOf, jobNameOf } from '../job-id.ts'
+import type { RecordAccess } from '../record-access.ts'
+import type { DeadJob } from './dead-ids.ts'
+
+export type WholeLetter = DeadJob & { readonly key: Buffer | null; readonly value: Buffer | null }
+
+/** Adds the jobs of dead letters. Resolves with a result for each. A `duplicateOf`: an unfinished job has its id. */
+export async function addAgain(
+  { broker, jobs }: RecordAccess,
+  queue: string,
+  all: readonly WholeLetter[],
+): Promise<ChangeResult[]> {
+  const schedule = statusesOf(broker.clusterView.image, queue)
+  const results: ChangeResult[] = []
+  while (results.length < all.length) {
+    if (schedule === null)
+      return all.map(() => ({ error: { code: 'UNKNOWN_TOPIC', message: `${queue} has no schedule` } }))
+    const changes = all.slice(results.length).map(changeOf)
+    const client = { id: jobs.tracked.newCall(), request: 1 }
+    const changed = await jobs.tracked.change(schedule, queue, { changes, client })
+    if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+    results.push(...changed.results)
+  }
+  return results
+}
+
+function changeOf({ letter, key, value, headers: stored }: WholeLetter): Change {
+  const all = stored.map(({ name, value }) => ({ name: name.toString(), value }))
+  const name = jobNameOf(all)
+  const headers = all
+    .filter(header => !isLetterHeader(header) && !isOwnHeader(header.name))
+    .map(({ name, value }) => ({ name, value: contentOf(value) }))
+  const job = { id: jobIdOf(all, letter), key: contentOf(key), value: contentOf(value), headers }
+  return { add: { ...job, ...(name !== null && { name }), replaces: ['completed', 'failed'] } }
+}

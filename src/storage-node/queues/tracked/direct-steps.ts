@@ -1,0 +1,140 @@
+// The steps of a job that a direct queue hands out. Its lock is a field of its status.
+
+import { assert } from '../../../shared/base/assert.ts'
+import type { ShareRules } from '../../../shared/metadata/share-config.ts'
+import { type SuspectLimit, suspectLimitAfter } from '../suspects.ts'
+import { isAttempt, isDirect, tokenOf } from './attempt.ts'
+import {
+  type Active,
+  type Finished,
+  isLockedDirectly,
+  isRunnable,
+  type Status,
+  stateOf,
+  type Unsent,
+} from './status.ts'
+import { finished, type Moment, type Step, stepTo, withdrawing, withFailure, withNewRun } from './step.ts'
+
+export type Lock = {
+  readonly type: 'lock'
+  readonly worker: string
+  readonly request: string
+  /** Names the job among all of its queue. */
+  readonly offset: number
+  /** The least number for the lock. A job that takes the id of another must not get a number of that. */
+  readonly lockMin: number
+  readonly ms: number
+  readonly windowEnd: number | undefined
+}
+
+export function lock(before: Status, given: Lock, { now, sequence, run }: Moment): Step {
+  assert(isRunnable(before), 'only a job that waits is locked')
+  const { worker, request, offset, lockMin, ms, windowEnd } = given
+  const crashes = crashesOf(before)
+  const lastToken = Math.max(tokenOf(before.claim), tokenOf(before.ended), before.lostToken ?? 0)
+  const claim = {
+    partition: -1,
+    offset,
+    stateEpoch: 0,
+    lock: Math.max(lockMin, lastToken + 1),
+    deliveryCount: crashes + 1,
+    windowEnd,
+    ms,
+    until: now + ms,
+    request,
+  }
+  const status: Active = {
+    ...before,
+    list: 'active',
+    turn: sequence,
+    // With a new run, a record that the job still has in the topic counts no more.
+    run,
+    isNew: undefined,
+    priority: before.skippedPriority ?? before.priority,
+    skippedPriority: undefined,
+    position: { partition: -1, offset },
+    claim,
+    lostToken: undefined,
+    starts: before.starts + 1,
+    // A direct lock has counted its own.
+    stalls: before.stalls + Number(crashes > 0 && !isDirect(before.claim)),
+    startedAt: now,
+    dueAt: undefined,
+    worker,
+  }
+  return withdrawing(before, {
+    ...stepTo(status),
+    events: [{ event: 'active', id: before.id, from: stateOf(before) }],
+  })
+}
+
+/** Counts the locks in a row that have expired since an attempt has ended. */
+function crashesOf({ claim, ended }: Status): number {
+  return claim === undefined || isAttempt(claim, ended) ? 0 : claim.deliveryCount
+}
+
+/** For a job that waits or runs. Null: it is no suspect. */
+export function suspectLimitOf(
+  status: Status,
+  rules: Pick<ShareRules, 'deliveriesMax'>,
+): SuspectLimit | null {
+  const crashes = crashesOf(status) - Number(status.list === 'active')
+  return crashes > 0 ? suspectLimitAfter(crashes, rules) : null
+}
+
+/** The job goes first in its list. It keeps its claim, since a late worker may end its attempt until another has begun. */
+export function expire(before: Status, moment: Moment): Step {
+  assert(before.list === 'active' && isLockedDirectly(before), 'only a direct lock expires here')
+  const { id } = before
+  const stalls = before.stalls + 1
+  if (before.claim.deliveryCount >= moment.rules.deliveriesMax) {
+    const failed = withFailure({ ...before, stalls }, expiredTooOften(moment), moment.now)
+    return finishedDirectly(finished(failed, 'failed', moment), true, moment)
+  }
+  const status: Unsent = {
+    ...before,
+    list: before.priority > 0 ? 'prioritized' : 'ready',
+    turn: -moment.sequence,
+    position: undefined,
+    stalls,
+  }
+  const events = [
+    { event: 'stalled', id },
+    { event: 'waiting', id, from: 'active' as const },
+  ]
+  return { ...stepTo(status), events }
+}
+
+export function expiredTooOften({ rules }: Moment): string {
+  return `its lock has expired too often: its queue delivers a record ${rules.deliveriesMax} times at most`
+}
+
+/** Takes the lock from a job that has finished. One that gets a dead letter has a position of its own, by which that names this death. */
+export function finishedDirectly(step: Step, wantsLetter: boolean, { sequence, rules }: Moment): Step {
+  const hasLetter = wantsLetter && step.isKept && rules.letterTopic !== null
+  const status: Finished = {
+    ...(step.status as Finished),
+    claim: undefined,
+    position: hasLetter ? { partition: -1, offset: sequence } : undefined,
+    isLetterDue: hasLetter || undefined,
+  }
+  return { ...step, status }
+}
+
+/** The job's record is accepted, and it waits in the schedule from now on. The record of a failed job comes only by a redrive. */
+export function takeIn(before: Status, moment: Moment): Step {
+  assert(
+    before.list !== 'completed' && !isLockedDirectly(before),
+    'a job is taken in by the record of its present run',
+  )
+  const { id, list } = before
+  const job = {
+    ...before,
+    attempts: list === 'failed' ? 0 : before.attempts,
+    stalls: before.stalls + Number(list === 'active'),
+  }
+  const status = { ...withNewRun(job, undefined, moment), turn: before.turn || moment.sequence }
+  const waits = { event: 'waiting', id, from: stateOf(before) }
+  const events = list === 'active' ? [{ event: 'stalled', id }, waits] : list === 'failed' ? [waits] : []
+  return { ...stepTo(status), events }
+}
