@@ -204,8 +204,12 @@ async function play(
   return { steps, events }
 }
 
-for (const version of ['bullmq', 'bullmq-oldest'] as const)
-  describe(`${version} does the same on Redis and on DMQ`, () => {
+for (const [version, direct] of [
+  ['bullmq', false],
+  ['bullmq-oldest', false],
+  ['bullmq', true],
+] as const)
+  describe(`${version} does the same on Redis and on DMQ${direct ? ', in a direct queue' : ''}`, () => {
     for (let seed = 1; seed <= SEEDS; seed++)
       test(`seed ${seed}`, async t => {
         const bullmq = peerClient(version)
@@ -229,9 +233,13 @@ for (const version of ['bullmq', 'bullmq-oldest'] as const)
           () => new Application(bullmq, undefined, { connection: redis.connection }),
         )
         const onDmq = [scene.cluster.urls, relay.url, relay.url].map(
-          urls => new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs })),
+          urls =>
+            new Application(
+              bullmq,
+              dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs, newQueues: { direct } }),
+            ),
         )
-        const name = `${version}-${seed}`
+        const name = `${version}-${direct}-${seed}`
         const [theirs, ours] = await Promise.all([
           play(onRedis, () => {}, name, seed),
           play(onDmq, beginOutage, name, seed),

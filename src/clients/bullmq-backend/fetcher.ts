@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { WorkerOptions } from 'bullmq'
 import { type Deferred, deferred } from '../../shared/base/deferred.ts'
-import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
+import { JOBS_MAX, NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
 import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -18,8 +18,9 @@ const SPARE_MS = 50
 const LOCK_MS = { min: 1_000, usual: 30_000, max: 12 * 3_600_000 }
 const TOKEN_OF_LOOP = /^([0-9a-f-]{36}):\d+$/
 
+type LockedJob = Pick<ReceivedJob, 'receipt' | 'lockMs' | 'value' | 'status' | 'resultBytesMax'>
 /** `heldMs`: no job may begin for so long. */
-export type Fetched = { readonly job: ReceivedJob | null; readonly heldMs: number }
+export type Fetched = { readonly job: LockedJob | null; readonly heldMs: number }
 
 /** Returns the id of the worker whose own loop has made a token. Null: a program has, which fetches its jobs by hand. */
 export function ownerOf(token: string): string | null {
@@ -39,7 +40,7 @@ export class Fetcher {
   /** The most jobs that the worker is thought to run at a time. */
   #slots = 1
   #requests = 0
-  readonly #spare: ReceivedJob[] = []
+  readonly #spare: LockedJob[] = []
   #spareTimer: NodeJS.Timeout | undefined
   readonly #asking: Deferred<Fetched>[] = []
   #serving: Promise<void> | null = null
@@ -47,6 +48,8 @@ export class Fetcher {
   #heldMs = 0
   /** True: a response with jobs may have been lost. */
   #isInDoubt = false
+  /** True: its last jobs were those of a direct queue. */
+  #isDirect = false
 
   /** `running`: how many jobs the worker has that have not ended. */
   constructor(link: Link, options: Partial<WorkerOptions>, running: () => number) {
@@ -93,13 +96,13 @@ export class Fetcher {
   }
 
   /** For a job that was fetched for a call which has then failed. */
-  keep(...jobs: readonly ReceivedJob[]): void {
+  keep(...jobs: readonly LockedJob[]): void {
     this.#spare.push(...jobs)
     if (this.#spare.length === 0) return
     this.#spareTimer ??= setTimeout(() => void this.#giveBackIfStale(this.#spare[0]), SPARE_MS)
   }
 
-  async #giveBackIfStale(first: ReceivedJob | undefined): Promise<void> {
+  async #giveBackIfStale(first: LockedJob | undefined): Promise<void> {
     // The timer may be late because the process was busy, and the worker about to go on.
     await nextTurn()
     this.#spareTimer = undefined
@@ -120,20 +123,61 @@ export class Fetcher {
   }
 
   async #serve(): Promise<void> {
-    for (await nextTurn(); this.#asking.length > 0; ) {
-      const asking = this.#asking.splice(0, JOBS_MAX)
-      try {
-        await this.#receive(asking.length, 0)
-        const heldMs = this.#takeHeldMs()
-        for (const { resolve } of asking)
-          resolve(this.#spare.length > 0 ? { job: this.#spare.shift()!, heldMs: 0 } : { job: null, heldMs })
-        while (this.#spare.length > 0 && this.#asking.length > 0)
-          this.#asking.shift()!.resolve({ job: this.#spare.shift()!, heldMs: 0 })
-      } catch (error) {
-        for (const { reject } of asking) reject(error)
-      }
-    }
+    if (!this.#isDirect) await nextTurn()
+    // A direct queue gives the next jobs in the request that ends the last ones.
+    while (this.#asking.length > 0)
+      await (this.#isDirect
+        ? this.#link.calls.sender.withNextWrite(() => this.#serveSome())
+        : this.#serveSome())
     this.#serving = null
+  }
+
+  async #serveSome(): Promise<void> {
+    const asking = this.#asking.splice(0, JOBS_MAX)
+    try {
+      if (this.#isDirect) await this.#take(asking.length)
+      if (!this.#isDirect) await this.#receive(asking.length, 0)
+      const heldMs = this.#takeHeldMs()
+      for (const { resolve } of asking)
+        resolve(this.#spare.length > 0 ? { job: this.#spare.shift()!, heldMs: 0 } : { job: null, heldMs })
+      while (this.#spare.length > 0 && this.#asking.length > 0)
+        this.#asking.shift()!.resolve({ job: this.#spare.shift()!, heldMs: 0 })
+    } catch (error) {
+      for (const { reject } of asking) reject(error)
+    }
+  }
+
+  async #take(wanted: number): Promise<void> {
+    const link = this.#link
+    const take = {
+      worker: this.#worker!,
+      request: (this.#requests++).toString(36),
+      max: this.#maxFor(wanted),
+      lockMs: this.lockMs,
+      window: windowOf(this.#options),
+    }
+    const { taken } = await link
+      .call('work', () => link.calls.change({ take }))
+      .catch(error => {
+        this.#isInDoubt = true
+        throw error
+      })
+    this.#isDirect = taken !== undefined
+    if (taken === undefined) return
+    this.#heldMs = taken.heldMs
+    this.keep(
+      ...taken.jobs.map(({ receipt, lockMs, value, status }) => ({
+        receipt,
+        lockMs,
+        value,
+        status,
+        resultBytesMax: taken.resultBytesMax,
+      })),
+    )
+  }
+
+  #maxFor(wanted: number): number {
+    return Math.min(JOBS_MAX, Math.max(wanted, Math.floor(this.#slots) - this.#running()))
   }
 
   /** Resolves with whether there is a job, or word of a rate limit. */
@@ -154,7 +198,7 @@ export class Fetcher {
   async #receive(wanted: number, waitMs: number, signal?: AbortSignal): Promise<void> {
     const link = this.#link
     this.#worker ??= workerText(this.#options.name, randomUUID())
-    const max = Math.min(JOBS_MAX, Math.max(wanted, Math.floor(this.#slots) - this.#running()))
+    const max = this.#maxFor(wanted)
     const requestId = (this.#requests++).toString(36)
     const body = {
       worker: this.#worker,
@@ -173,6 +217,7 @@ export class Fetcher {
         throw error
       })
     this.#heldMs = heldMs
+    if (records.length > 0) this.#isDirect = records[0]!.partition === NO_PARTITION
     this.keep(...records.filter(({ status }) => status !== undefined))
     const release = records
       .filter(({ status }) => status === undefined)

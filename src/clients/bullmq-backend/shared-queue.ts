@@ -1,5 +1,6 @@
 import { BULLMQ_DELIVERIES } from '../../shared/base/bullmq-names.ts'
 import { Semaphore } from '../../shared/base/semaphore.ts'
+import type { CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { ReadAnswer, ReadBody } from '../../shared/protocol/rest/tracked-schemas.ts'
@@ -62,18 +63,28 @@ export class SharedQueue {
 
   async #create(): Promise<void> {
     const { name } = this
-    const body = { name, attempts: BULLMQ_DELIVERIES, track: true, ...this.#settings }
-    const create = (partitions?: number): Promise<unknown> =>
+    const { direct, ...settings } = this.#settings
+    const body = { name, attempts: BULLMQ_DELIVERIES, track: true, ...settings }
+    const post = (more: Partial<CreateQueueBody>): Promise<unknown> =>
       this.nodes.retry(
-        ask => ask(requestOf(routes.createQueueAtStorage, { body: { ...body, partitions } })),
+        ask => ask(requestOf(routes.createQueueAtStorage, { body: { ...body, ...more } })),
         CHANGE_MS,
       )
+    const create = (partitions?: number): Promise<unknown> => {
+      const sized = partitions === undefined ? {} : { partitions }
+      return post({ ...sized, ...(direct !== undefined && { direct }) }).catch(error =>
+        // A node of 0.6 does not know the field.
+        direct !== undefined && direct !== true && error.code === 'INVALID_REQUEST'
+          ? post(sized)
+          : Promise.reject(error),
+      )
+    }
     // With one partition jobs begin in their order. A topic that Kafka's clients have made keeps its own number.
     await create(1)
       .catch(error => (error.code === 'TOPIC_ALREADY_EXISTS' ? create() : Promise.reject(error)))
       .catch(error => {
         if (!isRefusal(error)) throw error
-        const command = `dmq queue create ${name} --track --attempts ${BULLMQ_DELIVERIES}`
+        const command = `dmq queue create ${name} --track --attempts ${BULLMQ_DELIVERIES}${direct === false ? '' : ' --direct'}`
         throw new QueueError(
           error.code,
           `the queue ${name} does not exist, and cannot be created: ${error.message}. An administrator creates it with: ${command}`,

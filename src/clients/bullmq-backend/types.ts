@@ -6,6 +6,11 @@ export type BackendOptions = ConnectOptions & {
 }
 
 export type NewQueueSettings = {
+  /**
+   * True: jobs are handed out without the topic, which is faster, and Kafka's consumers do not see them. `ifNew`: only if the cluster
+   * can do that, and has no topic of that name yet. Default: false; with `dmq-bullmq/register`, `ifNew`.
+   */
+  readonly direct?: boolean | 'ifNew' | undefined
   /** Default: 3, or as many as there are brokers. */
   readonly replicationFactor?: number | undefined
   /** How many completed jobs are kept at most, and how many failed ones. Default: 100,000. */

@@ -1,4 +1,6 @@
 import { counted } from '../../shared/base/counted.ts'
+import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
+import { DIRECT } from '../../shared/metadata/share-config.ts'
 import type { CopiedShare } from '../../shared/protocol/rest/copy-schemas.ts'
 import { type CopiedShareGroup, nameOf, type SourceGroup, type SourceShares, type Target } from './ends.ts'
 import type { CopyOptions } from './options.ts'
@@ -31,6 +33,7 @@ export class ShareCopy {
     const { target, options } = this.#parts
     const withMembers: string[] = []
     for (const group of shareGroupsIn(groups)) {
+      if (this.#isAheadOfSchedule(group)) continue
       const wanted = this.#expected(group)
       const { groupId } = wanted
       const json = JSON.stringify(wanted)
@@ -43,6 +46,12 @@ export class ShareCopy {
       this.#written.set(groupId, outcome === 'set' ? json : null)
     }
     return withMembers
+  }
+
+  /** A direct queue accepts a record as soon as its schedule has the job. In a copy whose schedule lacks that, the job would be lost. */
+  #isAheadOfSchedule({ groupId, shares }: ShareGroup): boolean {
+    const schedule = this.#parts.planner.topic(scheduleNameOf(groupId))
+    return shares.config?.[DIRECT] === 'true' && schedule?.partitions[0]?.isWhole === false
   }
 
   /** Returns a line for each group that has changed at the source since it was written. */

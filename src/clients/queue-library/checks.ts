@@ -112,9 +112,16 @@ const SHAPES = {
   connect: CONNECT,
   dmqBackend: {
     ...CONNECT,
-    newQueues: { expected: '{ replicationFactor, historyMax, historyMs, jobBytesMax }', fits: isObject },
+    newQueues: {
+      expected: '{ direct, replicationFactor, historyMax, historyMs, jobBytesMax }',
+      fits: isObject,
+    },
   },
   newQueues: {
+    direct: {
+      expected: "true, false or 'ifNew'",
+      fits: (value: unknown) => typeof value === 'boolean' || value === 'ifNew',
+    },
     replicationFactor: COUNT,
     historyMax: COUNT,
     historyMs: whole(0, Number.MAX_SAFE_INTEGER),
@@ -124,6 +131,7 @@ const SHAPES = {
   tls: { ca: PEM, cert: PEM, key: PEM } satisfies Shape<TlsOptions>,
   queue: QUEUE,
   createQueue: {
+    direct: BOOLEAN,
     partitions: COUNT,
     replicationFactor: COUNT,
     attempts: COUNT,

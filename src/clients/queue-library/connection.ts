@@ -51,6 +51,7 @@ export class ClusterConnection implements Connection, Shared {
     const { topic } = (
       await this.nodes.retry(ask => ask(requestOf(routes.createQueueAtStorage, { body })), CREATE_MS)
     ).body
+    if (rest.direct === true) this.tracked(name).calls.noteDirect()
     return this.queue(name, {
       parse,
       lossyJson,

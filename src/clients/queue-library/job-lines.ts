@@ -23,6 +23,7 @@ export type CheckedJob = Pick<SendOptions, 'key' | 'unique' | 'signal' | 'onDupl
   readonly headers: Record<string, string>
   readonly due: Due | null
   readonly tracking: Tracking | null
+  readonly isIdChosen: boolean
 }
 
 /** Which sender takes a line. */
@@ -40,13 +41,36 @@ export function checkedJob(
   if (unique !== undefined && options.id === undefined)
     throw invalid("unique needs an id, by which jobs are told apart: { id: 'receipt-17', unique: '24h' }")
   const tracking = trackingOf(options, tracks)
-  if (tracking !== null && id.length > TRACKED_LIMITS.idLength)
-    throw invalid(
-      `the id has ${id.length} characters; that of a tracked job may have ${TRACKED_LIMITS.idLength}`,
-    )
+  if (tracking !== null) checkTrackedId(id)
   // Only the schedule knows ids. So a job with an id of the caller's passes through it, and replaces one that waits there.
   const due = dueOf(options) ?? (options.id === undefined ? null : { delayMs: 0 })
-  return { id, json, key, headers, due, unique, signal, onDuplicate, tracking }
+  return {
+    id,
+    json,
+    key,
+    headers,
+    due,
+    unique,
+    signal,
+    onDuplicate,
+    tracking,
+    isIdChosen: options.id !== undefined,
+  }
+}
+
+function checkTrackedId({ length }: string): void {
+  if (length > TRACKED_LIMITS.idLength)
+    throw invalid(
+      `the id has ${length} characters; that of a tracked job may have ${TRACKED_LIMITS.idLength}`,
+    )
+}
+
+/** A direct queue tracks all jobs. */
+export function asTracked(job: CheckedJob): CheckedJob {
+  const { id, unique, tracking, isIdChosen } = job
+  if (tracking !== null) return job
+  checkTrackedId(id)
+  return { ...job, tracking: trackingOf({ id: isIdChosen ? id : undefined, unique }, true) }
 }
 
 export function checkHeaders(headers: Readonly<Record<string, string>>): void {

@@ -1,18 +1,20 @@
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { moveJob } from '../../shared/protocol/rest/move-job.ts'
+import { TicketWriter } from '../../shared/protocol/rest/ticket-writer.ts'
 import { UniqueWriter } from '../../shared/protocol/rest/unique-writer.ts'
 import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import type { CheckedJob, Way } from './job-lines.ts'
-import { cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
+import { asTracked, cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
 import { JobLists } from './job-lists.ts'
 import { jsonOf } from './job-value.ts'
 import type { Ask, Nodes } from './nodes.ts'
 import { purge, setPaused } from './queue-control.ts'
 import { Repeats } from './repeats.ts'
-import { Sender } from './sender.ts'
+import { Sender, type SendResult } from './sender.ts'
 import { SingleJobs } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
+import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { TrackedJobs } from './tracked/tracked-jobs.ts'
 import type {
   DeadFilter,
@@ -58,6 +60,7 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly #isLossy: boolean
   readonly #tracks: boolean
   readonly #senders: Readonly<Record<Way, Sender>>
+  readonly #calls: TrackedCalls
   readonly #repeats: Repeats
   readonly #jobs: SingleJobs<Value>
   readonly #lists: JobLists<Value>
@@ -80,13 +83,22 @@ export class JobQueue<Value> implements Queue<Value> {
     // A schedule takes the queue with the name of its target, unless it is told another.
     const queue = own === name ? undefined : name
     const { nodes } = shared
+    const { calls } = shared.tracked(name)
+    this.#calls = calls
+    // Another queue on the topic of a direct one gets only what is written there.
+    const prefersDirect = (): boolean => own === name && !calls.isDirect
+    const senderOf = (to: string, ifMissing: string): Sender =>
+      shared.sender(
+        own === name ? to : `${to} for others`,
+        () => new Sender(nodes, to, ifMissing, new TicketWriter(to, prefersDirect)),
+      )
     this.#senders = {
-      now: shared.sender(own, () => new Sender(nodes, own, `there is no queue ${name}. ${remedy}`)),
-      later: shared.sender(schedule, () => new Sender(nodes, schedule, noSchedule)),
-      tracked: shared.tracked(name).calls.sender,
+      now: senderOf(own, `there is no queue ${name}. ${remedy}`),
+      later: senderOf(schedule, noSchedule),
+      tracked: calls.sender,
       unique: shared.sender(
         `${schedule} ${name}`,
-        () => new Sender(nodes, schedule, noSchedule, new UniqueWriter(schedule, queue)),
+        () => new Sender(nodes, schedule, noSchedule, new UniqueWriter(schedule, queue, prefersDirect)),
       ),
     }
     this.#repeats = new Repeats(shared, schedule, name, noSchedule)
@@ -97,25 +109,40 @@ export class JobQueue<Value> implements Queue<Value> {
   async send(value: Value, options: SendOptions = {}): Promise<string> {
     const job = checkedJob(value, options, this.#isLossy, this.#tracks)
     await traceSend(this.name, [job], async ([traced]) => {
-      if ((await this.#write(wayOf(job), jobLine(traced!), job.signal)) === 'duplicate')
-        job.onDuplicate?.(job.id)
+      const own = this.#calls.isDirect ? asTracked(traced!) : traced!
+      const line = jobLine(own)
+      this.#requireRoom(wayOf(own))
+      if (outcomeOf(await this.#send(own, line, job.signal)) === 'duplicate') job.onDuplicate?.(job.id)
     })
     return job.id
   }
 
   async cancel(id: string): Promise<void> {
-    await this.#write('later', cancelLine(checkedName('the id', id)))
+    const line = cancelLine(checkedName('the id', id))
+    this.#requireRoom('later')
+    const result = await this.#senders.later.send(line)
+    outcomeOf(this.#isToldDirect(result) ? await this.#senders.later.send(line) : result)
   }
 
-  async #write(way: Way, line: string, signal?: AbortSignal): Promise<'stored' | 'duplicate'> {
+  #requireRoom(way: Way): void {
     this.shared.requireOpen('send')
-    const sender = this.#senders[way]
-    sender.requireRoom()
-    const result = await sender.send(line, signal)
-    if (typeof result === 'string') return result
-    // Many sends may have failed in one request. The stack is to show this one's caller.
-    Error.captureStackTrace(result)
-    throw result
+    this.#senders[way].requireRoom()
+  }
+
+  async #send(job: CheckedJob, line: string, signal: AbortSignal | undefined): Promise<SendResult> {
+    const result = await this.#senders[wayOf(job)].send(line, signal)
+    if (!this.#isToldDirect(result)) return result
+    try {
+      return await this.#senders.tracked.send(jobLine(asTracked(job)), signal)
+    } catch (error) {
+      return error as QueueError
+    }
+  }
+
+  #isToldDirect(result: SendResult): boolean {
+    const isDirect = typeof result !== 'string' && result.code === 'QUEUE_IS_DIRECT'
+    if (isDirect) this.#calls.noteDirect()
+    return isDirect
   }
 
   async sendMany(
@@ -134,13 +161,12 @@ export class JobQueue<Value> implements Queue<Value> {
     return traceSend(this.name, jobs, traced => this.#writeAll(traced, signal))
   }
 
-  async #writeAll(jobs: readonly CheckedJob[], signal: AbortSignal | undefined): Promise<string[]> {
+  async #writeAll(given: readonly CheckedJob[], signal: AbortSignal | undefined): Promise<string[]> {
+    const jobs = this.#calls.isDirect ? forAll(given, asTracked) : given
     const lines = forAll(jobs, jobLine)
     this.shared.requireOpen('send')
-    for (const way of new Set(jobs.map(wayOf))) this.#senders[way].requireRoom()
-    const results = await Promise.all(
-      jobs.map((job, i) => this.#senders[wayOf(job)].send(lines[i]!, job.signal ?? signal)),
-    )
+    for (const way of new Set(jobs.map(wayOf))) this.#requireRoom(way)
+    const results = await Promise.all(jobs.map((job, i) => this.#send(job, lines[i]!, job.signal ?? signal)))
     for (const [i, { id, onDuplicate }] of jobs.entries()) if (results[i] === 'duplicate') onDuplicate?.(id)
     const failed = results.filter(result => typeof result !== 'string')
     if (failed.length === 0) return jobs.map(({ id }) => id)
@@ -261,6 +287,13 @@ export class JobQueue<Value> implements Queue<Value> {
   work(handler: Handler<Value>, options: WorkOptions<Value> = {}): Worker {
     return this.shared.work([this], handler, options)
   }
+}
+
+function outcomeOf(result: SendResult): 'stored' | 'duplicate' {
+  if (typeof result === 'string') return result
+  // Many sends may have failed in one request. The stack is to show this one's caller.
+  Error.captureStackTrace(result)
+  throw result
 }
 
 /** Takes all jobs through one step, before any is sent. */

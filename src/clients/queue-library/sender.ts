@@ -1,5 +1,6 @@
 import { clearTimeout, setTimeout } from 'node:timers'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { ChangeWriter } from '../../shared/protocol/rest/change-writer.ts'
 import type { WrittenLine } from '../../shared/protocol/rest/record-schemas.ts'
 import type { UniqueResult } from '../../shared/protocol/rest/schedule-schemas.ts'
 import type { WriteOutcome } from '../../shared/protocol/rest/ticket-writer.ts'
@@ -10,7 +11,6 @@ import { AbortWatch } from './abort-watch.ts'
 import { QueueError } from './errors.ts'
 import { type Nodes, queueErrorOf } from './nodes.ts'
 import { isTooLarge, RequestSize } from './request-size.ts'
-import { ChangeWriter } from './tracked/change-writer.ts'
 
 /** Sends are refused while this many characters wait, or an outage would use up the memory of the process. */
 const WAITING_LENGTH_MAX = 2 ** 27
@@ -68,6 +68,7 @@ export class Sender {
   /** Those that have been in no request yet, in their order. */
   readonly #yielding = new Set<Send>()
   #yieldingLength = 0
+  readonly #lastCalls: (() => void)[] = []
   #toldAt = 0
   #write: Write | null = null
   /** Serves one write after the other until it is aborted: a new one for each is dear. */
@@ -117,6 +118,19 @@ export class Sender {
     })
   }
 
+  /** Calls `send` just before the next request is made, so that it can make its line as late as possible. */
+  withNextWrite<T>(send: () => Promise<T>): Promise<T> {
+    return new Promise(resolve => {
+      this.#lastCalls.push(() => resolve(send()))
+      this.draining ??= this.#drain()
+    })
+  }
+
+  #hasMore(): boolean {
+    if (this.#lastCalls.length > 0) for (const call of this.#lastCalls.splice(0)) call()
+    return this.#waiting.size > 0
+  }
+
   #makeRoomFor(send: Send): void {
     this.#yielding.add(send)
     this.#yieldingLength += send.line.length
@@ -132,7 +146,7 @@ export class Sender {
 
   async #drain(): Promise<void> {
     // Those who hear of a success often send again at once. A turn later they all share a request.
-    for (await nextTurn(); this.#waiting.size > 0; await nextTurn()) {
+    for (await nextTurn(); this.#hasMore(); await nextTurn()) {
       // The ticket comes before the body is made. Or each send that ends meanwhile would cut the request for it short.
       const first = this.#writer.hasTicket ? null : await this.#attempts(this.#begin([]), '')
       if (this.#write?.hangUp.signal.aborted === true || this.#waiting.size === 0) this.#write = null
@@ -148,12 +162,12 @@ export class Sender {
   async #writeNext(refusal: Outcome | null): Promise<void> {
     const sends = this.#take()
     const write = this.#begin(sends)
-    this.#settle(
-      write,
-      sends,
-      refusal ?? (await this.#attempts(write, sends.map(({ line }) => line).join('\n'))),
-    )
+    const outcome = refusal ?? (await this.#attempts(write, sends.map(({ line }) => line).join('\n')))
+    this.#settle(write, sends, outcome)
     this.#write = null
+    // All go another way now, and keep their order.
+    if ((outcome.failure as QueueError | null)?.code === 'QUEUE_IS_DIRECT')
+      for (const send of this.#waiting) this.#end(send, this.#errorOf(outcome.failure, false))
     if (write.open.size > 0) this.#waiting = new Set([...write.open, ...this.#waiting])
   }
 

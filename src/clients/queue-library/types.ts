@@ -57,6 +57,8 @@ export type QueueOptions<Value> = {
 }
 
 export type QueueSettings = {
+  /** True: jobs are handed out without the topic, which is faster. All are tracked, and Kafka's consumers do not see them. */
+  readonly direct?: boolean | undefined
   /** Of a new queue. Default: `num.partitions` of the cluster, or 1. */
   readonly partitions?: number | undefined
   /** Of a new queue. Default: 3, or as many as there are brokers. */

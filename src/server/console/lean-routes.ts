@@ -4,7 +4,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 
 const LEAN = 'lean-routes'
 /** They lie beside the routes, and only clients load them. */
-const OF_CLIENTS = /\/protocol\/rest\/(ticket-writer|unique-writer|move-job)\.ts$/
+const OF_CLIENTS = /\/protocol\/rest\/(ticket-writer|unique-writer|change-writer|move-job)\.ts$/
 
 /**
  * Gives the modules whose path matches `importers` the routes without their schemas and rights, which a client never

@@ -42,7 +42,9 @@ export type Driver = AsyncDisposable & {
 }
 
 export function driverOf(scene: Scene, kind: Kind, options: QueueOptions = {}): Promise<Driver> {
-  return kind === 'BullMQ' ? bullmqDriver(scene) : ownDriver(scene, kind === 'tracked', options)
+  return kind === 'BullMQ'
+    ? bullmqDriver(scene, options.direct)
+    : ownDriver(scene, kind === 'tracked', options)
 }
 
 async function ownDriver(scene: Scene, track: boolean, options: QueueOptions): Promise<Driver> {
@@ -82,9 +84,12 @@ async function ownDriver(scene: Scene, track: boolean, options: QueueOptions): P
 
 let bullmqQueues = 0
 
-async function bullmqDriver(scene: Scene): Promise<Driver> {
+async function bullmqDriver(scene: Scene, direct: boolean | undefined): Promise<Driver> {
   const bullmq = createRequire(import.meta.url)('bullmq')
-  const app = new Application(bullmq, dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs }))
+  const app = new Application(
+    bullmq,
+    dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs, newQueues: { direct } }),
+  )
   const displayName = `{video-${++bullmqQueues}}`
   const sender = app.queue(displayName)
   const worker = app.worker(displayName, null, { lockDuration: 12 * HOUR_MS })

@@ -48,22 +48,23 @@ export const OTHER_WORDS: Partial<Record<JobPhase, 'delayed' | 'active' | 'faile
   dead: 'failed',
 }
 
-export function testTable({ looking, changing }: Rows): void {
+/** A direct queue has no plain jobs. */
+export function testTable({ looking, changing }: Rows, direct = false): void {
   let scene: Scene
   before(async () => {
     scene = await Scene.start()
   })
   after(() => scene?.[Symbol.asyncDispose]())
 
-  for (const kind of KINDS)
-    describe(`a ${kind} job`, () => {
+  for (const kind of KINDS.filter(one => !direct || one !== 'plain'))
+    describe(`a ${kind} job${direct ? ' of a direct queue' : ''}`, () => {
       const drivers = new Map<'key' | 'none', Driver>()
       after(async () => {
         for (const driver of drivers.values()) await driver[Symbol.asyncDispose]()
       })
       const cellIn = async (phase: JobPhase): Promise<Cell> => {
         const order = phase === 'blocked' ? 'key' : 'none'
-        const driver = drivers.get(order) ?? (await driverOf(scene, kind, { order }))
+        const driver = drivers.get(order) ?? (await driverOf(scene, kind, { order, direct }))
         drivers.set(order, driver)
         const isForgotten = kind === 'plain' && phase === 'completed'
         const { queue, displayName } = driver
@@ -83,8 +84,8 @@ export function testTable({ looking, changing }: Rows): void {
         return cell
       }
 
-      // BullMQ has no keys.
-      for (const phase of PHASES.filter(one => one !== 'blocked' || kind !== 'BullMQ'))
+      // BullMQ has no keys, and a direct queue no order by them.
+      for (const phase of PHASES.filter(one => one !== 'blocked' || (kind !== 'BullMQ' && !direct)))
         describe(`that is ${phase}`, () => {
           let shared: Cell
           before(async () => {

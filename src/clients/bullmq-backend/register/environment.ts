@@ -17,7 +17,7 @@ export function optionsIn(env: Environment): BackendOptions {
       urls: urlsIn(env).map(url => servedUrl(url, caFile !== null)),
       ...loginIn(env),
       ...(caFile !== null && { tls }),
-      newQueues: newQueuesIn(env),
+      newQueues: { direct: 'ifNew', ...newQueuesIn(env) },
     }
   } catch (error) {
     throw invalid(`dmq-bullmq/register: ${textOf(error)}`)

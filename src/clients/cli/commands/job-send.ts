@@ -2,8 +2,10 @@ import { randomUUID } from 'node:crypto'
 import type { Command } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { preferringDirect } from '../../../shared/protocol/rest/ticket-writer.ts'
 import { inSchedule, storageClient, withTopic } from '../queues/queue-access.ts'
 import { queueNamed } from '../queues/queue-name.ts'
 import { type Header, isJson } from '../records/line-records.ts'
@@ -37,8 +39,11 @@ export function sendCommand(group: Command): void {
       inSession(command, async session => {
         const queue = await queueNamed(session.client, typed)
         if (isTracked(command)) return sendTracked(session, command, queue)
-        if (unique !== undefined) return sendUnique(session, command, queue, unique)
-        return withTopic(session, queue, topic => writeRecords(session, command, topic, 'job'))
+        if (unique !== undefined)
+          return sendUnique(session, command, queue, unique).catch(error =>
+            error.code === 'QUEUE_IS_DIRECT' ? sendTracked(session, command, queue) : Promise.reject(error),
+          )
+        return withTopic(session, queue, topic => writeRecords(session, command, topic, 'job', queue))
       }),
     )
 }
@@ -65,14 +70,15 @@ async function sendUnique(session: Session, command: Command, queue: string, uni
     session.note('DOUBTFUL_LINE', 'the value is not valid JSON, and workers of dmq-queue reject it')
   const client = await storageClient(session)
   const jobs = [{ id, value, key, headers, unique, delayMs, deliverAt, sendId: randomUUID() }]
-  const {
-    results: [result],
-  } = await inSchedule(session, queue, topic =>
-    client.call(routes.sendUniqueJobs, {
+  const { body } = await inSchedule(session, queue, topic => {
+    const isOwn = topic === scheduleNameOf(queue)
+    const request = requestOf(routes.sendUniqueJobs, {
       params: { topic },
-      body: { jobs, queue: topic === scheduleNameOf(queue) ? undefined : queue },
-    }),
-  )
+      body: { jobs, queue: isOwn ? undefined : queue },
+    })
+    return client.exchange(isOwn ? preferringDirect(request) : request)
+  })
+  const [result] = body.results
   if ('error' in result!) throw new RequestFailed(result.error.code, result.error.message)
   const { isDuplicate } = result!
   session.print({ written: isDuplicate ? 0 : 1, id, isDuplicate }, () =>

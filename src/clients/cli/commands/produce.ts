@@ -7,6 +7,7 @@ import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { stopThenGiveUp } from '../../../shared/io/repeated-signals.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import { wholeNumber } from '../arguments.ts'
+import { JobAdder } from '../records/added-jobs.ts'
 import { lineGroups } from '../records/input-lines.ts'
 import {
   type Header,
@@ -96,6 +97,7 @@ export async function writeRecords(
   command: Command,
   topic: string,
   noun: 'record' | 'job',
+  queue?: string,
 ): Promise<void> {
   const options = command.optsWithGlobals<ProduceOptions>()
   const { value, json = false, keepBytes = false } = options
@@ -114,7 +116,8 @@ export async function writeRecords(
   const checked = expectsJson && value === undefined && !json ? jobLines(read) : read
   const encoded = await encodingLines(checked, session.verbatim, topic, options)
   const scheduled = isScheduled(options) ? new ScheduledLines(encoded, options) : null
-  const sender = new RecordSender(session, scheduled === null ? topic : scheduleNameOf(topic))
+  const adder = queue === topic && options.partition === undefined ? new JobAdder(topic, options) : undefined
+  const sender = new RecordSender(session, scheduled === null ? topic : scheduleNameOf(topic), adder)
   const writer = new LineWriter(sender, scheduled?.read ?? encoded)
   try {
     // An unknown topic is told at once, and not when the first line comes.

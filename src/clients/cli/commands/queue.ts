@@ -93,6 +93,11 @@ function create(group: Command): void {
       duration,
     )
     .addOption(new Option('--order <order>', 'key: one job at a time for each key').choices(['none', 'key']))
+    .option(
+      '--direct',
+      'hand out jobs without the topic: faster, and all are tracked, but Kafka consumers do not see them',
+    )
+    .option('--no-direct', 'send jobs through the topic (the default)')
     .option('--track', 'give each job a status, with its progress and result')
     .option('--no-track', 'track only the jobs that ask for it (the default)')
     .option(
@@ -108,7 +113,7 @@ function create(group: Command): void {
     .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configText, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configText, {})
     .action(
-      onQueue<CreateFlags>(async ({ client, print }, name, flags) => {
+      onQueue<CreateFlags>(async ({ client, print, note }, name, flags) => {
         const { topic, partitions, replicationFactor, from, attempts, backoff, order, config, topicConfig } =
           flags
         const body = {
@@ -128,6 +133,7 @@ function create(group: Command): void {
           maxRunning: flags.maxRunning,
           maxRunningPerKey: flags.maxRunningPerKey,
           track: flags.track,
+          direct: flags.direct,
           historyMax: flags.historyMax,
           historyMs: flags.history,
           jobBytesMax: flags.jobSize,
@@ -135,6 +141,11 @@ function create(group: Command): void {
           topicConfig,
         }
         const created = await client.call(routes.createQueue, { body })
+        if (flags.direct === true && !created.createdTopics.includes(created.topic))
+          note(
+            'QUEUE_IS_DIRECT',
+            `consumer groups and other queues of the topic ${created.topic} see only what Kafka producers write there, and no job that is sent to this queue. dmq explain queue ${name} names them`,
+          )
         print(created, () => createdText(created))
       }),
     )

@@ -135,6 +135,7 @@ function settingsOf({ settings, tracked, isBullmq }: QueueView): [string, string
     ['rate', rate && `${rate}, in bursts of ${burst}`],
     ['max running', maxRunning],
     ['max running per key', order === 'key' ? null : maxRunningPerKey],
+    ['delivery', settings.direct ? 'direct' : null],
     ['tracks', settings.track ? 'all jobs' : null],
     [
       'history',

@@ -9,6 +9,7 @@ import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-
 import type { Failover } from '../../../shared/protocol/rest/ticket-writer.ts'
 import { TicketWriter } from '../../../shared/protocol/rest/ticket-writer.ts'
 import type { Session } from '../session.ts'
+import type { JobAdder } from './added-jobs.ts'
 import { StorageNodes } from './storage-nodes.ts'
 
 /** A node that takes longer counts as gone. One of an older release waits 30 s for a leader. */
@@ -25,10 +26,15 @@ export class RecordSender {
   readonly #timeoutMs: number
   #url: string | null = null
 
-  constructor(session: Session, topic: string) {
+  readonly #adder: JobAdder | undefined
+  #isDirect = false
+
+  /** `adder`: takes the records if they are jobs of a direct queue. */
+  constructor(session: Session, topic: string, adder?: JobAdder) {
+    this.#adder = adder
     this.#http = new HttpClient(session.credentials.http)
     this.#nodes = new StorageNodes(session)
-    this.#writer = new TicketWriter(topic)
+    this.#writer = new TicketWriter(topic, () => adder !== undefined)
     this.#timeoutMs = session.timeoutMs
   }
 
@@ -39,7 +45,13 @@ export class RecordSender {
 
   /** Resolves with the results of the first lines: the node may take fewer than it gets. Throws if no node answers. */
   async send(lines: readonly string[]): Promise<readonly WrittenLine[]> {
-    const { results, failure } = await this.#writer.write(lines.join('\n'), this.#failover())
+    const { results, failure } = await (this.#isDirect
+      ? this.#adder!.write(lines, this.#failover())
+      : this.#writer.write(lines.join('\n'), this.#failover()))
+    if (failure instanceof RequestFailed && failure.code === 'QUEUE_IS_DIRECT') {
+      this.#isDirect = true
+      return this.send(lines)
+    }
     if (failure !== null && results.length === 0) throw failure
     return results
   }
@@ -66,7 +78,8 @@ export class RecordSender {
     const isNewNode = this.#url === null
     const url = this.#url ?? (await this.#nodes.next())
     this.#url = null
-    if (isNewNode && request.isIdempotent && request.body !== '') await this.#requireTickets(url)
+    if (isNewNode && !this.#isDirect && request.isIdempotent && request.body !== '')
+      await this.#requireTickets(url)
     const response = await this.#exchange(url, request)
     this.#url = url
     return response
@@ -74,7 +87,7 @@ export class RecordSender {
 
   /** A node of release 0.2 would ignore the ticket of a request that it takes over, and write the records again. */
   async #requireTickets(url: string): Promise<void> {
-    const why = await this.#exchange(url, this.#writer.request('new')).then(
+    const why = await this.#exchange(url, this.#writer.request('new', '', false)).then(
       response =>
         ticketIn(response) === null ? `${url} is of an older release, and cannot take over` : null,
       error => retriable(error).message,

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { ChangeWriter } from '../../../shared/protocol/rest/change-writer.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type {
@@ -15,11 +16,12 @@ import { QueueError } from '../errors.ts'
 import { changeLine } from '../job-lines.ts'
 import type { Nodes } from '../nodes.ts'
 import { type Patience, Sender } from '../sender.ts'
-import { ChangeWriter } from './change-writer.ts'
 
 /** A short wait, because a node that has gone silent is noticed only after it. */
 const WAIT_MS = 5_000
 const OUTAGE_PAUSE_MS = 200
+/** After so long a send finds out again whether its queue is direct. */
+const DIRECT_MS = 60_000
 
 /** The requests about the tracked jobs of one queue. Changes are carried out once each, and in the order of their calls. */
 export class TrackedCalls {
@@ -28,6 +30,7 @@ export class TrackedCalls {
   /** Those without a request under way. */
   readonly #clients: { readonly id: string; request: number }[] = []
   readonly #params: { readonly groupId: string }
+  #directUntil = 0
 
   constructor(nodes: Nodes, queue: string) {
     this.#nodes = nodes
@@ -38,6 +41,15 @@ export class TrackedCalls {
       `there is no queue ${queue}`,
       new ChangeWriter(queue),
     )
+  }
+
+  /** True: the queue has lately been seen to be direct. */
+  get isDirect(): boolean {
+    return this.#directUntil > 0 && performance.now() < this.#directUntil
+  }
+
+  noteDirect(): void {
+    this.#directUntil = performance.now() + DIRECT_MS
   }
 
   /** Resolves with what the cluster has said, also if that is a refusal. Throws if it has said nothing. */

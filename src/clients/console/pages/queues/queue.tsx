@@ -151,6 +151,7 @@ function Partitions({ queue: { partitions, settings, isBullmq } }: OfQueue): VNo
               Backoff:
                 settings.backoff === 'off' ? 'off' : `${settings.backoff}, from ${span(settings.backoffMs)}`,
             }),
+            ...(settings.direct && { Delivery: 'direct: the topic has only the jobs of Kafka producers' }),
             Order: settings.order === 'key' ? 'by key' : 'none',
           }}
         />

@@ -1,17 +1,16 @@
-import { randomUUID } from 'node:crypto'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/ticket-writer.ts'
-import { type Given, kindOfChange } from '../../../shared/protocol/rest/tracked-change-kind.ts'
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { requestOf } from './request.ts'
+import { RequestFailed } from './request-failed.ts'
+import * as routes from './routes.ts'
+import type { Failover, WriteOutcome } from './ticket-writer.ts'
+import { type Given, kindOfChange } from './tracked-change-kind.ts'
+import { TRACKED_LIMITS } from './tracked-limits.ts'
+import type { ChangeResult } from './tracked-schemas.ts'
 
 /** Sends changes of tracked jobs, one request at a time. Each request has a number, so its repeat at any node is carried out once. */
 export class ChangeWriter {
   readonly hasTicket = true
   readonly #queue: string
-  readonly #id = randomUUID()
+  readonly #id = crypto.randomUUID()
   #request = 0
 
   constructor(queue: string) {

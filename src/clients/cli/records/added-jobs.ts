@@ -1,0 +1,54 @@
+// The lines of `dmq job send`, as a direct queue takes them.
+
+import { randomUUID } from 'node:crypto'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { ChangeWriter } from '../../../shared/protocol/rest/change-writer.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
+import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
+import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/ticket-writer.ts'
+import { idRuleOf } from '../../../shared/protocol/rest/tracked-id-rule.ts'
+import { NAME_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { isScheduled, type ScheduleFlags } from './scheduled-lines.ts'
+
+type Line = {
+  readonly key?: Content
+  readonly value?: Content
+  readonly headers?: readonly { name: string; value: Content }[]
+}
+
+const { id: ID, key: KEY, delay: DELAY, deliverAt: DELIVER_AT } = SCHEDULE_HEADERS
+
+/** Adds the records that were made for the topic of a queue, or for its schedule, as tracked jobs. */
+export class JobAdder {
+  readonly #writer: ChangeWriter
+  readonly #flags: ScheduleFlags
+
+  constructor(queue: string, flags: ScheduleFlags) {
+    this.#writer = new ChangeWriter(queue)
+    this.#flags = flags
+  }
+
+  async write(lines: readonly string[], failover: Failover): Promise<WriteOutcome> {
+    if (lines.length === 0) return { results: [], failure: null, isDoubtful: false }
+    const changes = lines.map(line => JSON.stringify({ add: this.#jobOf(JSON.parse(line)) }))
+    const outcome = await this.#writer.write(changes.join('\n'), failover)
+    const results = outcome.results.map(({ error }, i) =>
+      error ? { error: { ...error, line: i + 1 } } : { partition: NO_PARTITION, offset: -1 },
+    )
+    return { ...outcome, results }
+  }
+
+  #jobOf({ key = null, value = null, headers: all = [] }: Line): object {
+    const header = (name: string): Content | undefined => all.findLast(one => one.name === name)?.value
+    const isDelayed = isScheduled(this.#flags)
+    const fields: readonly string[] = isDelayed ? [NAME_HEADER, KEY, DELAY, DELIVER_AT] : [NAME_HEADER, ID]
+    const job = {
+      name: header(NAME_HEADER),
+      value,
+      headers: all.filter(({ name }) => !fields.includes(name)),
+    }
+    if (!isDelayed) return { ...job, id: header(ID) ?? randomUUID(), key }
+    const { id, delay: delayMs, at: deliverAt } = this.#flags
+    return { ...job, id: key, key: header(KEY), delayMs, deliverAt, ...(idRuleOf({ id }) as object) }
+  }
+}
