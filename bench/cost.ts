@@ -54,6 +54,16 @@ const ROWS: Readonly<Record<string, Row>> = {
     steps: 160,
     isTracked: true,
   },
+  direct: {
+    title: 'the same in a direct queue, where a release has those',
+    nodes: 1,
+    units: 10,
+    ms: 20,
+    warm: 400,
+    steps: 160,
+    isTracked: true,
+    isDirect: true,
+  },
 }
 /** Times are compared within each of this many parts of a measurement, and the median counts. */
 const WINDOWS = 16
@@ -64,7 +74,7 @@ const values = benchOptions('cost', 'What does a record or a job cost a storage 
   only: [Object.keys(ROWS).join(), 'the rows to measure, with commas'],
   beside: [
     '',
-    'commits or folders of DMQ to compare with, with commas; from 0.4 on, and for tracked from 0.6 on',
+    'commits or folders of DMQ to compare with, with commas; from 0.4 on, and for tracked and direct from 0.6 on',
   ],
   count: ['time', 'time, or instructions: that needs valgrind, and some minutes for each row'],
   limit: [

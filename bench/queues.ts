@@ -67,7 +67,7 @@ const values = benchOptions(
     only: [Object.keys(ROWS).join(), 'the rows to measure, with commas'],
     beside: [
       '',
-      'a commit or a folder of DMQ, from 0.4 on, that the rows bullmq, processes, volume, unique and scattered measure too',
+      'a commit or a folder of DMQ, from 0.4 on, that the rows bullmq, processes, volume, unique and scattered measure too; from 0.6 on, backends',
     ],
     rounds: [5, 'measurements of each system'],
     warm: [2, 'rounds before those'],
@@ -84,6 +84,7 @@ const values = benchOptions(
 )
 
 let builtHere: string | undefined
+let builtBeside: string | undefined
 
 type Named = { readonly name: string }
 
@@ -115,9 +116,9 @@ function rate(queue: BenchQueue): Promise<Figures> {
 }
 
 async function startOlder(folder: string, nodes = 1): Promise<DmqQueues | null> {
-  return values.beside === ''
-    ? null
-    : DmqQueues.start(join(folder, `older-${nodes}`), nodes, built(checkoutOf(values.beside)))
+  if (values.beside === '') return null
+  builtBeside ??= built(checkoutOf(values.beside))
+  return DmqQueues.start(join(folder, `older-${nodes}`), nodes, builtBeside)
 }
 
 /** Both versions run as they are published, nodes and library alike. */
@@ -325,9 +326,13 @@ async function prefetch(folder: string): Promise<void> {
 
 async function tracked(folder: string): Promise<void> {
   await using dmq = await startPresent(folder)
-  const both = [await dmq.newQueue('tracked', { track: true }), await dmq.newQueue('plain')]
-  await compare('tracked jobs, concurrency 64', both, rate)
-  await compareSingly('tracked jobs', both)
+  const all = [
+    await dmq.newQueue('plain'),
+    await dmq.newQueue('direct', { direct: true }),
+    await dmq.newQueue('tracked', { track: true }),
+  ]
+  await compare('tracked jobs, concurrency 64', all, rate)
+  await compareSingly('tracked jobs', all)
 }
 
 async function statuses(folder: string): Promise<void> {
@@ -345,30 +350,57 @@ async function statuses(folder: string): Promise<void> {
 }
 
 /** PostgreSQL is the server of `.ci/with-postgres`. Its processes are many, so it has no figure for the server's time. */
+/** A program of BullMQ on a cluster, with the backend of that cluster's release. */
+async function bullMqAt(name: string, checkout: string, { storage }: DmqQueues, newQueues: object = {}) {
+  const { dmqBackend } = await import(join(checkout, 'packages/dmq-bullmq/dist/index.js'))
+  return bullMqOn(name, storage, {}, dmqBackend({ urls: storage.map(({ url }) => url), newQueues }))
+}
+
+/** Runs `measure` with a direct queue, the older DMQ, and beside one node Redis with fsync. */
+async function withBackends(
+  folder: string,
+  nodes: number,
+  measure: (all: BenchQueue[]) => Promise<void>,
+): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const dmq = stack.use(await startPresent(folder, nodes))
+  const all: BenchQueue[] = [stack.use(await bullMqAt('on DMQ', builtHere!, dmq, { direct: true }))]
+  if (nodes === 1)
+    all.push({ ...stack.use(await startBullMq(join(folder, 'redis'))), name: 'on Redis with fsync' })
+  const older = stack.use(await startOlder(folder, nodes))
+  if (older !== null) all.push(stack.use(await bullMqAt(`on ${olderName()}`, builtBeside!, older)))
+  await measure(all)
+}
+
 async function backends(folder: string): Promise<void> {
   const connectionString = process.env.DMQ_TEST_POSTGRES
   if (connectionString === undefined) console.log('without PostgreSQL: run this under .ci/with-postgres')
-  await using dmq = await startPresent(folder)
-  const { dmqBackend } = await import(join(builtHere!, 'packages/dmq-bullmq/dist/index.js'))
-  await using ours = bullMqOn(
-    'on DMQ',
-    dmq.storage,
-    {},
-    dmqBackend({ urls: dmq.storage.map(({ url }) => url) }),
+  await withBackends(join(folder, 'one'), 1, async others => {
+    await using postgres =
+      connectionString === undefined
+        ? null
+        : bullMqOn(
+            'on PostgreSQL',
+            [],
+            { connectionString, migrate: true },
+            peerClient('bullmq').createPostgresBackend,
+          )
+    const all = postgres === null ? others : [...others, postgres]
+    await compare('one program of BullMQ, concurrency 64', all, rate)
+    await compareSingly('one program of BullMQ', all)
+  })
+  await withBackends(join(folder, 'three'), 3, async all => {
+    await compare('three replicas, concurrency 64', all, rate)
+    await compare('three replicas, concurrency 1', all, queue =>
+      rateOf(queue, Math.ceil(values.jobs / 20), 1),
+    )
+  })
+  using _ = slowSyncs(folder)
+  await withBackends(folder, 1, all =>
+    compare('syncs that take 1 ms longer, concurrency 1', all, queue =>
+      rateOf(queue, Math.ceil(values.jobs / 20), 1),
+    ),
   )
-  await using redis = await startBullMq(join(folder, 'redis'))
-  await using postgres =
-    connectionString === undefined
-      ? null
-      : bullMqOn(
-          'on PostgreSQL',
-          [],
-          { connectionString, migrate: true },
-          peerClient('bullmq').createPostgresBackend,
-        )
-  const all = [ours, { ...redis, name: 'on Redis with fsync' }, ...(postgres === null ? [] : [postgres])]
-  await compare('one program of BullMQ, concurrency 64', all, rate)
-  await compareSingly('one program of BullMQ', all)
 }
 
 const names = values.only.split(',')

@@ -1,6 +1,6 @@
 // A cluster of one checkout, under a load that does the same in every step.
 
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { produce } from '../../../harness/kafka/apis.ts'
@@ -38,6 +38,7 @@ export type Row = {
   readonly writes?: Writes
   /** True: its jobs have statuses. */
   readonly isTracked?: boolean
+  readonly isDirect?: boolean
 }
 
 export type LockStep = {
@@ -97,7 +98,8 @@ export async function startLockStep(
 
   const { writes } = row
   if (writes === undefined) {
-    await create('queues', { name: 'cost', partitions: 1 })
+    const isDirect = row.isDirect && existsSync(join(checkout, 'docs/using/direct-queues.md'))
+    await create('queues', { name: 'cost', partitions: 1, ...(isDirect && { direct: true }) })
     const client = new Probed(
       [
         join(import.meta.dirname, 'job-client.ts'),
