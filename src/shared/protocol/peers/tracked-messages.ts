@@ -134,7 +134,7 @@ export type DirectFacts = {
   readonly dyingJobs: readonly DyingJobs[]
 }
 
-/** Gives back what a worker holds; with `call`, only what that has got last. */
+/** Gives back what a worker holds; with `call`, only what no other has got. */
 export const giveBackDirect = toSchedule(
   'direct-give-back',
   { worker: Type.String(), call: Nullable(Type.String()) },

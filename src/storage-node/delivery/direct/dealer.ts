@@ -111,7 +111,9 @@ export class Dealer {
     if (!locks.isLoaded) await locks.load()
     for (const taker of this.#fresh) {
       const held = locks.ofRequest(taker.take.worker, taker.take.request)
-      if (held.length > 0) await this.#repeat(transaction, taker, held)
+      if (held.length === 0) continue
+      if (transaction.isHalfFull) return again(0)
+      await this.#repeat(transaction, taker, held)
     }
     const seen = [...this.#fresh]
     if (this.#hasRunnable(transaction) && !(await this.#dealNext(transaction, seen))) return again(0)
@@ -135,6 +137,7 @@ export class Dealer {
     )
     const jobs = new Set(await nextJobs(transaction, most))
     const shares = dealt(wanted, Math.min(most, jobs.size))
+    const offered = jobs.size
     let isCut = most === JOBS_MAX && jobs.size >= most
     for (const [i, taker] of takers.entries()) {
       if (shares[i] === 0) continue
@@ -144,7 +147,7 @@ export class Dealer {
       isCut ||= taker.taken.jobs.length - before < shares[i]! && taker.taken.jobs.length > before
     }
     // Others may take what one has left, and the time of a rate comes without any change.
-    if (jobs.size > 0 ? isCut && this.#waiting.size > 0 : isCut) again(0)
+    if (isCut && jobs.size < offered && this.#waiting.size > 0) again(0)
     if (store.rules.rate !== null && this.#waiting.size > 0)
       again(Math.ceil(store.rules.rate.intervalUs / 1_000))
     return true
@@ -227,20 +230,21 @@ export class Dealer {
           : null
       if (data !== null) jobs.push([(await transaction.status(id))!, data])
     }
-    if (jobs.length === 0 || !this.#serve(transaction, taker)) return
+    if (jobs.length === 0 || !this.#serve(transaction, taker, true)) return
     for (const [status, data] of jobs) {
-      renew(transaction, status, status.claim!)
+      if (!transaction.isNearlyFull) renew(transaction, status, status.claim!)
       taker.taken.jobs.push(this.#jobOf(status, data))
     }
   }
 
   /** Returns false if it was dismissed. */
-  #serve(transaction: Transaction, taker: Taker): boolean {
+  #serve(transaction: Transaction, taker: Taker, isRepeat = false): boolean {
     if (!(this.#waiting.delete(taker) || this.#fresh.delete(taker))) return false
     transaction.onEnd.push(isStored => {
       for (const { status } of isStored ? taker.taken.jobs : []) {
         const held = this.#parts.locks.get(status.id)
-        if (held !== undefined) held.call = taker.call
+        // Nobody knows which of two calls has reached the worker, so neither may give the jobs back.
+        if (held !== undefined) held.call = isRepeat && held.call !== taker.call ? null : taker.call
       }
       taker.served(isStored)
     })

@@ -22,7 +22,7 @@ export type HeldLock = {
   readonly startedAt: number
   readonly suspectLimit: SuspectLimit | null
   until: number
-  /** The call that has got it last. Null: an earlier leader has served that. */
+  /** The one call that has got it. Null: there were several, or an earlier leader has served it. */
   call: string | null
 }
 

@@ -26,6 +26,8 @@ const WAIT_MS = 5_000
 const RETRY_MS = 250
 /** It goes on for so long after a worker has asked. */
 const WANTED_MS = 10_000
+/** A deposed leader may lock records after its successor has given back all, and then die. */
+const SETTLE_MS = 30_000
 
 /** A record that has had its status, and is not known to be accepted. Its time tells it from another at its offset. */
 type Entry = readonly [partition: number, offset: number, timestamp: number]
@@ -52,6 +54,7 @@ export class Intake {
   #entries: Map<string, Entry> | null = null
   /** True: records may be locked that no round will acknowledge. */
   #mayHoldRecords = true
+  #settledAt = 0
   #wantedUntil = 0
   /** `waiting`: for records. `full`: for room among its jobs. */
   #state: 'idle' | 'busy' | 'waiting' | 'full' = 'idle'
@@ -130,11 +133,12 @@ export class Intake {
   }
 
   async #rounds(): Promise<number> {
-    const { store, makeRoom, hasWorkers } = this.#parts
+    const { store, hasWorkers } = this.#parts
     const { schedule, broker } = store
     this.#state = 'busy'
     for (let waitMs = 0; schedule.isOurs && !this.#left.aborted && store.target !== undefined; ) {
       const { target } = store
+      this.#mayHoldRecords ||= broker.clock.monotonic() > this.#settledAt + SETTLE_MS
       if (this.#mayHoldRecords && !(await this.#settle(target))) return RETRY_MS
       if (!store.rules.isDirect || (broker.clock.monotonic() > this.#wantedUntil && !hasWorkers())) break
       if (this.#room <= 0) {
@@ -145,7 +149,7 @@ export class Intake {
       if (broker.writeFault !== null) return RETRY_MS
       const jobs = await this.#receive(target, wanted, waitMs)
       this.#state = jobs.length === 0 ? 'waiting' : 'busy'
-      const isTaken = jobs.length === 0 || (await this.#takeIn(target, jobs, await makeRoom(jobs.length)))
+      const isTaken = jobs.length === 0 || (await this.#takeInOrGiveBack(target, jobs))
       this.#tellLooked()
       if (!isTaken) return RETRY_MS
       waitMs = jobs.length === 0 ? WAIT_MS : 0
@@ -173,6 +177,7 @@ export class Intake {
       asked.filter(one => (results[known.indexOf(one)] ?? 'finished') === 'finished').map(({ name }) => name),
     )
     this.#mayHoldRecords = false
+    this.#settledAt = store.broker.clock.monotonic()
     return true
   }
 
@@ -199,6 +204,20 @@ export class Intake {
       checkRights: () => {},
       isOutdated: () => !store.rules.isDirect,
     })
+  }
+
+  async #takeInOrGiveBack(target: Topic, jobs: readonly DeliveredJob[]): Promise<boolean> {
+    const { store, leaders, makeRoom } = this.#parts
+    try {
+      return await this.#takeIn(target, jobs, await makeRoom(jobs.length))
+    } catch (error) {
+      // If this node leads no more, it runs no other round.
+      void leaders().acknowledge(
+        store.queue,
+        jobs.map(job => acknowledgementOf(target.id, job, undefined)),
+      )
+      throw error
+    }
   }
 
   /** Resolves with whether all are taken in and accepted. */

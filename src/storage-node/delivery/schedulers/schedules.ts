@@ -1,5 +1,5 @@
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
-import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
@@ -156,9 +156,14 @@ export class Schedules {
     this.#stopWatching ??= this.#broker.whenMetadata(changedGroups => {
       this.#stopWatching = null
       // New topics and the configs of groups end no schedule.
-      if (changedGroups !== null) return this.#watchMetadata()
-      for (const { schedule } of [...this.#schedulers.values()])
-        this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)?.metadataChanged()
+      if (changedGroups === null)
+        for (const { schedule } of [...this.#schedulers.values()])
+          this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)?.metadataChanged()
+      else
+        for (const group of changedGroups) {
+          const schedule = this.#broker.clusterView.image.topic(scheduleNameOf(group))
+          this.#schedulers.get(schedule?.id ?? '')?.metadataChanged()
+        }
       if (this.#schedulers.size > 0) this.#watchMetadata()
     })
   }
