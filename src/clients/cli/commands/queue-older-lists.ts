@@ -91,6 +91,14 @@ function isByPosition({ partition, from }: JobsFlags): boolean {
   return (partition ?? from) !== undefined
 }
 
+/** The phases in which tracked jobs may have no record. */
+const BESIDE_RECORDS: Partial<Record<JobState | 'all', readonly Phase[]>> = {
+  all: ['running', 'available', 'retrying'],
+  running: ['running'],
+  available: PHASES_OF.available,
+  waiting: PHASES_OF.retrying,
+}
+
 async function listUnfinished(session: Session, groupId: string, flags: JobsFlags): Promise<void> {
   const { client, print, note } = session
   const { partition, from, limit } = flags
@@ -101,15 +109,8 @@ async function listUnfinished(session: Session, groupId: string, flags: JobsFlag
   })
   const jobs: ListedJob[] = page.jobs
   let { hasMore } = page
-  if (
-    !hasMore &&
-    !isByPosition(flags) &&
-    (state === undefined || state === 'available' || state === 'waiting')
-  ) {
-    const phases =
-      state === undefined
-        ? (['available', 'retrying'] as const)
-        : PHASES_OF[state === 'waiting' ? 'retrying' : state]
+  const phases = BESIDE_RECORDS[state ?? 'all']
+  if (!hasMore && !isByPosition(flags) && phases !== undefined) {
     for (const phase of phases)
       jobs.push(...(await trackedBeside(jobs, session, groupId, { state: phase, limit })).map(listedJobOf))
     hasMore = jobs.splice(limit).length > 0
@@ -173,6 +174,8 @@ function listedJobOf({
   state,
   sentAt,
   attempts,
+  worker,
+  runningSince = null,
   dueAt,
   reason,
   record,
@@ -187,8 +190,8 @@ function listedJobOf({
     state: state as JobState,
     sentAt: sentAt ?? null,
     deliveryCount: attempts!,
-    worker: null,
-    runningSince: null,
+    worker,
+    runningSince,
     until: dueAt,
     failure: reason,
     record,
