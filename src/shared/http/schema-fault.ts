@@ -20,6 +20,8 @@ export type Schema = {
   readonly additionalProperties?: boolean
   readonly minProperties?: number
   readonly maxProperties?: number
+  /** What {@link prepared} makes of `properties`. */
+  readonly fields?: ReadonlyMap<string, Schema>
 }
 
 /** The first thing that is wrong with a value. */
@@ -147,8 +149,39 @@ function objectFault(schema: Schema, value: Readonly<Record<string, unknown>>): 
 }
 
 /** Undefined: the schema has no such field. */
-function schemaOf(name: string, { properties, patternProperties = {} }: Schema): Schema | undefined {
+function schemaOf(name: string, { fields, properties, patternProperties = {} }: Schema): Schema | undefined {
+  const known = fields?.get(name)
+  if (known !== undefined) return known
   if (properties !== undefined && Object.hasOwn(properties, name)) return properties[name]
   const pattern = Object.keys(patternProperties).find(one => matches(one, name))
   return pattern === undefined ? undefined : patternProperties[pattern]
+}
+
+/** Returns the schema with one shape for all its parts, which V8 reads several times as fast. */
+export function prepared(schema: Schema): Schema {
+  const all = (parts: Schema['properties'] = {}) =>
+    Object.entries(parts).map(([name, one]) => [name, prepared(one)] as const)
+  const shaped: Record<Exclude<keyof Schema, 'properties'>, unknown> = {
+    type: schema.type,
+    enum: schema.enum,
+    const: schema.const,
+    minimum: schema.minimum,
+    exclusiveMinimum: schema.exclusiveMinimum,
+    maximum: schema.maximum,
+    minLength: schema.minLength,
+    maxLength: schema.maxLength,
+    pattern: schema.pattern,
+    minItems: schema.minItems,
+    maxItems: schema.maxItems,
+    required: schema.required,
+    additionalProperties: schema.additionalProperties,
+    minProperties: schema.minProperties,
+    maxProperties: schema.maxProperties,
+    anyOf: schema.anyOf?.map(prepared),
+    items: schema.items && prepared(schema.items),
+    propertyNames: schema.propertyNames && prepared(schema.propertyNames),
+    patternProperties: Object.fromEntries(all(schema.patternProperties)),
+    fields: new Map(all(schema.properties)),
+  }
+  return shaped as Schema
 }

@@ -1,5 +1,5 @@
 import { DmqError, type ErrorCode } from '../base/errors.ts'
-import { type Fault, faultIn, type Schema } from './schema-fault.ts'
+import { type Fault, faultIn, prepared, type Schema } from './schema-fault.ts'
 
 /**
  * Makes the check for one part of a request; `part` is its name. Bodies are taken as they are: a string is never turned
@@ -10,11 +10,13 @@ export function validatorFor(schema: object, part: string): (data: unknown) => t
   const converted = properties.flatMap(([name, { type }]) =>
     type === 'integer' || type === 'boolean' ? { name, type } : [],
   )
+  let ready: Schema | undefined
   return data => {
     // Bytes are checked by the endpoint that asked for them.
     if (Buffer.isBuffer(data)) return true
     for (const { name, type } of converted) readText(data as Texts, name, type)
-    const fault = faultIn(schema as Schema, data)
+    ready ??= prepared(schema as Schema)
+    const fault = faultIn(ready, data)
     return fault === null || { error: errorOf(fault, part) }
   }
 }

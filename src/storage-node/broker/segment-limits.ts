@@ -1,5 +1,5 @@
 import { localRetention, takesUploads } from '../../shared/metadata/tier-config.ts'
-import { configNumber } from '../../shared/metadata/topic-config.ts'
+import { configNumber, SCHEDULE_TARGET } from '../../shared/metadata/topic-config.ts'
 import type { SegmentLimits } from '../records/segments/segment-file.ts'
 import { isCompacted, isDeleting } from './cleanup/cleanup-policy.ts'
 
@@ -16,6 +16,7 @@ export function segmentLimits(config: Readonly<Record<string, string>>): Segment
   const lagMs = isCompacted(config) ? configNumber(config, 'max.compaction.lag.ms') : Number.POSITIVE_INFINITY
   const segmentMs = Math.min(configNumber(config, 'segment.ms'), shortMs, lagMs)
   const segmentBytes = configNumber(config, 'segment.bytes')
+  if (config[SCHEDULE_TARGET]) return { segmentMs, segmentBytes, isUrgent: true }
   if (!takesUploads(config)) return { segmentMs, segmentBytes }
   const localBytes = Math.max(TIERED_BYTES.min, localRetention(config, 'bytes') / SEGMENTS_IN_RETENTION)
   return {

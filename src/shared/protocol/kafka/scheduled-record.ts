@@ -31,7 +31,9 @@ export const REPEAT_PREFIX = Buffer.from('\0dmq-repeat:')
 export const TRACKED_PREFIX = Buffer.from('\0dmq-tracked:')
 
 export function isTrackedKey(key: Buffer): boolean {
-  return key[0] === 0 && TRACKED_PREFIX.compare(key, 0, Math.min(key.length, TRACKED_PREFIX.length)) === 0
+  // A call into Node would take longer than this loop.
+  for (let i = 0; i < TRACKED_PREFIX.length; i++) if (key[i] !== TRACKED_PREFIX[i]) return false
+  return true
 }
 
 const NAMES: ReadonlySet<string> = new Set(Object.values(SCHEDULE_HEADERS))

@@ -75,6 +75,7 @@ function pathOf({ path, nameInQuery }: Route, params: Fields, query: Fields): st
 function filled(path: string, params: Fields, query: Fields): string {
   const segments = path.split('/').map(one => (one.startsWith(':') ? encoded(params[one.slice(1)]) : one))
   const given = Object.entries(query).filter(([, value]) => value !== undefined)
+  if (given.length === 0) return segments.join('/')
   const search = new URLSearchParams(
     given.map(([name, value]): [string, string] => [name, String(value)]),
   ).toString()

@@ -10,6 +10,8 @@ export class SortedRows {
   readonly #isBefore: (a: number, b: number) => boolean
   /** None is empty. */
   readonly #chunks: Chunk[] = []
+  /** The memory of the last chunk that was dropped: some lists become empty with each job. */
+  #spare: Int32Array | null = null
 
   /** No two rows may be equal by `isBefore`, and none may change its order while it is here. */
   constructor(isBefore: (a: number, b: number) => boolean) {
@@ -22,8 +24,10 @@ export class SortedRows {
     this.size += 1
     // Most rows come last. Their chunks stay full.
     if (last === undefined || this.#isBefore(last.rows[last.length - 1]!, row)) {
-      if (last === undefined || last.length === CHUNK_ROWS)
-        chunks.push({ rows: new Int32Array(CHUNK_ROWS), length: 0 })
+      if (last === undefined || last.length === CHUNK_ROWS) {
+        chunks.push({ rows: this.#spare ?? new Int32Array(CHUNK_ROWS), length: 0 })
+        this.#spare = null
+      }
       const chunk = chunks.at(-1)!
       chunk.rows[chunk.length++] = row
       return
@@ -61,6 +65,7 @@ export class SortedRows {
     if (chunk.length > 0 && (before === undefined || before.length + chunk.length > CHUNK_ROWS / 2)) return
     before?.rows.set(chunk.rows.subarray(0, chunk.length), before.length)
     if (before !== undefined) before.length += chunk.length
+    this.#spare = chunk.rows
     this.#chunks.splice(index, 1)
   }
 

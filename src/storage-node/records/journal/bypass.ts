@@ -69,7 +69,7 @@ export class Bypass {
     if (waiting !== undefined) return void waiting.push(entry)
     const { runBytesMin, journal, askForRound } = this.#parts
     const bytes = this.#bytesWorthHolding(entry)
-    if (bytes === 0) return journal(entry)
+    if (bytes === 0 || log.limits.isUrgent) return journal(entry)
     if (bytes >= runBytesMin) return this.#beginPlacing(log, [entry])
     this.#held.set(log, [entry])
     askForRound()

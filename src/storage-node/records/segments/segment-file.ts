@@ -13,7 +13,12 @@ import { DamagedRecords } from '../unreadable-records.ts'
 export const SCAN_BYTES = 1024 * 1024
 
 /** Limits of a segment: its size in bytes, and the time between its first and its latest record in milliseconds. */
-export type SegmentLimits = { readonly segmentBytes: number; readonly segmentMs: number }
+export type SegmentLimits = {
+  readonly segmentBytes: number
+  readonly segmentMs: number
+  /** True: no batch goes past the journal, which takes a second sync and may linger. */
+  readonly isUrgent?: boolean
+}
 
 /** Thrown when a file was read, and it is known how far the damage goes. */
 export class DamagedRange extends DamagedRecords {

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Ajv } from 'ajv'
 import fc from '../../../../harness/fast-check.ts'
 import { METADATA } from '../../../../src/metadata-node/rest-api/metadata-api.ts'
-import { faultIn, type Schema } from '../../../../src/shared/http/schema-fault.ts'
+import { faultIn, prepared, type Schema } from '../../../../src/shared/http/schema-fault.ts'
 import { validatorFor } from '../../../../src/shared/http/validation.ts'
 import { OPERATIONS } from '../../../../src/shared/rest/operations/operations.ts'
 import { STORAGE } from '../../../../src/storage-node/rest-api/storage-api.ts'
@@ -57,7 +57,8 @@ test('every schema of the endpoints means to us what it means to others', () => 
     const isValid = ajv.compile(schema)
     const operation = { parameters: [], body: schema } as unknown as Operation
     const bodies = fc.oneof(validRequest(operation), oddRequest(operation)).map(({ body }) => body)
-    const agrees = (body: unknown) => assert.equal(faultIn(schema, body) === null, isValid(body), name)
+    const agrees = (body: unknown) =>
+      assert.equal(faultIn(prepared(schema), body) === null, isValid(body), name)
     fc.assert(fc.property(bodies, agrees), { numRuns: 200 })
   }
 })
