@@ -231,8 +231,11 @@ export class BrokerLiveness {
     const { allowsLoss, careful } = plan
     // Brokers do not tell of their logs to a controller whose clock is over five minutes off, and `dmq explain` says to set it.
     if (awaitsReplicas(image, partition)) for (const { clock } of cluster.machines) clock.correct()
-    const isNeeded = this.#run.invariants.trust.mayNeedOperator(keyOf(partition))
-    if ((allowsLoss || !careful) && isNeeded && !this.#gaveUp) {
+    const { trust } = this.#run.invariants
+    const key = keyOf(partition)
+    const mayLose = (allowsLoss || !careful) && trust.mayNeedOperator(key)
+    if ((mayLose || trust.hasEndedWait(key)) && !this.#gaveUp) {
+      if (!mayLose) trust.demandAllRecords(key)
       this.#gaveUp = true
       const partitions = [{ topic: image.topicById(partition.topicId)!.name, partition: partition.id }]
       void this.#run.operator.ask('POST', '/elections', { type: 'UNCLEAN', partitions }).then(() => {

@@ -1,7 +1,12 @@
 import type { Command } from '../../src/shared/metadata/command.ts'
-import { MISSING_DISKS_ARE_KEPT } from '../../src/shared/metadata/features.ts'
+import {
+  MISSING_DISKS_ARE_KEPT,
+  RECOVERIES_OUTLAST_MOVES,
+  supports,
+} from '../../src/shared/metadata/features.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import { minIsrFor } from '../../src/shared/metadata/min-isr.ts'
+import { awaitsReplicas } from '../../src/shared/metadata/recovery.ts'
 import { membersOf } from '../../src/shared/metadata/replication.ts'
 import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import { uncleanElectionAllowed } from '../../src/shared/metadata/topic-config.ts'
@@ -35,6 +40,10 @@ export class Trust {
   readonly #trusted = new Map<string, readonly number[]>()
   /** Of each partition that has had no leader since a recovery: the replicas that counted before it, and still would. */
   readonly #forgotten = new Map<string, readonly number[]>()
+  /** Those of them whose wait a move has ended. Below level 19 it does, and old logs must replay as they were decided. */
+  readonly #endedWaits = new Set<string>()
+  /** Those of them for which the operator has asked for an election only for that reason. */
+  readonly #mustKeepAll = new Set<string>()
   /** The latest epoch of each partition whose leader was not among the trusted replicas. */
   readonly #lossyEpochs = new Map<string, number>()
   /** Partitions whose ISR has had its minimum size at some time. Before that nothing is committed, so nothing can be lost. */
@@ -69,6 +78,16 @@ export class Trust {
     const forgotten = this.#forgotten.get(key)
     if (forgotten !== undefined) return forgotten.length === 0 || this.#hasLostDisk
     return (this.#trusted.get(key) ?? []).length === 0
+  }
+
+  /** True if the partition needs an operator's election because of its feature level, and not because records are lost. */
+  hasEndedWait(key: string): boolean {
+    return this.#endedWaits.has(key)
+  }
+
+  /** Notes that the next election must lose nothing, although it is asked for as an unclean one. */
+  demandAllRecords(key: string): void {
+    this.#mustKeepAll.add(key)
   }
 
   /** Notes a process that begins. The next process may go on with the same incarnation. */
@@ -162,7 +181,10 @@ export class Trust {
       this.#forgotten.set(key, this.#forgotten.get(key) ?? this.#trusted.get(key) ?? [])
       this.#trusted.delete(key)
       this.#missing.delete(key)
+      this.#endedWaits.delete(key)
     }
+    const endsWait = awaitsReplicas(image, before) && !awaitsReplicas(image, now)
+    if (endsWait && !supports(image.cluster, RECOVERIES_OUTLAST_MOVES)) this.#endedWaits.add(key)
     let trusted = [...new Set([...(this.#trusted.get(key) ?? []), ...provedBy(command, now, image)])]
     const stay = trusted.filter(id => replicas.includes(id))
     const asked = command.type === 'ElectLeadersCommand' && command.electionType === 'UNCLEAN'
@@ -187,7 +209,8 @@ export class Trust {
           `${command.type} has ${leader} lead ${nameOf(image, now)}, whose last copy is missing`,
         )
       const holders = this.#forgotten.get(key) ?? []
-      const mustHaveAll = holders.includes(leader) || (holders.length > 0 && !forced)
+      const mustHaveAll =
+        holders.includes(leader) || (holders.length > 0 && (!forced || this.#mustKeepAll.has(key)))
       if (this.#committing.has(key) && !mustHaveAll) {
         this.#lossyEpochs.set(key, leaderEpoch)
         this.#lossy(`${leader} comes to lead ${nameOf(image, now)} in epoch ${leaderEpoch}`)
@@ -198,6 +221,8 @@ export class Trust {
     if (leader !== null) {
       this.#missing.delete(key)
       this.#forgotten.delete(key)
+      this.#endedWaits.delete(key)
+      this.#mustKeepAll.delete(key)
     }
     if (isr.length >= least) this.#committing.add(key)
     const known = isr.length >= least ? isr : [...new Set([...trusted, ...isr])]

@@ -11,6 +11,8 @@ const SEEDS: readonly [seed: number, beside: Feature[], restores: number][] = [
   [5, ['queues'], 2],
   // A recovery waits for a damaged last object whose records were uploaded again.
   [50_416_303, ['clones', 'upgrades'], 0],
+  // At level 18, moves begin in partitions that wait after a recovery.
+  [995_246_172, ['upgrades'], 0],
 ]
 
 for (const [seed, beside, restores] of SEEDS)
