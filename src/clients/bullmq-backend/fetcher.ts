@@ -50,6 +50,8 @@ export class Fetcher {
   #isInDoubt = false
   /** True: its last jobs were those of a direct queue. */
   #isDirect = false
+  /** True: one of those who ask has just ended a job of a direct queue. */
+  #isBesideEnd = false
 
   /** `running`: how many jobs the worker has that have not ended. */
   constructor(link: Link, options: Partial<WorkerOptions>, running: () => number) {
@@ -75,6 +77,7 @@ export class Fetcher {
       return Promise.resolve({ job, heldMs: job === null ? this.#takeHeldMs() : 0 })
     const asking = deferred<Fetched>()
     this.#asking.push(asking)
+    this.#isBesideEnd ||= isBeside && this.#isDirect
     this.#serving ??= this.#serve()
     return asking.promise
   }
@@ -123,20 +126,21 @@ export class Fetcher {
   }
 
   async #serve(): Promise<void> {
-    if (!this.#isDirect) await nextTurn()
+    if (!this.#isBesideEnd) await nextTurn()
     // A direct queue gives the next jobs in the request that ends the last ones.
     while (this.#asking.length > 0)
-      await (this.#isDirect
-        ? this.#link.calls.sender.withNextWrite(() => this.#serveSome())
-        : this.#serveSome())
+      await (this.#isBesideEnd
+        ? this.#link.calls.sender.withNextWrite(() => this.#serveSome(true))
+        : this.#serveSome(false))
     this.#serving = null
   }
 
-  async #serveSome(): Promise<void> {
+  async #serveSome(takes: boolean): Promise<void> {
     const asking = this.#asking.splice(0, JOBS_MAX)
+    this.#isBesideEnd = false
     try {
-      if (this.#isDirect) await this.#take(asking.length)
-      if (!this.#isDirect) await this.#receive(asking.length, 0)
+      if (takes) await this.#take(asking.length)
+      if (!takes || !this.#isDirect) await this.#receive(asking.length, 0)
       const heldMs = this.#takeHeldMs()
       for (const { resolve } of asking)
         resolve(this.#spare.length > 0 ? { job: this.#spare.shift()!, heldMs: 0 } : { job: null, heldMs })
@@ -156,12 +160,11 @@ export class Fetcher {
       lockMs: this.lockMs,
       window: windowOf(this.#options),
     }
-    const { taken } = await link
-      .call('work', () => link.calls.change({ take }))
-      .catch(error => {
-        this.#isInDoubt = true
-        throw error
-      })
+    // It waits as long as the ends beside it do. Given up earlier, it would lock jobs that nobody gets.
+    const { taken } = await link.tryChange('work', { take }).catch(error => {
+      this.#isInDoubt = true
+      throw error
+    })
     this.#isDirect = taken !== undefined
     if (taken === undefined) return
     this.#heldMs = taken.heldMs

@@ -153,8 +153,7 @@ class InOrder {
       retryEnd =
         found === 'waited' ? undefined : (retryEnd ?? clock.monotonic() + timeoutOf(clock, RETRY_TIMEOUT_MS))
       if (retryEnd === undefined) continue
-      // Its wait has ended, as that of any other does when a node stops.
-      if (jobs.receiver.isStopped && waitMs > 0) return 'isOver'
+      // Jobs may be locked for it, so it must not hear that there are none. Its repeat at another node gets them.
       const { group, topic } = this.#parts.find(({ direct }) => direct !== null)!.queues[0]!
       if (broker.clusterView.lacksController) await requireInTouch(broker, { group, topicId: topic.id })
       if (clock.monotonic() >= retryEnd || jobs.receiver.isStopped)
