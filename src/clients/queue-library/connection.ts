@@ -116,7 +116,10 @@ export class ClusterConnection implements Connection, Shared {
     await Promise.all(Array.from(this.#workers, worker => worker.stop(options)))
     this.#isClosed = true
     for (const tracked of this.#tracked.values()) tracked.close()
-    await Promise.all(Array.from(this.#senders.values(), ({ draining }) => draining))
+    // A send may go on in another sender, as when its queue turns out to be direct.
+    const draining = (): Promise<void>[] =>
+      [...this.#senders.values()].flatMap(sender => sender.draining ?? [])
+    while (draining().length > 0) await Promise.all(draining())
     this.nodes.close()
   }
 

@@ -120,8 +120,10 @@ export class JobQueue<Value> implements Queue<Value> {
   async cancel(id: string): Promise<void> {
     const line = cancelLine(checkedName('the id', id))
     this.#requireRoom('later')
-    const result = await this.#senders.later.send(line)
-    outcomeOf(this.#isToldDirect(result) ? await this.#senders.later.send(line) : result)
+    const send = (): Promise<SendResult> =>
+      this.#calls.idOrder.run(id, 'cancel', () => this.#senders.later.send(line))
+    const result = await send()
+    outcomeOf(this.#isToldDirect(result) ? await send() : result)
   }
 
   #requireRoom(way: Way): void {
@@ -130,10 +132,15 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async #send(job: CheckedJob, line: string, signal: AbortSignal | undefined): Promise<SendResult> {
-    const result = await this.#senders[wayOf(job)].send(line, signal)
+    const way = wayOf(job)
+    const send = (): Promise<SendResult> => this.#senders[way].send(line, signal)
+    const result = await (way === 'tracked' && job.isIdChosen
+      ? this.#calls.idOrder.run(job.id, 'add', send)
+      : send())
     if (!this.#isToldDirect(result)) return result
     try {
-      return await this.#senders.tracked.send(jobLine(asTracked(job)), signal)
+      const tracked = asTracked(job)
+      return await this.#send(tracked, jobLine(tracked), signal)
     } catch (error) {
       return error as QueueError
     }

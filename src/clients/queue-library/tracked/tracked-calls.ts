@@ -16,6 +16,7 @@ import { QueueError } from '../errors.ts'
 import { changeLine } from '../job-lines.ts'
 import type { Nodes } from '../nodes.ts'
 import { type Patience, Sender } from '../sender.ts'
+import { IdOrder } from './id-order.ts'
 
 /** A short wait, because a node that has gone silent is noticed only after it. */
 const WAIT_MS = 5_000
@@ -26,6 +27,7 @@ const DIRECT_MS = 60_000
 /** The requests about the tracked jobs of one queue. Changes are carried out once each, and in the order of their calls. */
 export class TrackedCalls {
   readonly sender: Sender
+  readonly idOrder = new IdOrder()
   readonly #nodes: Nodes
   /** Those without a request under way. */
   readonly #clients: { readonly id: string; request: number }[] = []
