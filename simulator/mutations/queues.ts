@@ -1,4 +1,4 @@
-import type { Mutation } from './mutation.ts'
+import { foundByTest, type Mutation } from './mutation.ts'
 
 function mutation(id: string, file: string, find: string, replace: string): Mutation {
   return {
@@ -30,6 +30,33 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'storage-node/queues/tracked/finding.ts',
     "hasSilentEnds ? 'accepted' : 'gone'",
     "'accepted'",
+  ),
+  mutation(
+    'a worker hears of a direct lock before it is committed',
+    'storage-node/delivery/direct/direct-queue.ts',
+    'if (taken.jobs.length > 0 || clusterView.lacksController) await',
+    'if (clusterView.lacksController) await',
+  ),
+  mutation(
+    'the intake does not know the job that a record has become before the switch',
+    'storage-node/delivery/direct/intake.ts',
+    'id: text(SCHEDULE_HEADERS.id) ??',
+    "id: text(SCHEDULE_HEADERS.id) ?? '0' +",
+  ),
+  foundByTest(
+    'test/queues/direct.test.ts',
+    mutation(
+      'the intake forgets a record whose job is gone',
+      'storage-node/delivery/runs/attempts.ts',
+      "if (beginner.wasTakenIn(job)) return 'accept'",
+      '',
+    ),
+  ),
+  mutation(
+    'a direct queue gives up a dead letter that was refused',
+    'storage-node/delivery/direct/direct-letters.ts',
+    'if (this.fault !== null) return RETRY_MS',
+    'this.fault = null',
   ),
   mutation(
     'a retry gets another run id',

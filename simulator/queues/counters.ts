@@ -37,6 +37,11 @@ export const QUEUE_COUNTERS = {
   trackedQueuesPurged: 'may',
   trackedQueuesReset: 'may',
   trackedRunsRetried: 'may',
+  queuesMadeDirect: 'may',
+  queuesSwitchedBack: 'may',
+  directLocks: 'may',
+  directDeaths: 'may',
+  recordsTakenIn: 'may',
   prioritiesKept: 'may',
   queuesDrained: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

@@ -33,6 +33,8 @@ export type QueuePlan = {
   readonly trackedPartitions: number
   /** Whether the operator also purges and resets the queue of tracked jobs. */
   readonly purgesTracked: boolean
+  /** When the queue of tracked jobs is direct. */
+  readonly direct: 'never' | 'always' | 'atTimes'
 }
 
 const WAITING = { 'retention.ms': '1', [RETENTION_WAITS_FOR]: JOBS }
@@ -60,6 +62,7 @@ export function drawQueuePlan(chance: Chance): QueuePlan {
     lettersAfterMs: chance.pick([0, 0, 8_000]),
     trackedPartitions: chance.pick([1, 2, 6]),
     purgesTracked: chance.happens(0.5),
+    direct: chance.pick(['never', chance.pick(['atTimes', 'atTimes', 'always'] as const)]),
   }
 }
 

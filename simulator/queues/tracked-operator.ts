@@ -4,6 +4,7 @@ import { scheduleNameOf } from '../../src/shared/metadata/schedule-topic.ts'
 import type { CoordinatedPurgeBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { QueueJobs } from '../../src/storage-node/jobs/queue-jobs.ts'
 import type { BrokerProcess } from '../brokers/broker-process.ts'
+import type { DirectInvariants } from '../invariants/direct.ts'
 import type { TrackedInvariants } from '../invariants/tracked.ts'
 import { violated } from '../invariants/violation.ts'
 import { TRACKED, TRACKED_LETTERS } from './plan.ts'
@@ -28,13 +29,15 @@ export class TrackedOperator {
   readonly #run: QueuesRun
   readonly #chance: Chance
   readonly #judge: TrackedInvariants
+  readonly #directJudge: DirectInvariants | undefined
   #tracksAll = false
   #repeats = false
 
-  constructor(run: QueuesRun, chance: Chance, judge: TrackedInvariants) {
+  constructor(run: QueuesRun, chance: Chance, judge: TrackedInvariants, directJudge?: DirectInvariants) {
     this.#run = run
     this.#chance = chance
     this.#judge = judge
+    this.#directJudge = directJudge
   }
 
   async act(): Promise<void> {
@@ -68,6 +71,7 @@ export class TrackedOperator {
     const id = this.#chance.happens(0.3) ? this.#judge.lastFailed : this.recentId()
     if (id === undefined) return
     this.#judge.removing(id)
+    this.#directJudge?.changing(id)
     if (
       (await this.#ask<{ isChanged: boolean }>('POST', `queues/${TRACKED}/remove`, { id }))?.isChanged !==
       true
@@ -79,6 +83,7 @@ export class TrackedOperator {
 
   async #retry(): Promise<void> {
     const id = this.#judge.lastFailed ?? this.recentId()
+    if (id !== undefined) this.#directJudge?.changing(id)
     const answer =
       id === undefined
         ? null
@@ -99,6 +104,7 @@ export class TrackedOperator {
   /** One without an answer may take effect at any later time. */
   async #purge(): Promise<void> {
     const ended = this.#judge.purging()
+    this.#directJudge?.purging()
     const body = this.#chance.pick(PURGES)
     if (
       (await this.#asController(async ({ context }) =>
@@ -118,6 +124,7 @@ export class TrackedOperator {
     const topicId = run.truth.keyOf({ topic: TRACKED, partition }).split('/')[0]!
     const leaderEpoch = committed.at(-1)?.record.epoch ?? 0
     this.#judge.disturbing()
+    this.#directJudge?.resetting()
     await run.queueOperator.setStates(TRACKED, () => [
       { topicId, partition, leaderEpoch, next: committed.length },
     ])

@@ -1,5 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
 import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
+import { NO_PARTITION } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type {
   Change,
@@ -10,6 +11,7 @@ import type {
 } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { TrackedInvariants } from '../invariants/tracked.ts'
 import { violated } from '../invariants/violation.ts'
+import { Direct } from './direct.ts'
 import { TRACKED, TRACKED_LETTERS } from './plan.ts'
 import type { QueuesRun } from './run.ts'
 import { REPEAT, TrackedOperator } from './tracked-operator.ts'
@@ -47,6 +49,8 @@ export class Tracked {
   readonly #chance: Chance
   readonly #judge: TrackedInvariants
   readonly #operator: TrackedOperator
+  /** Null: the queue is never direct in this run. */
+  readonly #direct: Direct | null
   #cursor = '0'
   #sending: Promise<unknown> = Promise.resolve()
   #working: Promise<unknown> = Promise.resolve()
@@ -56,7 +60,8 @@ export class Tracked {
     this.#run = run
     this.#chance = chance
     this.#judge = new TrackedInvariants(() => run.timeline.now)
-    this.#operator = new TrackedOperator(run, chance.fork(), this.#judge)
+    this.#direct = run.queuePlan.direct === 'never' ? null : new Direct(run, chance.fork(), LOCK_MS)
+    this.#operator = new TrackedOperator(run, chance.fork(), this.#judge, this.#direct?.judge)
   }
 
   get #isEnding(): boolean {
@@ -67,7 +72,12 @@ export class Tracked {
     const run = this.#run
     await run.queueOperator.setStates(TRACKED, () => [])
     const act = (): Promise<void> => this.#operator.act()
-    const steps = [this.#send, this.#send, act, act, act, this.#look].map(async step => {
+    const direct = this.#direct
+    const ofDirect =
+      direct === null
+        ? []
+        : [() => direct.switchIfDue(), () => direct.writeRecords(), () => direct.holdUpLetters()]
+    const steps = [this.#send, this.#send, act, act, act, this.#look, ...ofDirect].map(async step => {
       for (
         const client = { id: this.#chance.uuid(), request: 0 };
         !this.#isEnding;
@@ -144,7 +154,14 @@ export class Tracked {
       waitMs,
       requestId: this.#chance.uuid(),
     })
-    for (const { status, headers } of records) {
+    const direct = this.#direct?.judge
+    for (const { status, headers, value, partition } of records) {
+      if (status !== undefined) direct?.locked(status, askedAt)
+      if (partition === NO_PARTITION) this.#run.coverage.add('directLocks')
+      if (direct?.isRecord(value)) {
+        direct.recordBegan(value, status, askedAt)
+        continue
+      }
       const header = (name: string): string => `${headers.findLast(one => one.name === name)?.value}`
       const [runId, dueAt] = [header(SCHEDULE_HEADERS.runId), header(SCHEDULE_HEADERS.dueAt)]
       // A run goes without a status while the disk of its schedule is full.
@@ -181,11 +198,13 @@ export class Tracked {
           ? LOCK_MS + chance.exponential(LOCK_MS)
           : chance.exponential(this.#isEnding ? 10 : 40),
       )
+      if (job.status !== undefined && how !== 'crashes') this.#direct?.judge.ending(job.status)
       const failure = [{ receipt: job.receipt, reason: 'no good' }]
       // Its retry comes when the next run is due.
-      if (isRun(job.status) && !this.#isEnding && chance.happens(0.5))
+      if (isRun(job.status) && !this.#isEnding && chance.happens(0.5)) {
+        if (job.status !== undefined) this.#direct?.judge.ending(job.status)
         await this.#ask('acknowledge', { release: [{ ...failure[0], delayMs: 1_500 }] })
-      else if (how === 'fails' || how === 'rejects')
+      } else if (how === 'fails' || how === 'rejects')
         await this.#ask(
           'acknowledge',
           how === 'fails' || isRun(job.status) ? { release: failure } : { reject: failure },
@@ -194,8 +213,9 @@ export class Tracked {
     }
   }
 
-  async #complete({ receipt, status }: ReceivedJob): Promise<void> {
+  async #complete({ receipt, status, value }: ReceivedJob): Promise<void> {
     if (isRun(status)) return void (await this.#ask('acknowledge', { accept: [receipt] }))
+    if (this.#direct?.judge.isRecord(value)) return this.#completeRecord(value, receipt, status!)
     const result = `${status!.id} by lock ${status!.lock}`
     this.#judge.completing(status!.id, result)
     const { lost } = await this.#ask<AcknowledgeAnswer>('acknowledge', { complete: [{ receipt, result }] })
@@ -203,25 +223,45 @@ export class Tracked {
     this.#run.coverage.add(lost.length === 0 ? 'resultsStored' : 'lateResultsRefused')
   }
 
+  /** Most jobs of a direct lock are not kept, so that only the intake knows that their records have run. */
+  async #completeRecord(value: string, receipt: string, { id, lock, position }: JobStatus): Promise<void> {
+    const isDirect = position?.partition === NO_PARTITION
+    const end = { id, lock: lock!, outcome: 'completed', keep: { count: 0 } } as const
+    const isConfirmed =
+      isDirect && this.#chance.happens(0.8)
+        ? (await this.#change({ id: this.#chance.uuid(), request: 0 }, [{ end }]))[0]!.error === undefined
+        : (await this.#ask<AcknowledgeAnswer>('acknowledge', { accept: [receipt] })).lost.length === 0
+    if (!isConfirmed) return
+    this.#direct!.judge.recordCompleted(value)
+    if (isDirect) this.#run.coverage.add('recordsTakenIn')
+  }
+
   /** After the last fault: each job comes to an end, of which its events tell, and an idle queue keeps the order of priorities. */
   async drain(): Promise<void> {
     const { timeline, truth } = this.#run
+    const direct = this.#direct
     this.#phase = 'busy'
     await this.#run.sleep(BUSY_MS)
     this.#phase = 'draining'
     await this.#sending
     await this.#operator.finish()
     for (const end = timeline.now + DRAIN_MS; ; await this.#run.sleep(500)) {
+      // Each time, since a request that refuses them may come late.
+      await direct?.admitLetters(true)
       const { counts } = await this.#ask<ReadAnswer>('tracked/read', {})
-      if (counts.delayed + counts.prioritized + counts.waiting + counts.active === 0) break
-      if (timeline.now > end)
-        violated('Q6', `not within ${DRAIN_MS} ms of peace: tracked jobs are ${JSON.stringify(counts)}`)
+      const missing =
+        counts.delayed + counts.prioritized + counts.waiting + counts.active > 0
+          ? (['Q6', `tracked jobs are ${JSON.stringify(counts)}`] as const)
+          : direct?.judge.missing(id => (this.#judge.jobs.has(id) ? id : direct.valueOfJob(id)))
+      if (missing == null) break
+      if (timeline.now > end) violated(missing[0], `not within ${DRAIN_MS} ms of peace: ${missing[1]}`)
     }
+    if ((direct?.judge.deathCount ?? 0) > 0) this.#run.coverage.add('directDeaths')
     this.#phase = 'drained'
     await this.#working
     // Partitions are served side by side, so a queue keeps an order only if it has one.
     const isOrdered = this.#run.queuePlan.trackedPartitions === 1
-    if (isOrdered) await this.#runByPriority()
+    if (isOrdered || direct?.isForGood) await this.#runByPriority()
     while ((await this.#follow()) > 0);
     for (const ids = [...this.#judge.jobs.keys()]; ids.length > 0; ) {
       const page = ids.splice(0, 500)
@@ -232,9 +272,9 @@ export class Tracked {
       }
     }
     if (!isOrdered) return
-    this.#judge.checkOrder(
-      truth.committed({ topic: TRACKED, partition: 0 }).map(({ record }) => record.value),
-    )
+    const ids = truth.committed({ topic: TRACKED, partition: 0 }).map(({ record }) => record.value)
+    // The first record of such a job may be that of a later attempt.
+    this.#judge.checkOrder(ids.filter(id => direct?.judge.wasLockedDirectly(id) !== true))
   }
 
   async #runByPriority(): Promise<void> {
@@ -248,7 +288,7 @@ export class Tracked {
     const ran: number[] = []
     while (ran.length < priorities.length)
       for (const job of await this.#receive(client.id, 1, 700)) {
-        if (isRun(job.status)) {
+        if (isRun(job.status) || this.#direct?.judge.isRecord(job.value)) {
           await this.#complete(job)
           continue
         }
