@@ -32,7 +32,7 @@ export type QueuesOptions = StrikeOptions & {
 
 /**
  * Jobs are sent, some for later, and workers over HTTP and share consumers take them. Some jobs fail once, some always.
- * A second queue has limits, unique and repeating jobs, and a third has tracked jobs. Meanwhile nodes meet the faults of the soak of records, and workers are killed, stopped and paused.
+ * A second queue has limits, unique and repeating jobs, a third has tracked jobs, and a fourth is direct. Meanwhile nodes meet the faults of the soak of records, and workers are killed, stopped and paused.
  */
 export async function queues(options: QueuesOptions): Promise<Report> {
   const { seed, jobs, faultsMax, clients, losesPower, hasTls = false, tell } = options
@@ -48,7 +48,8 @@ export async function queues(options: QueuesOptions): Promise<Report> {
   )
   await using connection = connect({ urls, ...tlsIn(cluster.home), timeoutMs: PATIENCE_MS })
   const controls = await Controls.start(connection)
-  const tracked = await Tracked.start(connection)
+  const tracked = await Tracked.start(connection, 'tracked')
+  const direct = await Tracked.start(connection, 'direct')
 
   const sent: History['sent'][number][] = []
   let parts = 0
@@ -68,7 +69,12 @@ export async function queues(options: QueuesOptions): Promise<Report> {
   await crew.calm()
 
   tell('waiting for the last jobs')
-  const unfinished = await Promise.all([drained(cluster), controls.finish(), tracked.finish()]).then(
+  const unfinished = await Promise.all([
+    drained(cluster),
+    controls.finish(),
+    tracked.finish(),
+    direct.finish(),
+  ]).then(
     () => [],
     (error: Error) => [error.message],
   )
@@ -82,6 +88,7 @@ export async function queues(options: QueuesOptions): Promise<Report> {
     ...crew.crashes,
     ...controls.violations,
     ...tracked.violations,
+    ...direct.violations.map(text => `in the direct queue: ${text}`),
     ...violationsIn(history),
   ]
   const count = (events: History['events'], kind: string): number =>
@@ -97,6 +104,7 @@ export async function queues(options: QueuesOptions): Promise<Report> {
       dead: { jobs: history.dead.size, letters: letters.length },
       'with limits': controls.figures,
       tracked: tracked.figures,
+      direct: direct.figures,
       faults: { ...faults, ...crew.faults },
       violations: violations.length,
     },

@@ -1,4 +1,4 @@
-// A queue of tracked jobs, whose senders wait for their results, and whose events are followed.
+// A queue of tracked jobs, direct or not, whose senders wait for their results, and whose events are followed.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../harness/until.ts'
@@ -19,7 +19,7 @@ export class Tracked {
   readonly #running: Promise<unknown>[] = []
   #isOver = false
 
-  static async start(connection: Connection): Promise<Tracked> {
+  static async start(connection: Connection, name: 'tracked' | 'direct'): Promise<Tracked> {
     const settings = {
       partitions: 1,
       replicationFactor: 3,
@@ -28,8 +28,9 @@ export class Tracked {
       backoffMs: 100,
       backoffMaxMs: 500,
       track: true,
+      direct: name === 'direct',
     }
-    const tracked = new Tracked(await connection.createQueue<number>('tracked', settings))
+    const tracked = new Tracked(await connection.createQueue<number>(name, settings))
     const events = await tracked.#queue.events({ signal: tracked.#following.signal })
     tracked.#running.push(
       ...[tracked.#play(), tracked.#follow(events)].map(one =>
