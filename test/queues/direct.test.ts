@@ -59,19 +59,21 @@ describe('a direct queue', () => {
     assert.equal(queue.tracked().store.schedule.held.end, end)
   })
 
-  test('a burst is dealt among the waiting workers', async () => {
-    const { scene } = shared
-    const queue = await newQueue('dealt')
-    const all = ['x', 'y', 'z'].map(worker =>
-      until(
-        'jobs',
-        async () => (await scene.receive('dealt', { worker, max: 10, waitMs: 20_000 })).length || undefined,
-      ),
-    )
-    await queue.untilWaiting(3)
-    await queue.add(...'abcdef')
-    assert.deepEqual(await Promise.all(all), [2, 2, 2])
-  })
+  for (const direct of [true, false])
+    test(`a burst is dealt among the waiting workers${direct ? '' : ', also through the topic'}`, async () => {
+      const { scene } = shared
+      const name = `dealt-${direct}`
+      const queue = await newQueue(name, { direct })
+      const all = ['x', 'y', 'z'].map(worker =>
+        until(
+          'jobs',
+          async () => (await scene.receive(name, { worker, max: 10, waitMs: 20_000 })).length || undefined,
+        ),
+      )
+      await queue.untilWaiting(3)
+      await queue.add(...'abcdef')
+      assert.deepEqual(await Promise.all(all), [2, 2, 2])
+    })
 
   test('a repeat gets the same jobs, and a worker that leaves gives them back uncounted', async () => {
     const { scene } = shared

@@ -215,7 +215,10 @@ export class Receiver {
       const hasPlan = ready.some(plan => plan.length > 0)
       if (hasPlan) this.#turn += 1
       // Acknowledgements must not wait for the commit of a new record.
-      const plans = mayTake && !hasPlan && beside === undefined ? planEarly(wanted, max) : ready
+      const plans =
+        mayTake && !hasPlan && beside === undefined
+          ? planEarly(wanted, Math.min(max, partOf(wanted, lines)))
+          : ready
       if (beside !== undefined || plans.some(plan => plan.length > 0)) {
         const jobs = await this.#acquireAll(request, plans, beside)
         if (jobs.some(some => some.length > 0)) return jobs
@@ -394,7 +397,7 @@ function partOf(offers: readonly (readonly PartitionOffer[])[], lines: readonly 
   if (lines.length > 1 || lines[0]!.waiting === 0) return Number.POSITIVE_INFINITY
   // A repeat gets all that it has got before.
   if (offers[0]!.some(({ hasRedelivery }) => hasRedelivery)) return Number.POSITIVE_INFINITY
-  const available = offers[0]!.reduce((sum, offer) => sum + offer.available, 0)
+  const available = offers[0]!.reduce((sum, offer) => sum + offer.available + (offer.early ?? 0), 0)
   return Math.max(1, Math.ceil(available / (1 + lines[0]!.waiting)))
 }
 
