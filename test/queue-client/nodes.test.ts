@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { connect } from '../../src/clients/queue-library/index.ts'
 import { Nodes } from '../../src/clients/queue-library/nodes.ts'
 import { Pulse } from '../../src/clients/queue-library/pulse.ts'
 import { Transport } from '../../src/clients/queue-library/transport.ts'
@@ -52,4 +55,25 @@ test('a plain request waits while its node responds to pings, and ends after two
   assert.match((await promise).message, /silent for 6 ms/)
   endWatch()
   assert.equal(pings, 7)
+})
+
+test('a queue is created although its only broker is fenced for a moment, unless its replication factor was given', async t => {
+  let asked = 0
+  const server = createServer((_, reply) => {
+    const isFenced = ++asked % 2 === 1
+    const body = isFenced
+      ? { error: { code: 'NOT_ENOUGH_BROKERS', message: 'none is online' } }
+      : { topic: 'q' }
+    reply.writeHead(isFenced ? 409 : 201, { 'content-type': 'application/json' }).end(JSON.stringify(body))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const dmq = connect({
+    urls: `http://127.0.0.1:${(server.address() as any).port}`,
+    stream: false,
+    timeoutMs: 150_000,
+  })
+  t.after(() => dmq.close().then(() => server.close()))
+  assert.equal((await dmq.createQueue('q')).name, 'q')
+  await assert.rejects(dmq.createQueue('q', { replicationFactor: 3 }), { code: 'NOT_ENOUGH_BROKERS' })
+  assert.equal(asked, 3)
 })

@@ -7,10 +7,10 @@ import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { TRACKED_STATES, WINDOW_NOTES } from '../../shared/protocol/rest/tracked-limits.ts'
 import { QueueError } from '../queue-library/errors.ts'
+import { CHANGE_MS } from '../queue-library/queue-control.ts'
 import { removeAll } from './job-changes.ts'
 import type { Fields } from './job-json.ts'
 import type { Link } from './link.ts'
-import { CHANGE_MS } from './shared-queue.ts'
 
 const META = 'meta'
 

@@ -1,17 +1,14 @@
 import { BULLMQ_DELIVERIES } from '../../shared/base/bullmq-names.ts'
 import { Semaphore } from '../../shared/base/semaphore.ts'
 import type { CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { ReadAnswer, ReadBody } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../queue-library/errors.ts'
 import type { Nodes } from '../queue-library/nodes.ts'
+import { createQueue } from '../queue-library/queue-control.ts'
 import { isOutage, TrackedCalls } from '../queue-library/tracked/tracked-calls.ts'
 import { isRefusal } from './refusals.ts'
 import type { NewQueueSettings } from './types.ts'
 
-/** The controller makes a queue and its changes, and waits for the storage nodes. */
-export const CHANGE_MS = 35_000
 /** Without a stream, each request that is under way takes a connection. */
 const REQUESTS_MAX = 32
 
@@ -66,10 +63,7 @@ export class SharedQueue {
     const { direct, ...settings } = this.#settings
     const body = { name, attempts: BULLMQ_DELIVERIES, track: true, ...settings }
     const post = (more: Partial<CreateQueueBody>): Promise<unknown> =>
-      this.nodes.retry(
-        ask => ask(requestOf(routes.createQueueAtStorage, { body: { ...body, ...more } })),
-        CHANGE_MS,
-      )
+      createQueue(this.nodes, { ...body, ...more } as CreateQueueBody)
     const create = (partitions?: number): Promise<unknown> => {
       const sized = partitions === undefined ? {} : { partitions }
       return post({ ...sized, ...(direct !== undefined && { direct }) }).catch(error =>

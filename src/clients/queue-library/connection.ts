@@ -1,10 +1,10 @@
 import { QUEUES_MAX } from '../../shared/protocol/rest/job-limits.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { Nodes } from './nodes.ts'
 import { JobQueue, type Shared } from './queue.ts'
+import { createQueue } from './queue-control.ts'
 import type { Sender } from './sender.ts'
 import { TrackedCalls } from './tracked/tracked-calls.ts'
 import { TrackedJobs } from './tracked/tracked-jobs.ts'
@@ -20,9 +20,6 @@ import type {
   WorkOptions,
 } from './types.ts'
 import { QueueWorker } from './worker.ts'
-
-/** A queue is three topics, and its creation waits until every node serves them. */
-const CREATE_MS = 30_000
 
 /** What the queues of one `connect` share. */
 export class ClusterConnection implements Connection, Shared {
@@ -48,9 +45,7 @@ export class ClusterConnection implements Connection, Shared {
     const { parse, lossyJson, ...rest } = checked('createQueue', settings)
     const body = { name: checkedName('the name of the queue', name), ...rest }
     this.requireOpen('send')
-    const { topic } = (
-      await this.nodes.retry(ask => ask(requestOf(routes.createQueueAtStorage, { body })), CREATE_MS)
-    ).body
+    const { topic } = await createQueue(this.nodes, body as CreateQueueBody)
     if (rest.direct === true) this.tracked(name).calls.noteDirect()
     return this.queue(name, {
       parse,

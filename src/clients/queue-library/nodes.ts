@@ -120,6 +120,7 @@ export class Nodes {
     call: (ask: Ask, countLost: () => number) => Promise<T>,
     answerMs = this.answerMs,
     signal?: AbortSignal,
+    passingCode = 'LEADER_NOT_AVAILABLE',
   ): Promise<T> {
     const began = performance.now()
     const leftMs = (): number => Math.ceil(began + this.timeoutMs - performance.now())
@@ -131,7 +132,8 @@ export class Nodes {
         } catch (error) {
           if (error instanceof RequestFailed && error.isOutcomeUnknown) lost += 1
           // A search of a topic is refused while one of its partitions waits for a new leader.
-          const mayPass = mayRetry(error) || (error as RequestFailed).code === 'LEADER_NOT_AVAILABLE'
+          const mayPass =
+            mayRetry(error) || ['LEADER_NOT_AVAILABLE', passingCode].includes((error as RequestFailed).code)
           if (!mayPass || signal?.aborted || this.pauseMs(failures, error) >= leftMs()) throw error
           if (this.givesUp(failures)) throw error
           await this.pauseAfter(failures, error, signal)

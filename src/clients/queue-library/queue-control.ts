@@ -1,12 +1,14 @@
 import { randomUUID } from 'node:crypto'
 import { purgeAll, purgeBodyOf, totalOf } from '../../shared/protocol/rest/purge-all.ts'
+import type { CreatedQueue, CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { Nodes } from './nodes.ts'
 import type { Shared } from './queue.ts'
 import type { PurgeOptions } from './types.ts'
 
 /** The controller makes these changes, and waits for the storage nodes. */
-const CHANGE_MS = 35_000
+export const CHANGE_MS = 35_000
 
 export async function setPaused(shared: Shared, groupId: string, isPaused: boolean): Promise<void> {
   shared.requireOpen('send')
@@ -31,4 +33,11 @@ export async function purge(
     return (await shared.nodes.retry(ask => ask(request), CHANGE_MS)).body
   })
   return totalOf(purged)
+}
+
+export async function createQueue(nodes: Nodes, body: CreateQueueBody): Promise<CreatedQueue> {
+  const request = requestOf(routes.createQueueAtStorage, { body })
+  // A broker may be fenced for a moment. A replication factor that the cluster cannot have is told at once.
+  const passingCode = body.replicationFactor === undefined ? 'NOT_ENOUGH_BROKERS' : undefined
+  return (await nodes.retry(ask => ask(request), CHANGE_MS, undefined, passingCode)).body
 }
