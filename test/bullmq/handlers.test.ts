@@ -276,8 +276,12 @@ test('replicas declare one scheduler at once, though one reads the job of the ot
 test('calls that read before they write share their reads, and few connections', async t => {
   const queue = newApp({ stream: false }).queue(newName())
   await queue.waitUntilReady()
+  // One that was idle for a while is closed, and another opened.
+  const open = new Set<unknown>()
   let sockets = 0
-  const count = () => sockets++
+  const count = ({ socket }: any) => {
+    sockets = Math.max(sockets, open.add(socket.once('close', () => open.delete(socket))).size)
+  }
   subscribe('net.client.socket', count)
   t.after(() => unsubscribe('net.client.socket', count))
   await Promise.all(
@@ -350,4 +354,13 @@ test('an age or a count of removeOnFail outlasts the history of the queue, which
   await reach('[["1"],["1"]]')
   await scene.cluster.advance(23 * DAY_MS)
   await reach('[[],["1"]]')
+})
+
+test('an idle worker only waits, and asks nothing between two waits', async () => {
+  const relay = await scene.relay()
+  const worker = newApp({ urls: relay.url }).worker(newName(), async () => {}, { drainDelay: 0.02 })
+  const waits = () => relay.bodiesOf('/receive').map(({ waitMs }) => waitMs > 0)
+  await until('three waits', async () => waits().filter(Boolean).length >= 3)
+  assert.deepEqual(new Set(waits().slice(waits().indexOf(true))), new Set([true]))
+  await worker.close()
 })

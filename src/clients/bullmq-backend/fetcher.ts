@@ -52,6 +52,8 @@ export class Fetcher {
   #isDirect = false
   /** True: one of those who ask has just ended a job of a direct queue. */
   #isBesideEnd = false
+  /** BullMQ asks for a job after each wait. If that has found none, its loop may as well wait again at once. */
+  #hasWaitedInVain = false
 
   /** `running`: how many jobs the worker has that have not ended. */
   constructor(link: Link, options: Partial<WorkerOptions>, running: () => number) {
@@ -73,7 +75,9 @@ export class Fetcher {
     if (!isBeside) this.#noteFreeSlot(token)
     const job = this.#spare.shift() ?? null
     // While a wait is open, it gets the next job.
-    if (job !== null || this.#heldMs > 0 || this.#wait !== null)
+    const waitsAgain = this.#hasWaitedInVain && ownerOf(token) !== null
+    this.#hasWaitedInVain = false
+    if (job !== null || this.#heldMs > 0 || this.#wait !== null || waitsAgain)
       return Promise.resolve({ job, heldMs: job === null ? this.#takeHeldMs() : 0 })
     const asking = deferred<Fetched>()
     this.#asking.push(asking)
@@ -194,6 +198,7 @@ export class Fetcher {
       })
       this.#wait = { hangUp, ended: ended.catch(() => {}) }
       await ended.catch(error => (hangUp.signal.aborted ? undefined : Promise.reject(error)))
+      this.#hasWaitedInVain = !hangUp.signal.aborted && this.#spare.length === 0
     }
     return this.#spare.length > 0 || this.#heldMs > 0
   }

@@ -167,6 +167,8 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
 
   return {
     async moveToActive(token) {
+      // BullMQ asks once more when the close has ended its wait.
+      if (closing.aborted) return [0, 0, 0, 0]
       try {
         return await begin(await fetcher.next(token), token)
       } catch (error) {
