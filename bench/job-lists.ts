@@ -64,7 +64,10 @@ async function measure(
   const urls: string[] = []
   for (const count of [values.few, many]) urls.push(await queueIn(dmq, phase, kind === 'tracked', count))
   const { pid } = dmq.storage[0]!
-  const counts = await compare(urls, { pid, isRight: ({ phases }) => [values.few, many].includes(phases[phase]) })
+  const counts = await compare(urls, {
+    pid,
+    isRight: ({ phases }) => [values.few, many].includes(phases[phase]),
+  })
   const pages = await compare(
     urls.map(url => `${url}/search?state=${phase}&limit=${PAGE}`),
     { pid, isRight: ({ jobs }) => jobs.length >= Math.min(PAGE, values.few, many) },
