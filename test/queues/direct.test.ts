@@ -154,6 +154,24 @@ describe('a direct queue', () => {
     )
   })
 
+  test('the list of records has its jobs too, and their positions name them', async () => {
+    const { scene } = shared
+    const queue = await newQueue('listed')
+    await queue.add('a', 'b', 'c')
+    await scene.take('listed', 1)
+    const jobs = await scene.jobs('listed')
+    assert.deepEqual(
+      jobs.map(({ state, worker, record }) => `${state} ${worker} ${record!.value}`),
+      ['running w a', 'available null b', 'available null c'],
+    )
+    assert.equal((await scene.write('GET', '/queues/listed/jobs?state=available&limit=1')).hasMore, true)
+    await scene.atStorage('POST', '/queues/listed/remove', {
+      partition: jobs[1]!.partition,
+      offset: jobs[1]!.offset,
+    })
+    assert.deepEqual(await queue.states('a', 'b', 'c'), ['active', undefined, 'waiting'])
+  })
+
   test('a resume ends a hold', async () => {
     const { scene } = shared
     const queue = await newQueue('held')

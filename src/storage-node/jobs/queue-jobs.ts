@@ -29,6 +29,7 @@ import { NEXT_RUN } from '../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'
 import { DeadSet } from './dead/dead-set.ts'
+import { directViewsOf } from './direct-views.ts'
 import { jobIdOf, jobNameOf } from './job-id.ts'
 import type { FoundPage, ListRequest } from './merged-list.ts'
 import { mergedList } from './merged-list.ts'
@@ -118,7 +119,7 @@ export class QueueJobs {
     return mergedList(readers, request, this.#access.clock)
   }
 
-  /** Lists only what the topics have, for those who look at one partition. */
+  /** Lists what the topics have. A first page of all partitions also has the jobs of a direct queue, for programs that know no other list. */
   async listByOffset(asked: Omit<RequestIn<typeof messages.listJobs>, 'group'>): Promise<JobList> {
     const { jobs, hasMore } = await this.#access.jobs.queues.jobs({ ...asked, group: this.topics.queue })
     const named = jobs.map(job => ({
@@ -127,7 +128,12 @@ export class QueueJobs {
       name: jobNameOf(job.record?.headers ?? []),
       phase: phaseOf(job) as Phase,
     }))
-    return { jobs: named, hasMore }
+    const { queue } = this.topics
+    const isFirstOfAll = asked.partition === undefined && asked.from === 0 && asked.topics.includes(queue)
+    if (hasMore || !isFirstOfAll || !shareRulesOf(this.#access.node.image.cluster, queue).isDirect)
+      return { jobs: named, hasMore }
+    const all = [...named, ...(await directViewsOf(this.#statuses, queue, asked))]
+    return { jobs: all.slice(0, asked.limit), hasMore: all.length > asked.limit }
   }
 
   /** Finds the jobs with an id, or the one at an offset. */

@@ -1,6 +1,7 @@
 // The lists of release 0.6, with their options and their JSON.
 
 import { type Command, Option } from 'commander'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import {
   PHASES_OF,
   type Phase,
@@ -91,14 +92,6 @@ function isByPosition({ partition, from }: JobsFlags): boolean {
   return (partition ?? from) !== undefined
 }
 
-/** The phases in which tracked jobs may have no record. */
-const BESIDE_RECORDS: Partial<Record<JobState | 'all', readonly Phase[]>> = {
-  all: ['running', 'available', 'retrying'],
-  running: ['running'],
-  available: PHASES_OF.available,
-  waiting: PHASES_OF.retrying,
-}
-
 async function listUnfinished(session: Session, groupId: string, flags: JobsFlags): Promise<void> {
   const { client, print, note } = session
   const { partition, from, limit } = flags
@@ -109,8 +102,17 @@ async function listUnfinished(session: Session, groupId: string, flags: JobsFlag
   })
   const jobs: ListedJob[] = page.jobs
   let { hasMore } = page
-  const phases = BESIDE_RECORDS[state ?? 'all']
-  if (!hasMore && !isByPosition(flags) && phases !== undefined) {
+  if (
+    !hasMore &&
+    !isByPosition(flags) &&
+    // The list of a direct queue has all its jobs already.
+    !jobs.some(job => job.partition === NO_PARTITION) &&
+    (state === undefined || state === 'available' || state === 'waiting')
+  ) {
+    const phases =
+      state === undefined
+        ? (['available', 'retrying'] as const)
+        : PHASES_OF[state === 'waiting' ? 'retrying' : state]
     for (const phase of phases)
       jobs.push(...(await trackedBeside(jobs, session, groupId, { state: phase, limit })).map(listedJobOf))
     hasMore = jobs.splice(limit).length > 0
@@ -174,8 +176,6 @@ function listedJobOf({
   state,
   sentAt,
   attempts,
-  worker,
-  runningSince = null,
   dueAt,
   reason,
   record,
@@ -190,8 +190,8 @@ function listedJobOf({
     state: state as JobState,
     sentAt: sentAt ?? null,
     deliveryCount: attempts!,
-    worker,
-    runningSince,
+    worker: null,
+    runningSince: null,
     until: dueAt,
     failure: reason,
     record,

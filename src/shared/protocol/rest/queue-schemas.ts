@@ -527,7 +527,7 @@ export const JobView = Type.Object({
   name: Type.Optional(Nullable(Type.String({ description: 'as it was sent; null: it has none' }))),
   phase: Type.Optional(oneOf(PHASES, 'its state, in the words that fit every job')),
   topic: Type.String({ description: 'the topic of its record' }),
-  partition: Type.Integer({ description: 'the partition of its record' }),
+  partition: Type.Integer({ description: 'the partition of its record; -1: a direct queue has the job' }),
   offset: Type.Integer({ description: 'the offset of its record' }),
   state: oneOf(JOB_STATES, 'as the counts of a queue have them'),
   sentAt: Nullable(count('the timestamp of its record; null: that cannot be read now')),
