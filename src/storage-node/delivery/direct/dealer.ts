@@ -8,7 +8,7 @@ import type { JobTimes } from '../../queues/job-times.ts'
 import { roomFor, together } from '../../queues/suspects.ts'
 import { type Allowance, afterBegin, allowanceAt, dealt } from '../../queues/tracked/direct-limits.ts'
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
-import { isRunnable, isUnsent, type Status } from '../../queues/tracked/status.ts'
+import { isInQueue, isRunnable, isUnsent, type Status } from '../../queues/tracked/status.ts'
 import { jobHeadersOf } from '../runs/run-record.ts'
 import { hashOf } from '../schedule/tracked-keys.ts'
 import { renew } from '../tracked/end-attempt.ts'
@@ -19,6 +19,7 @@ import type { Transaction } from '../tracked/transaction.ts'
 import { viewOf } from '../tracked/views.ts'
 import { receiptText, trackedReceipt } from '../workers/receipt.ts'
 import type { HeldLocks } from './held-locks.ts'
+import type { Intake } from './intake.ts'
 import { countRunnable, nextJobs } from './next-jobs.ts'
 
 /** A response ends when its jobs have so many bytes. */
@@ -41,6 +42,7 @@ export type Taker = {
 export type DealerParts = {
   readonly store: Store
   readonly locks: HeldLocks
+  readonly intake: Intake
   readonly times: () => JobTimes
   /** Returns how many jobs each worker wants that waits at another node. */
   readonly wantedElsewhere: () => number[]
@@ -185,6 +187,8 @@ export class Dealer {
         return
       }
       jobs.delete(status)
+      if (isInQueue(status) && status.run === status.origin)
+        await this.#parts.intake.passOver(transaction, status)
       taken.jobs.push(this.#jobOf(await this.#lock(transaction, status, take, windowEnd), data))
       if (limit !== null) suspects = together(suspects, { count: 1, limit })
       bytes += data.value?.length ?? 0

@@ -71,14 +71,15 @@ export class DirectQueue {
     this.letters = new DirectLetters(store, parts.letters)
     this.#expiry = new Routine(broker.expiryClock, () => this.#expire())
     this.#dealing = new Routine(broker.expiryClock, () => this.#dealAgain())
+    this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#dealer.hasTakers })
     this.#dealer = new Dealer({
       store,
       locks: this.locks,
+      intake: this.intake,
       times: parts.times,
       wantedElsewhere: () => this.#wantedElsewhere(),
       again: ms => (ms === 0 ? void this.#dealing.run() : this.#dealing.runWithin(Math.min(ms, LOOK_MS))),
     })
-    this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#dealer.hasTakers })
     if (!this.locks.isLoaded) void this.#expiry.run()
   }
 

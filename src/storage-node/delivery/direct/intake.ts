@@ -11,6 +11,7 @@ import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracke
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
+import type { Active, Queued } from '../../queues/tracked/status.ts'
 import { begin } from '../runs/attempts.ts'
 import { runHeaderIn } from '../runs/run-record.ts'
 import { Routine } from '../schedule/routine.ts'
@@ -24,6 +25,7 @@ export const TAKEN_IN_MAX = 1_000
 const AT_ONCE = 200
 const WAIT_MS = 5_000
 const RETRY_MS = 250
+const ROW = { list: 'counters', sortKey: 1, turn: 0 } as const
 /** It goes on for so long after a worker has asked. */
 const WANTED_MS = 10_000
 /** A deposed leader may lock records after its successor has given back all, and then die. */
@@ -52,6 +54,8 @@ export class Intake {
   readonly #left = new Ending()
   /** By partition and offset. Null: they are not loaded yet. */
   #entries: Map<string, Entry> | null = null
+  /** The entries of a transaction that is not appended yet. */
+  readonly #listedBy = new WeakMap<Transaction, readonly Entry[]>()
   /** True: records may be locked that no round will acknowledge. */
   #mayHoldRecords = true
   #settledAt = 0
@@ -110,8 +114,18 @@ export class Intake {
     return this.#entries
   }
 
-  #store(transaction: Transaction, entries: Iterable<Entry>): void {
-    transaction.addRow('intake', '', [...entries], { list: 'counters', sortKey: 1, turn: 0 })
+  /** For a job that is locked while the record which it was made of still waits. The removal of that record may get lost. */
+  async passOver(transaction: Transaction, { position, addedAt }: Queued | Active): Promise<void> {
+    this.#list(transaction, await this.#load(), [[position.partition, position.offset, addedAt]])
+  }
+
+  #list(transaction: Transaction, entries: Map<string, Entry>, more: readonly Entry[]): void {
+    const listed = [...(this.#listedBy.get(transaction) ?? []), ...more]
+    this.#listedBy.set(transaction, listed)
+    transaction.addRow('intake', '', [...entries.values(), ...listed], ROW)
+    transaction.onEnd.push(isStored => {
+      for (const entry of isStored ? more : []) entries.set(`${entry[0]} ${entry[1]}`, entry)
+    })
   }
 
   async #run(): Promise<number> {
@@ -163,7 +177,8 @@ export class Intake {
     const group = store.queue
     const entries = await this.#load()
     // With this row, each later leader knows that it has to do the same.
-    if (store.rowOf('intake') === undefined) await store.write(transaction => this.#store(transaction, []))
+    if (store.rowOf('intake') === undefined)
+      await store.write(transaction => this.#list(transaction, entries, []))
     await store.confirmed(store.schedule.held.end)
     if (
       (await leaders().giveBack({ group, topicId, worker: INTAKE_WORKER, call: null }, [...rows.keys()])) ===
@@ -185,7 +200,7 @@ export class Intake {
     if (names.length === 0) return
     const entries = await this.#load()
     for (const name of names) entries.delete(name)
-    await this.#parts.store.write(transaction => this.#store(transaction, entries.values()), true)
+    await this.#parts.store.write(transaction => this.#list(transaction, entries, []), true)
   }
 
   #receive({ id: topicId }: Topic, max: number, waitMs: number): Promise<DeliveredJob[]> {
@@ -249,10 +264,7 @@ export class Intake {
           results.set(left.shift()!, fits ? begun : 'untracked')
           if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
         } while (left.length > 0)
-        this.#store(transaction, [...entries.values(), ...taken])
-        transaction.onEnd.push(isStored => {
-          for (const entry of isStored ? taken : []) entries.set(`${entry[0]} ${entry[1]}`, entry)
-        })
+        this.#list(transaction, entries, taken)
       })
     await store.confirmed(since)
 
