@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ask } from '../../../harness/http.ts'
 import { until } from '../../../harness/until.ts'
+import { FRAME_BYTES_MAX } from '../../../src/shared/io/frame-socket.ts'
 import { STREAM_PATH, STREAM_PROTOCOL } from '../../../src/shared/io/node-network.ts'
 import { assertError, assertSound, key, METADATA } from '../contract.ts'
 import { exchange, RawConnection, requestText } from '../raw-http.ts'
@@ -124,7 +125,7 @@ refused('garbage after a valid proof is refused message by message', async () =>
     connection.send(frame(bytes))
   await until('the node says so', async () => metadata.output.includes('a message of node 2 is not readable'))
   assert.equal(connection.closed, false)
-  connection.send(length(32 * MIB + 1))
+  connection.send(length(FRAME_BYTES_MAX + 1))
   await connection.ended()
 })
 
