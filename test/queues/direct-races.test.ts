@@ -109,6 +109,35 @@ describe('races in a direct queue', () => {
     )
   })
 
+  for (const [method, path, isRunningIn] of [
+    ['describeTopics', '', ({ running }: any) => running === 1],
+    ['unfinished', '/job?id=0-0', ({ jobs }: any) => jobs[0].state === 'running'],
+  ] as const)
+    test(`a job that is taken in during ${path === '' ? 'a count' : 'a lookup'} is not missed`, async t => {
+      const { scene } = shared
+      const name = `moving-${method}`
+      const queue = await directQueueIn(scene, name)
+      await scene.send(name, ['a'])
+      await queue.read({})
+      const { queues } = scene.cluster.nodes.running[0]!.jobs
+      const describeTopics = queues.describeTopics.bind(queues)
+      const original: (...args: any[]) => Promise<any> = queues[method].bind(queues)
+      let moving: Promise<unknown> | undefined
+      const move = async () => {
+        await scene.take(name, 1)
+        await until(
+          'its record is accepted',
+          async () => (await describeTopics(name)).partitions[0]!.lag === 0,
+        )
+      }
+      t.mock.method(queues, method, async (...args: any[]) => {
+        if (args[0] === name) moving ??= move()
+        await moving
+        return original(...args)
+      })
+      assert.ok(isRunningIn(await scene.atStorage('GET', `/queues/${name}${path}`)))
+    })
+
   test('the leader hears of a change of the queue, and on the way back sends its jobs to the topic', async t => {
     const { scene } = shared
     const queue = await directQueueIn(scene, 'back')

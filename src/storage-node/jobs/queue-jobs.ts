@@ -101,8 +101,11 @@ export class QueueJobs {
   /** It counts in the order in which jobs move, so one that moves meanwhile may be counted in two states, and never in none. */
   async count(): Promise<QueueView> {
     const { queue } = this.topics
-    const schedule = await this.#statuses.count()
+    // In a direct queue jobs move from the topic to their statuses.
+    const { isDirect } = shareRulesOf(this.#access.node.image.cluster, queue)
+    const before = isDirect ? null : await this.#statuses.count()
     const { dyingJobs = [], ...topic } = await this.#topic.count()
+    const schedule = before ?? (await this.#statuses.count())
     const letters = await this.#letters.count([...dyingJobs, ...(schedule.direct?.dyingJobs ?? [])])
     return queueViewOf(queue, shareRulesOf(this.#access.node.image.cluster, queue), {
       schedule,

@@ -192,7 +192,8 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     if (schedule === UNKNOWN)
       throw statusesNotServed({ name: scheduleNameOf(queue) }, 'COORDINATOR_NOT_AVAILABLE')
     if (which.id !== undefined) {
-      const late = hasRuns ? await this.find(which, lookup, schedule) : []
+      const { isDirect: mayBeTakenIn } = shareRulesOf(this.#access.node.image.cluster, queue)
+      const late = hasRuns || mayBeTakenIn ? await this.find(which, lookup, schedule) : []
       return late.length === 0 ? all : late
     }
     const { id, partition, offset } = all[0]!.job
