@@ -40,8 +40,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'the intake does not know the job that a record has become before the switch',
     'storage-node/delivery/direct/intake.ts',
-    'id: text(SCHEDULE_HEADERS.id) ??',
-    "id: text(SCHEDULE_HEADERS.id) ?? '0' +",
+    'text(SCHEDULE_HEADERS.id) ??',
+    "text(SCHEDULE_HEADERS.id) ?? '0' +",
   ),
   foundByTest(
     'test/queues/direct.test.ts',

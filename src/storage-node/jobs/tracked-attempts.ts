@@ -10,7 +10,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { RUN_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { RateWindow } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../broker/peer-client.ts'
-import { runHeaderIn } from '../delivery/runs/run-record.ts'
+import { beginningAt, runHeaderIn } from '../delivery/runs/run-record.ts'
 import { idHash } from '../delivery/schedule/id-hash.ts'
 import { keyOf } from '../delivery/schedule/tracked-keys.ts'
 import { resultBytesMaxOf } from '../delivery/tracked/job-size.ts'
@@ -160,18 +160,10 @@ async function begin(
 }
 
 function beginningOf(locked: Locked, needsRecord: boolean): Beginning {
-  const { partition, offset, stateEpoch, lock, deliveryCount, isRedriven = false } = locked.job
   const { key, value, headers, timestamp } = locked.received
   const run = runOf(locked)
   return {
-    id: jobIdOf(headers, locked.job),
-    run,
-    partition,
-    offset,
-    stateEpoch,
-    lock,
-    deliveryCount,
-    isRedriven: isRedriven || (run !== null && runHeaderIn(run).isRedriven && deliveryCount === 1),
+    ...beginningAt(locked.job, jobIdOf(headers, locked.job), run),
     ...((needsRecord || run === null) && { record: { key, value, headers, timestamp } }),
   }
 }

@@ -13,7 +13,7 @@ import type { JobTimes } from '../../queues/job-times.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
 import type { Active, Queued } from '../../queues/tracked/status.ts'
 import { begin } from '../runs/attempts.ts'
-import { runHeaderIn } from '../runs/run-record.ts'
+import { beginningAt } from '../runs/run-record.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
@@ -292,22 +292,14 @@ function acknowledgementOf(topicId: string, job: DeliveredJob, begun: Begun | un
 }
 
 function beginningOf(job: DeliveredJob): Beginning {
-  const { partition, offset, stateEpoch, lock, deliveryCount, isRedriven = false, timestamp } = job
+  const { partition, offset, timestamp } = job
   const headers = job.headers.map(({ name, value }) => ({ name: name.toString(), value: contentOf(value) }))
   const text = (name: string): string | undefined => {
     const value = headers.findLast(one => one.name === name)?.value
     return typeof value === 'string' ? value : undefined
   }
-  const run = text(RUN_HEADER) ?? null
   return {
-    id: text(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`,
-    run,
-    partition,
-    offset,
-    stateEpoch,
-    lock,
-    deliveryCount,
-    isRedriven: isRedriven || (run !== null && runHeaderIn(run).isRedriven && deliveryCount === 1),
+    ...beginningAt(job, text(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`, text(RUN_HEADER) ?? null),
     record: { key: contentOf(job.key), value: contentOf(job.value), headers, timestamp },
   }
 }

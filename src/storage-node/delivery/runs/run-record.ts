@@ -2,6 +2,8 @@
 
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
+import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NAME_HEADER, RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import type { Status } from '../../queues/tracked/status.ts'
@@ -69,4 +71,20 @@ export function jobHeadersOf({
     { name: SCHEDULE_HEADERS.runId, value: runId ?? `${id}@${addedAt.toString(36)}` },
     { name: SCHEDULE_HEADERS.dueAt, value: `${firstDueAt}` },
   ]
+}
+
+/** Returns what the leader of the statuses is told of a locked record. `run`: its header of that name. */
+export function beginningAt(job: DeliveredJob, id: string, run: string | null): Beginning {
+  const { partition, offset, stateEpoch, lock, deliveryCount, isRedriven = false } = job
+  const wasAppended = run !== null && runHeaderIn(run).isRedriven && deliveryCount === 1
+  return {
+    id,
+    run,
+    partition,
+    offset,
+    stateEpoch,
+    lock,
+    deliveryCount,
+    isRedriven: isRedriven || wasAppended,
+  }
 }
