@@ -11,25 +11,25 @@ export function onStatuses(access: Access, operation: 'READ' | 'WRITE', queue: s
 
 export function needsOfChanges(access: Access, queue: string, body: Unchecked['body']): Need[] {
   const { changes, ifNotes, ifJobs } = body
-  const all = Array.isArray(changes) ? changes.flatMap(change => Object.entries(fieldsOf(change))) : []
-  const kinds = new Set<Kind>(
-    all.length === 0 ? ['send'] : all.map(([name, given]) => kindOfChange(name, fieldsOf(given))),
-  )
-  const read = onTopic('READ', scheduleNameOf(queue))
+  const kinds = new Set<Kind>()
+  for (const change of Array.isArray(changes) ? changes : [])
+    for (const name in fieldsOf(change)) kinds.add(kindOfChange(name, fieldsOf(change[name])))
+  if (kinds.size === 0) kinds.add('send')
+  const needs: Need[] = []
+  for (const kind of kinds) needs.push(...needsOfKind(access, queue, kind))
+  // The response tells whether a condition holds, so a guess reads a note or a state.
+  if (hasAny(ifNotes)) needs.push(onTopic('READ', scheduleNameOf(queue)))
+  if (hasAny(ifJobs)) needs.push(onStatuses(access, 'READ', queue))
+  return needs
+}
+
+function needsOfKind(access: Access, queue: string, kind: Kind): Need[] {
+  if (kind === 'work') return [onGroup('READ', queue), onTopic('READ', queue)]
+  if (kind === 'operate') return [onStatuses(access, 'READ', queue), onStatuses(access, 'WRITE', queue)]
   const write = onTopic('WRITE', scheduleNameOf(queue))
-  const needs: Record<Kind, () => Need[]> = {
-    send: () => [write],
-    work: () => [onGroup('READ', queue), onTopic('READ', queue)],
-    operate: () => [onStatuses(access, 'READ', queue), onStatuses(access, 'WRITE', queue)],
-    tellOfPause: () => (access.isGranted(onGroup('ALTER_CONFIGS', queue)) ? [write] : [read, write]),
-    manage: () => [read, write],
-  }
-  return [
-    ...[...kinds].flatMap(kind => needs[kind]()),
-    // The response tells whether a condition holds, so a guess reads a note or a state.
-    ...(hasAny(ifNotes) ? [read] : []),
-    ...(hasAny(ifJobs) ? [onStatuses(access, 'READ', queue)] : []),
-  ]
+  const onlyWrites =
+    kind === 'send' || (kind === 'tellOfPause' && access.isGranted(onGroup('ALTER_CONFIGS', queue)))
+  return onlyWrites ? [write] : [onTopic('READ', scheduleNameOf(queue)), write]
 }
 
 function hasAny(conditions: unknown): boolean {

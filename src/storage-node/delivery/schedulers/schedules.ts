@@ -71,7 +71,9 @@ export class Schedules {
 
   /** For how many more ids the node has room, beside its reserve. It may be negative. */
   get room(): number {
-    return this.#schedulers.values().reduce((rest, { schedule }) => rest - schedule.size, this.jobsMax)
+    let rest = this.jobsMax
+    for (const { schedule } of this.#schedulers.values()) rest -= schedule.size
+    return rest
   }
 
   roomOf({ size }: ScheduleLeader): number {

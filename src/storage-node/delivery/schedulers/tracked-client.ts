@@ -10,7 +10,7 @@ import type {
   ReadBody,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { NotNow } from '../schedule/not-now.ts'
 import { type Acknowledgement, GIVE_BACK_TIMEOUT_MS, type Leaders } from '../workers/leaders.ts'
 import { WaitingLine } from '../workers/waiting-line.ts'
@@ -54,7 +54,8 @@ export class TrackedClient {
     this.#leaders = leaders
     this.#change = this.#call(messages.changeTracked, async (tracked, request) => {
       const adds = request.body.changes.reduce((sum, { add }) => sum + Number(add !== undefined), 0)
-      if (adds > 0) await schedules.makeRoom(tracked.store.schedule, adds)
+      const { schedule } = tracked.store
+      if (adds > 0 && schedules.roomOf(schedule) < adds) await schedules.makeRoom(schedule, adds)
       return tracked.change(request.body, request)
     })
     this.#take = this.#call(messages.takeJobs, ({ direct }, request, left) =>
@@ -98,13 +99,21 @@ export class TrackedClient {
     }
     broker.peers.serve(message, request => here(request))
     return async (request: Request, timeoutMs?: number, left?: EndSignal): Promise<Response | Unknown> => {
+      // Most calls are at the leader, and its first answer is their last.
+      const isHere =
+        broker.peerClient.leaderOf({ topicId: request.topicId, partition: 0 }) === broker.clusterView.brokerId
+      const began = broker.clock.monotonic()
+      const own = isHere ? await here(request, left) : null
+      if (own !== null) return own
+      const leftMs = (timeoutMs ?? RETRY_TIMEOUT_MS) - (broker.clock.monotonic() - began)
+      if (isHere && leftMs <= 0) return UNKNOWN
       const [response] = await broker.peerClient.askLeaders([{ topicId: request.topicId, partition: 0 }], {
         message,
         requestOf: () => request,
         resultsOf: one => [one ?? UNKNOWN],
         here: async () => [(await here(request, left)) ?? UNKNOWN],
         ifDeleted: UNKNOWN,
-        ...(timeoutMs !== undefined && { timeoutMs }),
+        timeoutMs: Math.max(0, leftMs),
       })
       return response as Response | Unknown
     }

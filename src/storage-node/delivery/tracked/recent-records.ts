@@ -7,7 +7,10 @@ const LENGTH_MAX = 16 * 1024
 
 /** The statuses and data that the schedules of a node have written last. A job is changed several times within moments. */
 export class RecentRecords {
-  readonly #all: RecentMap<number, { readonly owner: number; readonly value: object }>
+  readonly #all: RecentMap<
+    number,
+    { readonly owner: number; readonly offset: number; readonly value: object }
+  >
   #owners = 0
 
   constructor(bytesMax: number) {
@@ -21,15 +24,20 @@ export class RecentRecords {
 
   get(owner: number, offset: number): object | undefined {
     const entry = this.#all.get(keyOf(owner, offset))
-    return entry?.owner === owner ? entry.value : undefined
+    return entry?.owner === owner && entry.offset === offset ? entry.value : undefined
   }
 
   set(owner: number, offset: number, value: object, length: number): void {
-    if (length <= LENGTH_MAX) this.#all.set(keyOf(owner, offset), { owner, value }, OVERHEAD + 2 * length)
+    if (length <= LENGTH_MAX)
+      this.#all.set(keyOf(owner, offset), { owner, offset, value }, OVERHEAD + 2 * length)
+  }
+
+  delete(owner: number, offset: number): void {
+    this.#all.delete(keyOf(owner, offset))
   }
 }
 
-/** Two owners may share a key, and one owner's offsets never do. */
+/** Two entries may share a key. It has 30 bits, since V8 is slow to look up larger numbers. */
 function keyOf(owner: number, offset: number): number {
-  return offset + (owner % 4_096) * 2 ** 40
+  return (offset + Math.imul(owner, 0x9e3779b1)) & 0x3fffffff
 }
