@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
+import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
@@ -36,5 +38,36 @@ describe('a direct queue whose topic is not served', () => {
     assert.deepEqual(valuesOf(await scene.take('adopted', 1)), ['b'])
     await until('only that is left', async () => (await scene.describe('adopted')).lag === 1)
     assert.deepEqual(await scene.receive('adopted'), [])
+  })
+})
+
+describe('a direct queue whose leader stops', () => {
+  const shared = sharedScene(1)
+
+  test('a worker whose locks are in doubt is not told that there are no jobs, and its repeat gets them from the next leader', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'doubted')
+    await queue.add('a')
+    const { tracked, receiver } = scene.cluster.nodes.running[0]!.jobs
+    const take = tracked.take.bind(tracked)
+    // The lock is committed, but the node loses its lead before it knows that, and cannot give the job back.
+    t.mock.method(tracked, 'take', async (...args: Parameters<typeof take>) => {
+      await take(...args)
+      receiver.stop()
+      return UNKNOWN
+    })
+    t.mock.method(tracked, 'giveBack', async () => UNKNOWN)
+    const request = { worker: 'w', requestId: '1', waitMs: 60_000 }
+    const url = `${scene.cluster.storage[0]!.url}/api/v1/storage/queues/doubted/receive`
+    const { status, body } = await ask('POST', url, request)
+    assert.deepEqual([status, body.error?.code], [503, 'COORDINATOR_NOT_AVAILABLE'])
+
+    await scene.bounce(1, ['doubted', 'doubted.scheduled'])
+    const jobs = await scene.receive('doubted', { ...request, isRepeat: true })
+    assert.deepEqual(
+      jobs.map(({ value, status }) => [value, status!.starts, status!.stalls]),
+      [['a', 1, 0]],
+    )
+    await scene.accept('doubted', jobs)
   })
 })

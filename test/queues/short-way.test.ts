@@ -3,6 +3,7 @@ import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { type DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
 
 /** Returns the sum of all samples of a metric whose lines match. */
 async function metricAt(url: string, line: RegExp): Promise<number> {
@@ -10,22 +11,29 @@ async function metricAt(url: string, line: RegExp): Promise<number> {
   return lines.reduce((sum, one) => sum + Number(one.split(' ').at(-1)), 0)
 }
 
+function syncsAt(scene: DeliveryScene): Promise<number> {
+  return metricAt(scene.cluster.storage[0]!.url, /^dmq_records_sync_duration_seconds_count/)
+}
+
+async function untilWaiting(scene: DeliveryScene, name: string, worker: string): Promise<void> {
+  await until('the worker waits', async () =>
+    (await scene.describe(name)).workers.some(one => one.name === worker),
+  )
+}
+
 describe('a job for a worker that waits', () => {
   const shared = sharedScene(1)
 
   /** Resolves with the fewest syncs between a send and the worker's response. Others, such as those of upkeep, only add to them. */
   async function syncsIn(scene: DeliveryScene, name: string): Promise<number> {
-    const syncs = () => metricAt(scene.cluster.storage[0]!.url, /^dmq_records_sync_duration_seconds_count/)
     const all: number[] = []
     for (const worker of ['a', 'b', 'c', 'd', 'e']) {
       const waiting = scene.receive(name, { worker, waitMs: 60_000 })
-      await until('the worker waits', async () =>
-        (await scene.describe(name)).workers.some(one => one.name === worker),
-      )
-      const before = await syncs()
+      await untilWaiting(scene, name, worker)
+      const before = await syncsAt(scene)
       await scene.send(name, [{ key: worker, value: worker }])
       assert.deepEqual(valuesOf(await waiting), [worker])
-      all.push((await syncs()) - before)
+      all.push((await syncsAt(scene)) - before)
     }
     return Math.min(...all)
   }
@@ -33,6 +41,22 @@ describe('a job for a worker that waits', () => {
   test('is stored and locked in one sync', async () => {
     await shared.scene.create({ name: 'idle', partitions: 1 })
     assert.equal(await syncsIn(shared.scene, 'idle'), 1)
+  })
+
+  test('takes two in a direct queue from its add to its end', async () => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'direct')
+    const all: number[] = []
+    for (const worker of ['a', 'b', 'c', 'd', 'e']) {
+      const waiting = scene.receive('direct', { worker, waitMs: 60_000 })
+      await untilWaiting(scene, 'direct', worker)
+      const before = await syncsAt(scene)
+      await queue.add(worker)
+      await scene.accept('direct', await waiting)
+      assert.deepEqual(await queue.states(worker), ['completed'])
+      all.push((await syncsAt(scene)) - before)
+    }
+    assert.equal(Math.min(...all), 2)
   })
 
   test('takes two where keys matter', async () => {

@@ -3,12 +3,14 @@ import { test } from 'node:test'
 import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { SourceGroup, SourceShares } from '../../../../src/clients/copy/ends.ts'
 import { FolderSource } from '../../../../src/clients/copy/folder/folder-source.ts'
+import { Later } from '../../../../src/clients/copy/patience.ts'
 import {
   renamedGroupConfig,
   renamedTopicConfig,
   shareGroupName,
 } from '../../../../src/clients/copy/renaming.ts'
-import { backUp, groupAt, OneTopic, storeOn } from './scene.ts'
+import { DIRECT } from '../../../../src/shared/metadata/share-config.ts'
+import { backUp, copied, folderOn, groupAt, OneTopic, storeOn } from './scene.ts'
 
 const JOBS = { deliveries: 1, isDead: false, until: 0, key: 0, cause: 'released', reason: '' } as const
 
@@ -47,6 +49,34 @@ test('copy of a share group: it has met nothing beyond the end of the copy', asy
   ]
   await backUp(sourceWith(shareGroup({ next: 6, jobs })), disk, { until: 5 })
   assert.deepEqual(await savedIn(disk), [shareGroup({ next: 3, jobs: [{ ...JOBS, first: 2, count: 1 }] })])
+})
+
+test('copy of a share group: that of a direct queue waits until its schedule is whole', async () => {
+  const groupWith = (config: Record<string, string>): SourceGroup => {
+    const group = shareGroup({ next: 6 }, 't')
+    return { ...group, shares: { ...group.shares!, config } }
+  }
+  const copyTo = async (disk: MemoryDisk, group: SourceGroup, takesSchedule: boolean): Promise<string[]> => {
+    const source = sourceWith(group)
+    const {
+      topics: [topic],
+    } = await source.topics()
+    source.topics = async () => ({ topics: [topic!, { ...topic!, name: 't.scheduled' }], refused: [] })
+    const target = await folderOn(disk)
+    const append = target.append.bind(target)
+    target.append = (name, ...rest) =>
+      name === 't' || takesSchedule ? append(name, ...rest) : Promise.reject(new Later('it has no leader'))
+    return (await copied(source, target, { timeoutMs: 1_000 })).faults
+  }
+  const [direct, plain] = [groupWith({ [DIRECT]: 'true' }), groupWith({})]
+  const [disk, other] = [new MemoryDisk(), new MemoryDisk()]
+
+  assert.match((await copyTo(disk, direct, false)).join(), /^t\.scheduled-0 is not copied/)
+  await copyTo(other, plain, false)
+  assert.deepEqual([await savedIn(disk), await savedIn(other)], [[], [plain]])
+
+  assert.deepEqual(await copyTo(disk, direct, true), [])
+  assert.deepEqual(await savedIn(disk), [direct])
 })
 
 test('copy of a share group: --finish fails while its workers go on, or it has members', async () => {
