@@ -400,6 +400,32 @@ test('a job that has stalled too often is failed, as the next worker on Redis wo
   )
 })
 
+for (const version of ['bullmq', 'bullmq-oldest'] as const)
+  test(`${version}: the job that keepLastIfActive holds for a retrying one is moved with it, and taken back with it`, async t => {
+    const [app, name] = [release(version), `successor of ${version}`]
+    const [from, to] = [app.queue(name), present!.queue(name)]
+    const opts = { attempts: 2, keepLogs: 3, deduplication: { id: 'sync', keepLastIfActive: true } }
+    await from.add('first', { n: 1 }, opts)
+    const first = await app.worker(name, null).getNextJob('a')
+    await from.add('last', { n: 2 }, opts)
+    await first.moveToFailed(new Error('down'), 'a')
+    await from.pause()
+
+    atJob(t, to, '1', () => from.resume())
+    assert.match((await failureOf(moveFromRedis({ from, to }))).message, /is not paused in Redis/)
+    assert.equal(await to.getBackend()[Symbol.for('dmq.bullmq.link')].note('successor sync'), null)
+
+    await from.pause()
+    await moveFromRedis({ from, to })
+    const worker = present!.worker(name, null)
+    const retried = await until('the first job', () => worker.getNextJob('b', { block: false }))
+    await retried.moveToCompleted('done', 'b', false)
+    assert.deepEqual(
+      (await to.getWaiting()).map((job: any) => [job.name, job.data, job.opts.keepLogs, job.deduplicationId]),
+      [['last', { n: 2 }, 3, 'sync']],
+    )
+  })
+
 test('what the new release has declared wins: schedulers, limits, chosen ids, deduplication keys and a pause', async t => {
   const [from, to] = [old!.queue('both'), present!.queue('both')]
   for (const [queue, n] of [

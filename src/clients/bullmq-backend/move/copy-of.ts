@@ -1,10 +1,10 @@
 // A job of Redis as the change that adds it to DMQ, with its past.
 
 import { NEXT_RUN, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import { keyOf } from '../adding.ts'
+import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { keyOf, successorNote } from '../adding.ts'
 import { addOf, delayMsOf, failureFields, priorityOf, within } from '../job-json.ts'
-import { noFlows } from '../refusals.ts'
+import { noFlows, unsupported } from '../refusals.ts'
 import type { StoredJob } from './source.ts'
 
 /** The field by which a copy is told from the application's own jobs. It has the id that the job has in Redis. */
@@ -51,6 +51,20 @@ export function copyOf(job: StoredJob, role: Role): ChangeOf<'add'> {
     },
     past: pastOf(job),
   }
+}
+
+/** Returns the note of the job that waits for this one; null: there is none. Throws what DMQ cannot take. */
+export function successorOf({ json, successor }: StoredJob): Change | null {
+  if (successor === null) return null
+  if (json.deferredFailure !== undefined)
+    throw unsupported(
+      'a job that has stalled too often, and that another waits for',
+      'Let an old worker fail it',
+    )
+  const { lifo: _, ...opts } = successor.opts
+  // What this refuses would otherwise keep the worker from ending the job.
+  addOf({ ...successor, opts, timestamp: Date.now() }, opts.jobId)
+  return successorNote(json.deduplicationId!, { ...successor, opts })
 }
 
 function textsOf(values: Record<string, string | number | undefined>): Record<string, string> {

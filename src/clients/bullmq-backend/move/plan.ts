@@ -11,7 +11,7 @@ import { keyOf } from '../adding.ts'
 import { within } from '../job-json.ts'
 import type { Link } from '../link.ts'
 import { schedulerNote } from '../schedulers.ts'
-import { copyOf, MOVED } from './copy-of.ts'
+import { copyOf, MOVED, successorOf } from './copy-of.ts'
 import { reasonIn } from './refused.ts'
 import type { Listed, Listing, Source, StoredJob } from './source.ts'
 
@@ -20,11 +20,12 @@ const AT_ONCE = 99
 
 export type Move = { readonly source: Source; readonly link: Link; readonly listing: Listing }
 
-/** `scheduler`: the note of the one whose next run it is. Both are stored together. */
+/** `scheduler`: the note of the one whose next run it is. `successor`: that of the job that waits for it. All are stored together. */
 export type Copy = {
   readonly job: StoredJob
   readonly add: ChangeOf<'add'>
   readonly scheduler: Change | null
+  readonly successor: Change | null
 }
 
 /** `copied`: by an earlier call. `superseded`: DMQ has its `jobId`, its deduplication key or its scheduler. `gone`: the id has no job. */
@@ -92,7 +93,13 @@ async function verdictOn({ source, link, listing }: Move, listed: Listed): Promi
 
   const takesKey = job.holdsKey && !isKeyTaken && !isNextRun
   const add = copyOf(job, { id: place.id, takesKey, schedulerId: scheduler && repeatJobKey, isNextRun })
-  return { kind: 'new', job, add, scheduler: isNextRun ? noteOf(repeatJobKey, scheduler) : null }
+  return {
+    kind: 'new',
+    job,
+    add,
+    scheduler: isNextRun ? noteOf(repeatJobKey, scheduler) : null,
+    successor: takesKey ? successorOf(job) : null,
+  }
 }
 
 /** A chosen id means the same job in both places. A number from the counter does not, since each place has counted from 1. */

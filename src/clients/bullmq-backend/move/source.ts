@@ -1,7 +1,8 @@
 // Reads a queue in Redis, as BullMQ 5 or 6 has stored it. It reads the keys itself: the getters of version 6 leave out the list `paused`.
 
-import type { JobJson } from 'bullmq'
+import type { Job, JobJson } from 'bullmq'
 import type { JobScheduler } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
+import type { Successor } from '../adding.ts'
 import type { AnyQueue } from './any-queue.ts'
 
 /** Each line is a change, and all are made with the job. */
@@ -39,6 +40,8 @@ export type StoredJob = Listed & {
   readonly log: readonly string[]
   /** True: its deduplication key still names it. */
   readonly holdsKey: boolean
+  /** The job that `keepLastIfActive` adds when this one has finished. It is in no list, and stays through retries. */
+  readonly successor: Successor | null
   readonly hasChildren: boolean
 }
 
@@ -117,7 +120,16 @@ export class Source {
     const holdsKey =
       json.deduplicationId !== undefined && (await backend.getDeduplicationJobId(json.deduplicationId)) === id
     const dueAt = score === null ? null : Math.floor(Number(score) / SCORE_PER_MS)
-    return { id, state, json, dueAt, log: logs, holdsKey, hasChildren }
+    const successor = holdsKey ? await this.#successor(json.deduplicationId!) : null
+    return { id, state, json, dueAt, log: logs, holdsKey, successor, hasChildren }
+  }
+
+  async #successor(deduplicationId: string): Promise<Successor | null> {
+    const stored = await this.#redis.hgetall(this.queue.toKey(`dn:${deduplicationId}`))
+    if (stored?.opts === undefined) return null
+    // Redis has short names for some options.
+    const opts = (this.queue as unknown as { Job: typeof Job }).Job.optsFromJSON(stored.opts)
+    return { name: stored.name!, data: stored.data!, opts }
   }
 
   /** A parent whose children have finished waits like any job, and would find none of their results in DMQ. */

@@ -1,6 +1,7 @@
 // Takes the copies of a failed move out of the target. If they ran there, the next move could not tell, and would copy them again.
 // It reads nothing in Redis, which may be what has failed.
 
+import { deduplicationIdIn, successorNoteName } from '../../../shared/protocol/rest/bullmq-deduplication.ts'
 import { schedulerNoteName } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
 import { NEXT_RUN, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
@@ -37,9 +38,11 @@ async function removeCopiesIn(link: Link, progress: Progress, state: JobStatus['
 
 async function remove(link: Link, progress: Progress, jobs: readonly JobStatus[]): Promise<void> {
   const notes = (await Promise.all(jobs.map(job => noteHeldBy(link, job)))).filter(note => note !== null)
+  const names = notes.map(({ name }) => name)
+  const successors = names.flatMap(name => deduplicationIdIn(name) ?? []).map(successorNoteName)
   await progress.write({ ifNotes: notes, ifJobs: jobs.map(({ id, state }) => ({ id, state })) }, [
     ...jobs.map(({ id }) => ({ remove: { id, isSilent: true } })),
-    ...notes.map(({ name }) => ({ note: { name, value: null } })),
+    ...[...names, ...successors].map(name => ({ note: { name, value: null } })),
   ])
 }
 

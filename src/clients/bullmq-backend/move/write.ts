@@ -78,9 +78,9 @@ async function writeCopies(queue: string, progress: Progress, copies: readonly C
   }
 }
 
-function changesOf({ job, add, scheduler }: Copy): Change[] {
+function changesOf({ job, add, scheduler, successor }: Copy): Change[] {
   const log = lastLines(job.log).map(line => ({ log: { id: add.id!, line } }))
-  return [...(scheduler === null ? [] : [scheduler]), { add }, ...log]
+  return [scheduler, { add }, successor, ...log].filter(change => change !== null)
 }
 
 function lengthOf(changes: readonly Change[]): number {
