@@ -145,6 +145,27 @@ test('a record of a Kafka producer reaches a worker, and one that is no JSON fai
   assert.match(failed.failedReason, /not valid JSON/)
 })
 
+test('a job whose sender has given no JSON for its options or its data stops no list and no worker', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  await queue.waitUntilReady()
+  const changes = [
+    ...['{', 'null', '7'].map(opts => ({ add: { value: '1', fields: { opts } } })),
+    { add: { value: '{', fields: { opts: '{}' } } },
+  ]
+  await asRoot('POST', `/queues/${name}/tracked/change`, { changes })
+  assert.deepEqual(
+    (await queue.getWaiting()).map((job: any) => job.data),
+    [1, 1, 1, '{'],
+  )
+  app.worker(name, async () => {})
+  await until('all have ended', async () => (await queue.getJobCountByTypes('completed', 'failed')) === 4)
+  assert.match(
+    (await queue.getFailed()).map((job: any) => job.failedReason).join('|'),
+    /^[^|]*not valid JSON[^|]*$/,
+  )
+})
+
 test('what is left out fails at once, by its name, and the jobs beside it are added', async () => {
   const queue = app.queue(newName())
   const calls: [Promise<unknown>, RegExp][] = [
