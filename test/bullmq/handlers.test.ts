@@ -67,6 +67,22 @@ test('a result as large as a job reaches its job and its event, also if the job 
   assert.equal(await queue.getJob(jobs[1].id), undefined)
 })
 
+test('in a direct queue an add resolves before its job begins in the same process', async () => {
+  const [name, direct] = [newName(), newApp({ newQueues: { direct: true } })]
+  const queue = direct.queue(name)
+  const steps: string[] = []
+  for (let i = 0; i < 3; i++) {
+    // Its first request for jobs is sent with the add.
+    const worker = direct.worker(name, async (job: any) => void steps.push(`runs ${job.id}`))
+    await worker.waitUntilReady()
+    const completed = once(worker, 'completed')
+    steps.push(`added ${(await queue.add('a', {})).id}`)
+    await completed
+    await worker.close()
+  }
+  assert.deepEqual(steps, ['added 1', 'runs 1', 'added 2', 'runs 2', 'added 3', 'runs 3'])
+})
+
 test('a job whose result is too large runs once, and its reason names the setting', async () => {
   const name = newName()
   const queue = app.queue(name)
