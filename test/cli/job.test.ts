@@ -101,7 +101,7 @@ test('dmq cron lists and deletes a job scheduler of BullMQ, by the name of its q
   t.after(() => app.close())
   const queue = app.queue('{video}') as bullmq.Queue
   await queue.upsertJobScheduler('yearly', { pattern: '0 0 1 1 *' })
-  assert.match(await dmq('cron list {video}'), /\nyearly /)
+  assert.match(await dmq('cron list {video}'), /\nyearly +0 0 1 1 \* \(its workers' zone\) /)
   await dmq('cron delete {video} yearly')
   assert.deepEqual(await queue.getJobSchedulers(), [])
 })

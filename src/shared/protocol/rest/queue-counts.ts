@@ -165,7 +165,7 @@ export async function countAllReasons(
 }
 
 export function timingText({ cron, zone, everyMs }: Pick<RepeatView, 'cron' | 'zone' | 'everyMs'>): string {
-  if (everyMs === null) return `${cron} (${zone})`
+  if (everyMs === null) return `${cron} (${zone ?? "its workers' zone"})`
   const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 })
   const [unit, ms] = units.find(([, length]) => everyMs % length === 0)!
   return `every ${everyMs / ms}${unit}`
