@@ -39,6 +39,19 @@ test('register makes only new queues direct, and DMQ_NEW_QUEUES switches that of
   })
 })
 
+test('register refuses at its start a setting with which no queue could be created', () => {
+  const optionsWith = (settings: object) =>
+    optionsIn({ DMQ_URL: URL, DMQ_NEW_QUEUES: JSON.stringify(settings) })
+  assert.throws(
+    () => optionsWith({ replicationFactor: 0 }),
+    /replicationFactor is 0; expected .* from 1 to 30/,
+  )
+  assert.throws(() => optionsWith({ historyMax: 10_000_001 }), /historyMax is 10000001; expected/)
+  assert.throws(() => optionsWith({ historyMs: 1e15 }), /historyMs is 1000000000000000; expected/)
+  const most = { replicationFactor: 30, historyMax: 10_000_000, historyMs: 0 }
+  assert.deepEqual(optionsWith(most).newQueues, { direct: 'ifNew', ...most })
+})
+
 test("a sandbox with an environment of its own gets the address and no login, and the program's flags stay", async t => {
   const { env, execArgv } = process
   process.env = { DMQ_URL: URL, DMQ_USER: 'app', DMQ_PASSWORD: 'secret', DMQ_TOKEN: 'token' }

@@ -1,4 +1,5 @@
 import Type, { type Static } from 'typebox'
+import { QUEUE_RANGES } from '../../base/queue-ranges.ts'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
 import { RUNNING_MAX } from './job-limits.ts'
@@ -67,8 +68,8 @@ export const CreateQueueBody = Type.Object(
     ),
     replicationFactor: Type.Optional(
       Type.Integer({
-        minimum: 1,
-        maximum: 30,
+        minimum: QUEUE_RANGES.replicationFactor[0],
+        maximum: QUEUE_RANGES.replicationFactor[1],
         description: 'of new topics. Left out: 3, or the number of brokers if there are fewer',
       }),
     ),

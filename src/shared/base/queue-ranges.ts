@@ -1,0 +1,8 @@
+const DAY_MS = 86_400_000
+
+/** The least and the most that a queue can have of these settings. */
+export const QUEUE_RANGES = {
+  replicationFactor: [1, 30],
+  historyMax: [0, 10_000_000],
+  historyMs: [0, 3_650 * DAY_MS],
+} as const
