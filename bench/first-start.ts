@@ -29,6 +29,7 @@ const ROWS = ['replicas', 'many']
 const values = benchOptions('first-start', 'How long does the first start of an application take?', {
   only: [ROWS.join(), 'the rows to measure, with commas'],
   brokers: [[1, 3], 'the sizes of the cluster'],
+  direct: [0, '1: the queues are direct, as `dmq-bullmq/register` makes them. Release 0.6 has none'],
   queues: [1_000, 'the queues of the row "many", which has one process'],
   seconds: [10, 'how long the idle nodes of that row are watched; 0: not at all'],
   timeout: [
@@ -112,6 +113,7 @@ async function measure(checkout: string, brokers: number, row: Row, folder: stri
     urls: storage.map(({ url }) => url),
     queues: row.queues,
     timeoutMs: 1_000 * values.timeout,
+    newQueues: values.direct > 0 ? { direct: true } : {},
   }
   const processes = Array.from({ length: row.processes }, () =>
     fork(join(import.meta.dirname, 'lib/queues/application.ts'), [JSON.stringify(application)]),
