@@ -6,7 +6,7 @@ import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { fetchRequest, TIMEOUT_MS } from '../../harness/kafka/requests.ts'
 import { createTopic } from '../../harness/kafka-cluster.ts'
 import { until, within } from '../../harness/until.ts'
-import { findingOf, leaderPort, numbers, read, startTiered, TIERED, write } from './scene.ts'
+import { findingOf, leaderPort, ledBy, numbers, read, startTiered, TIERED, write } from './scene.ts'
 
 const MAX_WAIT_MS = 60_000
 
@@ -86,6 +86,31 @@ test('searches by time ask for all partitions at once, and hold no memory that a
       found.map(({ partitions }) => partitions[0]!.offset),
       [0, 0],
     )
+  for (const client of clients) client.close()
+})
+
+test('searches by time that wait for the same footer share the read of their chunk', async t => {
+  await using cluster = await startTiered()
+  await write(cluster, [0])
+  await cluster.evict()
+  const heal = await hang(cluster)
+  const reads = t.mock.method(cluster.bucket, 'readPart')
+  await ledBy(cluster, 1)
+  await cluster.caughtUp()
+  const searched = t.mock.method(cluster.replicaOn(1), 'offsetForTime')
+
+  const port = await leaderPort(cluster)
+  const clients = await Promise.all(numbers(0, 30).map(() => RawClient.connect(port)))
+  const topics = [{ name: 'x', partitions: [{ timestamp: 1 }] }]
+  const searches = clients.map(client =>
+    client.ask(listOffsets, 7, { replicaId: -1, timeoutMs: TIMEOUT_MS, topics } as never),
+  )
+  await until('all searches wait', async () => searched.mock.callCount() === clients.length)
+  heal()
+  for (const { topics: found } of await Promise.all(searches))
+    assert.equal(found[0]!.partitions[0]!.offset, 0)
+  // The chunk begins its object, and the footer follows it.
+  assert.equal(reads.mock.calls.filter(({ arguments: [, position] }) => position === 0).length, 1)
   for (const client of clients) client.close()
 })
 

@@ -39,6 +39,7 @@ export type ChunkPosition = {
   readonly chunk: Chunk
   readonly aborted: readonly Aborted[]
 }
+type Loading = { readonly key: string; readonly to: number; readonly chunk: Promise<LoadedChunk> }
 type Kept = LoadedChunk & { readonly cached: Cached }
 
 /** Loads the chunks of one partition, and keeps them while the cache allows. Readers of one chunk share its request. */
@@ -46,7 +47,7 @@ export class RemoteChunks {
   readonly #parts: RemoteParts
   /** Both by the first offset. */
   readonly #kept = new Map<number, Kept>()
-  readonly #loading = new Map<number, Promise<LoadedChunk>>()
+  readonly #loading = new Map<number, Loading>()
   /** A reader that goes on in it needs no further listing. */
   #lastReplacement: Footer | null = null
   #isReadingAhead = false
@@ -147,12 +148,19 @@ export class RemoteChunks {
 
   async #load(position: ChunkPosition): Promise<LoadedChunk> {
     const { from, to } = position.chunk
-    const known = this.#kept.get(from) ?? (await this.#loading.get(from)?.catch(() => undefined))
-    // The chunks of a replacement begin and end elsewhere than those that it stands for.
-    if (known !== undefined && known.to >= to) return known
-    const loading = this.#fetch(position).finally(() => this.#loading.delete(from))
-    this.#loading.set(from, loading)
-    return loading
+    // Nothing is awaited between the last look and the fetch. Readers that have waited for one footer all come in the same turn.
+    for (;;) {
+      const kept = this.#kept.get(from)
+      // The chunks of a replacement begin and end elsewhere than those that it stands for.
+      if (kept !== undefined && kept.to >= to) return kept
+      const other = this.#loading.get(from)
+      if (other === undefined) break
+      if (other.key === position.key && other.to >= to) return other.chunk
+      await other.chunk.catch(() => {})
+    }
+    const chunk = this.#fetch(position).finally(() => this.#loading.delete(from))
+    this.#loading.set(from, { key: position.key, to, chunk })
+    return chunk
   }
 
   async #fetch({ key, chunk, aborted }: ChunkPosition): Promise<LoadedChunk> {
