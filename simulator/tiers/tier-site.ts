@@ -14,6 +14,7 @@ export function tierSiteOf({ coverage, trace }: BrokerRun, bucket: VirtualBucket
       }
       return {
         failed: note('tier fails'),
+        sweepFailed: note('tier sweep fails'),
         unknown: note('tier unknown'),
         lost: note('tier lost'),
         newer: note('tier newer'),

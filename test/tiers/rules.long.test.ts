@@ -80,7 +80,7 @@ test('the sweep of a deleted topic spares objects of later leader epochs', async
   assert.deepEqual(cluster.keys(), [later])
 })
 
-test('an object that cannot be deleted is a finding, and stops no other', async () => {
+test('an object that cannot be deleted is a finding and is logged, and stops no other', async () => {
   await using cluster = await startTiered()
   for (const value of numbers(0, 4)) {
     await write(cluster, [value])
@@ -98,6 +98,10 @@ test('an object that cannot be deleted is a finding, and stops no other', async 
   await cluster.write('DELETE', '/topics/x')
   await findingOf(cluster, /cannot delete the objects of a deleted topic.* is locked/, cluster.anHour)
   assert.deepEqual(cluster.keys(), [locked])
+  for (let i = 0; i < 3; i++) await cluster.anHour()
+  const lines = cluster.nodes.logs.all.filter(line => line.includes(`the deleted topic ${cluster.topicId}`))
+  assert.equal(lines.length, 1)
+  assert.match(lines[0]!, /cannot delete all objects.* is locked/)
   bucket.remove = remove
   await cluster.inTime('it is deleted', () => cluster.keys().length === 0)
 })

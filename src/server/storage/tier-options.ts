@@ -45,6 +45,13 @@ export function tierLogger(log: Log, nameOf: TopicNames): TierEvents {
         `${partitionOf(event)}: tiered storage cannot go on: ${event.reason}`,
         event,
       ),
+    sweepFailed: event => {
+      const what =
+        event.topicId === undefined
+          ? 'cannot search the bucket for objects of unknown topics'
+          : `cannot delete all objects of the deleted topic ${event.topicId}`
+      log('warn', 'tier.failed', `${what}: ${event.reason}. It is tried again. See: dmq explain`, event)
+    },
     lost: event => {
       const name = partitionOf(event)
       log(

@@ -17,14 +17,14 @@ export class DeletedTopics {
 
   constructor(parts: TierParts) {
     this.#parts = parts
-    this.#search = this.#newDuties()
+    this.#search = this.#newDuties({})
   }
 
-  #newDuties<Duty extends string>(): Duties<Duty> {
+  #newDuties<Duty extends string>(of: { readonly topicId?: string }): Duties<Duty> {
     return new Duties({
       expiryClock: this.#parts.expiryClock,
       retryMs: this.#parts.limits.retryMs,
-      failed: () => {},
+      failed: reason => this.#parts.events.sweepFailed({ ...of, reason }),
     })
   }
 
@@ -64,7 +64,7 @@ export class DeletedTopics {
   #sweepOne(deleted: DeletedTier): Promise<void> {
     const { expiryClock, limits, controller, isStopped } = this.#parts
     const topic = this.#topics.get(deleted.topicId) ?? {
-      duty: this.#newDuties(),
+      duty: this.#newDuties({ topicId: deleted.topicId }),
       firstSweptAt: null,
       waitsForPermission: false,
     }

@@ -15,6 +15,8 @@ export type ObjectCount = { readonly objects: number; readonly bytes: number }
 export type TierEvents = {
   /** Called when work on a partition fails for a new reason. It is tried again. */
   failed(event: LogOwner & { readonly reason: string }): void
+  /** The objects of a deleted topic stay for now. Without `topicId`: the search for objects of unknown topics has failed. */
+  sweepFailed(event: { readonly topicId?: string; readonly reason: string }): void
   lost(event: LogOwner & { readonly from: number; readonly to: number; readonly reason: string }): void
   /** A replica has emptied its log, and goes on where the bucket ends. */
   resumed(event: LogOwner & { readonly end: number }): void

@@ -44,6 +44,7 @@ export const WITHOUT_BUCKET: TierOptions = {
   controller: { commitTier: async () => {}, noteTierSwept: async () => {}, tieBucket: async () => {} },
   events: {
     failed: nothing,
+    sweepFailed: nothing,
     lost: nothing,
     resumed: nothing,
     adopted: nothing,
