@@ -348,4 +348,19 @@ describe('the audit log', () => {
     )
     assert.deepEqual(new Set((await ofNode()).map(({ action }) => action)), new Set(['started']))
   })
+
+  test('when all nodes stop at once, their last events and counts are stored after the next start', async () => {
+    const last = await cluster.user('last', {})
+    for (let i = 0; i < 3; i++) (await cluster.connect(last)).close()
+    const { all, metadata, storage } = cluster.nodes
+    // The only storage node gives up its partitions first, and with them the audit log.
+    for (const node of [...storage, ...metadata]) await node.end('SIGTERM')
+    for (const node of all) assert.equal(node.logged('audit.saved').length, 1)
+
+    for (const node of all) node.start()
+    await cluster.nodes.ready()
+    await eventLike({ type: 'login', principal: 'User:last', count: 2 })
+    for (const node of ['metadata-1', 'storage-101'])
+      await eventLike({ type: 'node', action: 'stopping', node })
+  })
 })

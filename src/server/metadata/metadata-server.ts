@@ -49,6 +49,7 @@ import { AuditShipper } from '../security/audit-shipper.ts'
 import { singleSignOnOf } from '../security/issuer-options.ts'
 import { NodeSecurity } from '../security/node-security.ts'
 import { listenForRest } from '../security/rest-tls.ts'
+import { SavedAuditEvents } from '../security/saved-audit-events.ts'
 import { loggedStrangers, strangerMetrics } from '../strangers.ts'
 import { VERSION } from '../version.ts'
 import { BrokerSessions } from './broker-sessions.ts'
@@ -187,7 +188,8 @@ export async function startMetadataServer(
   listeners.push(now => controller.leadershipChanged(now))
   const writeMode = modeDuty(controller, metadata, nodeSecurity, fatal)
   listeners.push(writeMode)
-  const auditShipper = new AuditShipper({ audit: security.audit, image, http, clock, log })
+  const saved = new SavedAuditEvents(world.disk, folder)
+  const auditShipper = new AuditShipper({ audit: security.audit, image, saved, http, clock, log })
   const checkGroupRoles = groupRoleWatch(options.oauthGroupRoles, log)
   listeners.push(({ leader }) => {
     if (leader === null || options.oauthGroupRoles === null) return
@@ -290,6 +292,7 @@ export async function startMetadataServer(
       streams.close()
       await app.close()
       http.close()
+      auditShipper.saveUnsent()
 
       await node.close()
       lock.release()

@@ -1,7 +1,8 @@
+import { counted } from '../../shared/base/counted.ts'
 import { lineOf } from '../../shared/base/errors.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
 import { type Clock, type Timer, within } from '../../shared/io/clock.ts'
-import type { HttpClient } from '../../shared/io/http-client.ts'
+import type { HttpSender } from '../../shared/io/http-client.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { AUDIT_EVENTS_AT_ONCE } from '../../shared/protocol/rest/audit-schemas.ts'
 import { callNode } from '../../shared/protocol/rest/call.ts'
@@ -11,6 +12,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Audit } from '../../shared/security/audit.ts'
 import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
 import type { Log } from '../log/logger.ts'
+import type { SavedAuditEvents } from './saved-audit-events.ts'
 
 /** Events gather for so long, so that they share a sync. */
 const EVERY_MS = 250
@@ -23,7 +25,8 @@ const AT_STOP_MS = 1_000
 type Parts = {
   readonly audit: Audit
   readonly image: () => Image
-  readonly http: HttpClient
+  readonly saved: SavedAuditEvents
+  readonly http: HttpSender
   readonly clock: Clock
   readonly log: Log
 }
@@ -36,16 +39,20 @@ export class AuditShipper {
   #failingSince: number | null = null
   #loudAt = Number.NEGATIVE_INFINITY
   #tries = 0
+  /** So many events at the front of the queue may be from the file. */
+  #savedLeft = 0
   #hasStarted = false
   #isStopped = false
 
   constructor(parts: Parts) {
     this.#parts = parts
     parts.audit.onEvent = () => this.#shipLater()
+    this.#restoreSaved()
   }
 
   /** To be called when the metadata has changed. A start without a stop before it marks a gap: the node has crashed with its last events. */
   metadataChanged(): void {
+    if (this.#savedLeft > 0) this.#shipLater()
     if (this.#hasStarted || !this.#parts.audit.isStored) return
     this.#hasStarted = true
     this.#parts.audit.ofNode('started')
@@ -68,6 +75,7 @@ export class AuditShipper {
       const fault = await this.#send({ events }).catch(lineOf)
       if (fault !== null) return this.#failed(fault)
       stored()
+      this.#noteStored(events.length)
       if (this.#failingSince !== null && this.#loudAt > this.#failingSince)
         log(
           'info',
@@ -106,7 +114,7 @@ export class AuditShipper {
 
   /** Stores what is left, if that is quickly done. */
   async stop(): Promise<void> {
-    const { audit, clock, log } = this.#parts
+    const { audit, clock } = this.#parts
     this.#isStopped = true
     this.#timer?.cancel()
     audit.flush()
@@ -118,14 +126,58 @@ export class AuditShipper {
       clock,
       undefined,
     )
-    const waiting = audit.queue.size
-    // Its own last event is no loss worth a line.
-    if (waiting > 1)
+  }
+
+  /**
+   * Saves the events that are not stored, for the next start. When all nodes stop at once, none can store its last ones. To be
+   * called when the node serves nobody any more.
+   */
+  saveUnsent(): void {
+    const { audit, saved, log } = this.#parts
+    audit.flush()
+    // A request that is still under way must not remove the file.
+    this.#savedLeft = 0
+    const events = audit.queue.takeAll()
+    const waiting = events.length
+    if (waiting === 0) return
+    try {
+      saved.write(events)
       log(
-        'error',
-        'audit.unstored',
-        `${waiting} audit events are lost: the node stops before they could be stored`,
+        'info',
+        'audit.saved',
+        `saved ${counted(waiting, 'audit event')} in ${saved.path}, to store at the next start`,
         { waiting },
       )
+    } catch (error) {
+      const text = `${waiting} audit events are lost: the node stops before they could be stored, and cannot write ${saved.path}: ${lineOf(error)}`
+      log('error', 'audit.unstored', text, { waiting })
+    }
+  }
+
+  #restoreSaved(): void {
+    const { audit, saved, log } = this.#parts
+    try {
+      for (const event of saved.read()) audit.queue.addEvent(event)
+      this.#savedLeft = audit.queue.size
+    } catch (error) {
+      const text = `the audit events of the last stop cannot be read from ${saved.path}: ${lineOf(error)}. The node goes on without them; repair or delete the file`
+      log('error', 'audit.unstored', text)
+    }
+  }
+
+  /** The file stays until its events are stored, so that a crash before that loses none of them. */
+  #noteStored(count: number): void {
+    if (this.#savedLeft === 0) return
+    const { audit, saved, log } = this.#parts
+    this.#savedLeft = Math.max(0, Math.min(this.#savedLeft - count, audit.queue.size))
+    try {
+      if (this.#savedLeft === 0) saved.remove()
+    } catch (error) {
+      log(
+        'info',
+        'audit.saved',
+        `cannot delete ${saved.path}: ${lineOf(error)}. The next start stores its events once more`,
+      )
+    }
   }
 }

@@ -38,6 +38,7 @@ import type { Server } from '../process.ts'
 import { AuditShipper } from '../security/audit-shipper.ts'
 import { NodeSecurity } from '../security/node-security.ts'
 import { listenForRest } from '../security/rest-tls.ts'
+import { SavedAuditEvents } from '../security/saved-audit-events.ts'
 import { loggedStrangers, strangerMetrics } from '../strangers.ts'
 import { VERSION } from '../version.ts'
 import { type AssembledNode, assembleStorageNode } from './assembly.ts'
@@ -164,7 +165,15 @@ export async function startStorageServer(
   void nodeSecurity.warnIfOpen(host)
   void tellIfAlone(app, self, services, log)
 
-  const auditShipper = new AuditShipper({ audit: security.audit, image: () => node.image, http, clock, log })
+  const saved = new SavedAuditEvents(disk, setup.folder)
+  const auditShipper = new AuditShipper({
+    audit: security.audit,
+    image: () => node.image,
+    saved,
+    http,
+    clock,
+    log,
+  })
   const checkGroupRoles = groupRoleWatch(options.oauthGroupRoles, log)
   assembled.start({
     listeners: () => listeners,
@@ -194,6 +203,7 @@ export async function startStorageServer(
       await assembled.stop(() => auditShipper.stop())
       await app.close()
       http.close()
+      auditShipper.saveUnsent()
       formats.end()
       bucket?.close()
 

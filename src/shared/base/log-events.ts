@@ -36,6 +36,11 @@ export const LOG_EVENTS = {
     'both',
     'A caller lacks a permission. The line names the ACL that has decided.',
   ),
+  'audit.saved': event(
+    'info',
+    'both',
+    'A node that stops has written its last audit events to its data directory. It stores them in the audit log at its next start.',
+  ),
   'audit.unstored': event('error, info', 'both', 'Events cannot be stored in the audit log, or can again.'),
   'audit.wouldRefuse': event('warn', 'both', 'The same while ACLs are only logged: the request was served.'),
   'certificate.expired': event(

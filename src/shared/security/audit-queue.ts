@@ -3,6 +3,7 @@ import type { AuditEvent, AuditFacts } from './audit-event.ts'
 const EVENTS_MAX = 20_000
 const DROPPED_AT_ONCE = 100
 
+type CountedFacts = AuditFacts & { readonly count?: number }
 type Waiting = { readonly event: AuditEvent; readonly owner: string }
 
 /**
@@ -31,11 +32,19 @@ export class AuditQueue {
     return this.#waiting.size
   }
 
-  add(facts: AuditFacts & { readonly count?: number }): void {
+  add(facts: CountedFacts): void {
+    this.addEvent(this.#eventOf(facts))
+  }
+
+  #eventOf(facts: CountedFacts): AuditEvent {
     const id = `${this.#node}.${this.#run}.${++this.#sequence}`
-    const event = { id, time: new Date(this.#now()).toISOString(), node: this.#node, ...facts }
+    return { id, time: new Date(this.#now()).toISOString(), node: this.#node, ...facts }
+  }
+
+  /** Takes an event that has its id and time already, such as one from before a restart. */
+  addEvent(event: AuditEvent): void {
     // Strangers are one owner, whichever names they try.
-    const owner = facts.type === 'loginFailed' ? 'strangers' : (facts.principal ?? '')
+    const owner = event.type === 'loginFailed' ? 'strangers' : (event.principal ?? '')
     const waiting = { event, owner }
     this.#waiting.add(waiting)
     this.#byOwner.set(owner, (this.#byOwner.get(owner) ?? new Set()).add(waiting))
@@ -57,16 +66,27 @@ export class AuditQueue {
     const some = this.#waiting.values().take(countMax).toArray()
     const stored = (): void => {
       for (const waiting of some) this.#remove(waiting)
-      const gap = this.#gap
-      this.#gap = null
-      if (gap !== null)
-        this.add({
-          type: 'gap',
-          count: gap.count,
-          detail: `events since ${gap.since} could not be stored in time, and are missing`,
-        })
+      const gap = this.#takeGap()
+      if (gap !== null) this.addEvent(gap)
     }
     return { events: some.map(({ event }) => event), stored }
+  }
+
+  /** Empties the queue, and returns its events. The last one tells of those that were dropped, if there are any. */
+  takeAll(): AuditEvent[] {
+    const events = Array.from(this.#waiting, ({ event }) => event)
+    this.#waiting.clear()
+    this.#byOwner.clear()
+    const gap = this.#takeGap()
+    return gap === null ? events : [...events, gap]
+  }
+
+  #takeGap(): AuditEvent | null {
+    if (this.#gap === null) return null
+    const { count, since } = this.#gap
+    this.#gap = null
+    const detail = `events since ${since} could not be stored in time, and are missing`
+    return this.#eventOf({ type: 'gap', count, detail })
   }
 
   #remove(waiting: Waiting): void {
