@@ -78,6 +78,9 @@ describe('consumer groups', () => {
       250,
     )
     await admin.deleteGroups(['sharing'])
+    const rebalances = cluster.nodes.logs.all.filter(line => line.includes('rebalances after generation'))
+    for (const cause of ['joined', 'left'])
+      assert.match(rebalances.join('\n'), RegExp(`sharing.*member .*kafkajs-.* ${cause}`))
     await assert.rejects(described('sharing'), /there is no consumer group sharing/)
     const [{ partitions: gone }] = (await admin.fetchOffsets({ groupId: 'sharing', topics: [topic] })) as [
       any,

@@ -84,7 +84,7 @@ export type AssemblyWorld = Pick<StorageContext, 'equipment' | 'whyNoVoter'> & {
 }
 
 export type AssemblyEvents = Pick<JobsParts, 'onLetterFault' | 'onEviction'> &
-  Pick<CoordinatorsParts, 'full' | 'transactionLost'> &
+  Pick<CoordinatorsParts, 'full' | 'onRebalance' | 'transactionLost'> &
   Pick<BrokerParts, 'observer'> & {
     readonly node: BrokerEvents
     readonly records: BrokerParts['events']

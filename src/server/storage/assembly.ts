@@ -186,7 +186,7 @@ export class AssembledNode {
 
   #startCoordinators(): Coordinators {
     const { options, world, events } = this.#parts
-    const { full, transactionLost } = events
+    const { full, onRebalance, transactionLost } = events
     return startCoordinators(options.coordinators, {
       broker: this.broker,
       clock: world.expiryClock,
@@ -194,6 +194,7 @@ export class AssembledNode {
       allocateProducerIds: () => this.node.controller.allocateProducerIds(),
       createTopic: name => this.#createTopic(name),
       transactionLost,
+      onRebalance,
       ...(full && { full }),
     })
   }

@@ -48,6 +48,7 @@ import { kafkaListeners } from './kafka-listeners.ts'
 import { listenForKafka } from './kafka-server.ts'
 import { budgetsOf, defaultMemoryBytes, type MemoryBudgets } from './memory-budgets.ts'
 import { voterProbe } from './paired-voter.ts'
+import { rebalanceLogger } from './rebalance-log.ts'
 import { freeBytesIn } from './records-space.ts'
 import { securedListeners, warnOfOpenListeners } from './secured-listeners.ts'
 import {
@@ -260,6 +261,7 @@ function roomLoggers(
     tiers: tierLogger(log, nameOf),
     strangers: loggedStrangers(log, clock),
     full: fullLogger(log, clock, coordinatedMax),
+    onRebalance: rebalanceLogger(log, clock),
     transactionLost: event => log('error', 'transaction.lost', lostTransactionText(event), event),
     onLetterFault: letterFaultLogger(log, clock),
     onEviction: evictionLogger(log, clock),

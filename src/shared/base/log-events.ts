@@ -200,6 +200,11 @@ export const LOG_EVENTS = {
     'metadata',
     'A new cluster waits for metadata nodes that have not started yet, or this node waits to join the quorum.',
   ),
+  'group.rebalance': event(
+    'info',
+    'storage',
+    'A consumer group has begun a rebalance, for the `cause` in the line. A group gets 20 such lines a minute, and a node 600; `untold` counts the others.',
+  ),
   'kafka.open': event(
     'warn',
     'storage',

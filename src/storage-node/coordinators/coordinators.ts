@@ -3,6 +3,7 @@ import { GROUPS_TOPIC, TRANSACTIONS_TOPIC } from '../../shared/metadata/internal
 import type { ProducerIdBlock } from '../../shared/protocol/rest/producer-id-schemas.ts'
 import type { Broker } from '../broker/broker.ts'
 import { GroupCoordinator } from './groups/group-coordinator.ts'
+import type { OnRebalance } from './groups/group-members.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { LostTransaction } from './transactions/lost-transactions.ts'
 import { LostTransactions } from './transactions/lost-transactions.ts'
@@ -21,6 +22,7 @@ export type CoordinatorsParts = {
   readonly createTopic: (name: string) => Promise<void>
   /** Called for each new group or transactional id that is refused. */
   readonly full?: (kind: 'group' | 'transactional id', id: string) => void
+  readonly onRebalance?: OnRebalance | undefined
   /** Called once for each transaction that needs an operator. */
   readonly transactionLost: (transaction: LostTransaction) => void
 }
@@ -63,6 +65,7 @@ export function startCoordinators(options: CoordinatorsOptions, parts: Coordinat
     uuid,
     logBytesMin,
     limit: { max, refused: id => parts.full?.('group', id) },
+    onRebalance: parts.onRebalance,
     jobBytesMax: options.jobBytesMax,
     initialDelayMs: groupDelayMs,
     heartbeatMs: groupHeartbeatMs,

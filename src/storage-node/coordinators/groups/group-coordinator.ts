@@ -13,6 +13,7 @@ import { CoordinatorLog } from '../runtime/coordinator-log.ts'
 import type { IdLimit } from '../runtime/shards.ts'
 import { type ShardError, Shards } from '../runtime/shards.ts'
 import { ClusterTopics } from './cluster-topics.ts'
+import type { OnRebalance } from './group-members.ts'
 import { GroupShard } from './group-shard.ts'
 import { type GroupView, viewOf } from './group-view.ts'
 import type { KeptGroup } from './kept-group.ts'
@@ -39,6 +40,7 @@ export type GroupCoordinatorParts = {
   /** Creates the topic, if there is none. Resolves when that was tried. */
   readonly createTopic: () => Promise<void>
   readonly uuid: () => string
+  readonly onRebalance?: OnRebalance | undefined
   readonly limit?: IdLimit | undefined
   /** Logs are rewritten from this size on; left out: 1 MiB. */
   readonly logBytesMin?: number | undefined
@@ -66,6 +68,7 @@ export class GroupCoordinator extends Shards<GroupShard> {
     uuid,
     logBytesMin,
     limit,
+    onRebalance,
     jobBytesMax,
   }: GroupCoordinatorParts) {
     const topics = new ClusterTopics(() => broker.clusterView.image, clock)
@@ -76,6 +79,7 @@ export class GroupCoordinator extends Shards<GroupShard> {
         log: new CoordinatorLog(held, GROUP_CODEC, clock, logBytesMin),
         clock,
         initialDelayMs,
+        onRebalance,
         topics,
         shareEvents: shareStore,
         hasShareGroups: () => supports(broker.clusterView.image.cluster, TOPICS_ARE_QUEUES),

@@ -8,12 +8,14 @@ import type {
   GroupError,
   JoinAnswer,
   JoinRequest,
+  LeaveRequest,
   StoredGroup,
   SyncAnswer,
   SyncRequest,
 } from '../../groups/classic/messages.ts'
 import { ConsumerGroup } from '../../groups/consumer/consumer-group.ts'
 import type { ConsumerHeartbeat, HeartbeatAnswer } from '../../groups/consumer/messages.ts'
+import type { Rebalance } from '../../groups/rebalance.ts'
 import type { CoordinatorLog } from '../runtime/coordinator-log.ts'
 import type { ShardError } from '../runtime/shards.ts'
 import { joinAnswer, syncAnswer } from './classic-members.ts'
@@ -23,6 +25,9 @@ import type { Kept, KeptGroup } from './kept-group.ts'
 import { consumerRecord, consumerTombstones } from './stored-consumer-groups.ts'
 import { groupRecord } from './stored-groups.ts'
 
+/** Called when a consumer group begins a rebalance. */
+export type OnRebalance = (group: string, rebalance: Rebalance) => void
+
 export type GroupMembersParts = {
   readonly log: Pick<CoordinatorLog<GroupRecord>, 'isOver' | 'whyNot'>
   /** {@link CoordinatorLog.write} for the records of a group. */
@@ -30,6 +35,7 @@ export type GroupMembersParts = {
   readonly clock: Clock
   readonly topics: ClusterTopics
   readonly initialDelayMs: number
+  readonly onRebalance?: OnRebalance | undefined
   /** Called when a group may have changed. A group that exists only because a request named it can be forgotten then. */
   readonly changed: (kept: Kept) => void
 }
@@ -101,8 +107,8 @@ export class GroupMembers {
     return error
   }
 
-  leave(kept: Kept, caller: Omit<Caller, 'generation'>): GroupError | null {
-    const error = kept.group.leave(caller, this.#now)
+  leave(kept: Kept, request: LeaveRequest): GroupError | null {
+    const error = kept.group.leave(request, this.#now)
     this.settle(kept)
     return error
   }
@@ -140,6 +146,7 @@ export class GroupMembers {
 
   /** Writes the changes of the group to its log. Resolves with whether these and all earlier changes are committed: the answer must wait for that. */
   #keep(kept: Kept, group: ConsumerGroup): Promise<boolean> {
+    this.#reportRebalances(kept.id, group)
     if (group.isClassic) return this.#becomeClassic(kept, group)
     const { write, clock } = this.#parts
     const changes = group.takeChanges()
@@ -177,12 +184,17 @@ export class GroupMembers {
     const { group } = kept
     if (group instanceof ConsumerGroup) void this.#keep(kept, group)
     else {
+      this.#reportRebalances(kept.id, group)
       const stored = group.toStore(this.#parts.clock.epoch())
       if (stored !== null) void this.store(kept, group, stored)
       this.#answer(group)
       this.#watch(kept)
     }
     this.#parts.changed(kept)
+  }
+
+  #reportRebalances(id: string, group: Group | ConsumerGroup): void {
+    for (const rebalance of group.takeRebalances()) this.#parts.onRebalance?.(id, rebalance)
   }
 
   async store(kept: Kept, group: Group, stored: StoredGroup): Promise<void> {

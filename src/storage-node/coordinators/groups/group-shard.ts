@@ -14,6 +14,7 @@ import type {
   GroupError,
   JoinAnswer,
   JoinRequest,
+  LeaveRequest,
   SyncAnswer,
   SyncRequest,
 } from '../../groups/classic/messages.ts'
@@ -24,7 +25,7 @@ import type { CoordinatorLog, Entry, Written } from '../runtime/coordinator-log.
 import type { Shard, ShardError } from '../runtime/shards.ts'
 import type { ClusterTopics } from './cluster-topics.ts'
 import { expiryOf, lastChangeOf } from './expired-offsets.ts'
-import { GroupMembers } from './group-members.ts'
+import { GroupMembers, type OnRebalance } from './group-members.ts'
 import type { Kept, KeptGroup } from './kept-group.ts'
 import { type OffsetRecord, PendingOffsets } from './pending-offsets.ts'
 import { ShareGroups, type ShareGroupsParts } from './share/share-groups.ts'
@@ -46,6 +47,7 @@ export type GroupShardParts = Pick<ShareGroupsParts, 'shareEvents' | 'hasShareGr
   readonly log: CoordinatorLog<AnyGroupRecord>
   readonly clock: Clock
   readonly initialDelayMs: number
+  readonly onRebalance?: OnRebalance | undefined
   readonly topics: ClusterTopics
   /** False: this node takes no further group. */
   readonly mayAdd: (id: string) => boolean
@@ -216,9 +218,9 @@ export class GroupShard implements Shard {
     return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.heartbeat(kept, caller)
   }
 
-  leave(id: string, caller: Omit<Caller, 'generation'>): GroupError | null {
+  leave(id: string, request: LeaveRequest): GroupError | null {
     const kept = this.#groups.get(id)
-    return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.leave(kept, caller)
+    return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.leave(kept, request)
   }
 
   /** Takes a heartbeat of a member whose partitions are assigned here: it joins, lives or leaves (KIP-848). */

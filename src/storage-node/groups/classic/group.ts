@@ -1,4 +1,5 @@
 import { assert } from '../../../shared/base/assert.ts'
+import type { Rebalance, RebalanceCause } from '../rebalance.ts'
 import { Answers } from './answers.ts'
 import { type Joined, joinFault } from './join-fault.ts'
 import {
@@ -19,6 +20,7 @@ import type {
   GroupError,
   JoinAnswer,
   JoinRequest,
+  LeaveRequest,
   StoredGroup,
   SyncRequest,
 } from './messages.ts'
@@ -62,6 +64,7 @@ export class Group {
   /** Members that have not joined, or synced, by this time are removed. */
   #roundEnds = NEVER
   readonly #answers = new Answers()
+  readonly #rebalances: Rebalance[] = []
   #isToStore = false
   /** The stored state that has the assignments of this round. */
   #round: StoredGroup | null = null
@@ -86,7 +89,7 @@ export class Group {
     }
 
     group.#state = members.length === 0 ? 'Empty' : 'Stable'
-    if (members.length > 0 && stored.leader === null) group.#beginRound(now)
+    if (members.length > 0 && stored.leader === null) group.#beginRound(now, 'protocolChanged')
     return group
   }
 
@@ -126,6 +129,11 @@ export class Group {
     return this.#answers.take()
   }
 
+  /** Rebalances that have begun since the last call. */
+  takeRebalances(): readonly Rebalance[] {
+    return this.#rebalances.splice(0)
+  }
+
   /** Returns the state that must be stored now; null: nothing is new. Members that wait for it are answered when {@link stored} is called. */
   toStore(since: number): StoredGroup | null {
     if (!this.#isToStore) return null
@@ -153,7 +161,8 @@ export class Group {
   join(request: JoinRequest, ticket: number, now: number): void {
     const error = joinFault(this.#joined, request)
     // A member that finds the group full has lost its place in it.
-    if (error === 'GROUP_MAX_SIZE_REACHED') this.leave({ memberId: request.memberId, instanceId: null }, now)
+    if (error === 'GROUP_MAX_SIZE_REACHED')
+      this.#leave({ memberId: request.memberId, instanceId: null }, now, 'removed')
     if (error !== null) return this.#answers.refuseJoin(ticket, request.memberId, error)
 
     const member = this.#members.get(request.memberId)
@@ -179,14 +188,14 @@ export class Group {
     }
   }
 
-  #add(member: Member, { protocolType }: JoinRequest, ticket: number, now: number): void {
+  #add(member: Member, { protocolType, reason }: JoinRequest, ticket: number, now: number): void {
     assert(!this.#members.has(member.id), 'a member that is known joins again, and is not added')
     this.#protocolType = protocolType
     this.#members.set(member.id, member)
     member.joining = ticket
     member.isNew = true
     member.heardUntil = now + NEW_MEMBER_MS
-    if (this.#state !== 'PreparingRebalance') return this.#beginRound(now)
+    if (this.#state !== 'PreparingRebalance') return this.#beginRound(now, 'joined', [member], reason)
     // The first round of an empty group waits longer each time a member joins.
     if (now < this.#waitsFor) this.#waitsFor = Math.min(now + this.#initialDelayMs, this.#roundEnds)
     this.#endRoundIfAllJoined(now)
@@ -203,7 +212,7 @@ export class Group {
     if (goesOn) return this.#answerJoin(member, ticket, now)
     member.joining = ticket
     if (this.#state === 'PreparingRebalance') this.#endRoundIfAllJoined(now)
-    else this.#beginRound(now)
+    else this.#beginRound(now, isSame ? 'leaderRejoined' : 'subscriptionChanged', [member], request.reason)
   }
 
   /** Takes a static member back after a restart. It gets a new id, and keeps its partitions. */
@@ -229,7 +238,7 @@ export class Group {
 
     member.joining = ticket
     if (this.#state === 'PreparingRebalance') this.#endRoundIfAllJoined(now)
-    else this.#beginRound(now)
+    else this.#beginRound(now, 'restarted', [member], request.reason)
   }
 
   sync(request: SyncRequest, ticket: number): void {
@@ -271,7 +280,7 @@ export class Group {
       member.syncing = null
       this.#isHeard(member, now)
     }
-    if (!isKept) this.#beginRound(now)
+    if (!isKept) this.#beginRound(now, 'assignmentNotStored')
   }
 
   /** Null: all is well. */
@@ -301,7 +310,15 @@ export class Group {
   }
 
   /** Removes a member. An administrator gives the instance id without a member id. Null: it is removed. */
-  leave({ memberId, instanceId }: Omit<Caller, 'generation'>, now: number): GroupError | null {
+  leave(request: LeaveRequest, now: number): GroupError | null {
+    return this.#leave(request, now, request.memberId === '' ? 'removed' : 'left')
+  }
+
+  #leave(
+    { memberId, instanceId, reason }: LeaveRequest,
+    now: number,
+    cause: RebalanceCause,
+  ): GroupError | null {
     if (this.#pending.delete(memberId)) {
       this.#endRoundIfAllJoined(now)
       return null
@@ -310,7 +327,7 @@ export class Group {
     if (memberId !== '' && instance !== undefined && instance.id !== memberId) return 'FENCED_INSTANCE_ID'
     const member = instanceId === null ? this.#members.get(memberId) : instance
     if (member === undefined) return 'UNKNOWN_MEMBER_ID'
-    this.#remove([member], now)
+    this.#remove([member], now, cause, reason)
     return null
   }
 
@@ -336,7 +353,11 @@ export class Group {
     const silent = [...this.#members.values()].filter(one => endOf(one) <= now)
     const isOver = this.#state !== 'PreparingRebalance' && this.#roundEnds <= now
     const late = isOver ? [...this.#members.values()].filter(({ isAwaited }) => isAwaited) : []
-    this.#remove([...new Set([...silent, ...late])], now)
+    this.#remove(
+      [...new Set([...silent, ...late])],
+      now,
+      silent.length > 0 ? 'sessionExpired' : 'rebalanceTimeout',
+    )
   }
 
   #isHeard(member: Member, now: number): void {
@@ -345,7 +366,7 @@ export class Group {
 
   // Rounds.
 
-  #remove(gone: readonly Member[], now: number): void {
+  #remove(gone: readonly Member[], now: number, cause: RebalanceCause, reason?: string | null): void {
     if (gone.length === 0) return
     for (const { id, joining, syncing } of gone) {
       this.#members.delete(id)
@@ -353,11 +374,17 @@ export class Group {
       if (syncing !== null) this.#answers.refuseSync(syncing, 'UNKNOWN_MEMBER_ID')
     }
     if (this.#state === 'PreparingRebalance') this.#endRoundIfAllJoined(now)
-    else this.#beginRound(now)
+    else this.#beginRound(now, cause, gone, reason)
   }
 
-  #beginRound(now: number): void {
+  #beginRound(
+    now: number,
+    cause: RebalanceCause,
+    members: readonly Member[] = [],
+    reason: string | null = null,
+  ): void {
     assert(this.#state !== 'PreparingRebalance', 'a rebalance that is under way is not begun again')
+    this.#rebalances.push({ cause, generation: this.#generation, members, reason })
     for (const member of this.#members.values()) {
       if (member.syncing === null) continue
       this.#answers.refuseSync(member.syncing, 'REBALANCE_IN_PROGRESS')

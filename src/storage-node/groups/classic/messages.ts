@@ -25,6 +25,11 @@ export type Caller = {
   readonly generation: number
 }
 
+export type LeaveRequest = Omit<Caller, 'generation'> & {
+  /** {@link Rebalance.reason} */
+  readonly reason?: string | null
+}
+
 export type JoinRequest = MemberDetails & {
   /** Empty: the member has none yet. */
   readonly memberId: string
@@ -35,6 +40,8 @@ export type JoinRequest = MemberDetails & {
   /** Maximum number of members that the group may have now. */
   readonly groupMaxSize: number
   readonly protocolType: string
+  /** {@link Rebalance.reason} */
+  readonly reason?: string | null
 }
 
 export type SyncRequest = Caller & {

@@ -1,6 +1,7 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { commonProtocols } from '../classic/member.ts'
-import type { Caller, GroupError } from '../classic/messages.ts'
+import type { Caller, GroupError, LeaveRequest } from '../classic/messages.ts'
+import type { Rebalance, RebalanceCause } from '../rebalance.ts'
 import { ASSIGNORS, type Sizes, type Subscriber, sizesOf } from './assignors.ts'
 import { type Change, Changes } from './changes.ts'
 import {
@@ -50,6 +51,7 @@ export class ConsumerGroup {
   readonly #members = new Map<string, ConsumerMember>()
   readonly #holders = new Holders()
   readonly #changes = new Changes()
+  readonly #rebalances: Rebalance[] = []
   #epoch = 0
   #sessionMs = SESSION_MS
   /** Version of the topics whose partitions are assigned. */
@@ -130,6 +132,11 @@ export class ConsumerGroup {
     return this.#changes.take()
   }
 
+  /** Rebalances that have begun since the last call. */
+  takeRebalances(): readonly Rebalance[] {
+    return this.#rebalances.splice(0)
+  }
+
   /** Takes back changes that could not be stored now. */
   giveBack(changes: readonly Change[]): void {
     this.#changes.giveBack(changes)
@@ -148,7 +155,9 @@ export class ConsumerGroup {
     // A member that joins tells all its details. Details that a static member told before its restart do not count any more.
     const said = request.epoch === 0 ? { ...NO_DETAILS, ...request.details } : request.details
     const hasNewWish = this.#learn(member, said)
-    if (hasNewWish || this.#members.size > count || !this.#areTopicsShared()) this.#shareOut()
+    if (this.#members.size > count) this.#shareOut('joined', [member])
+    else if (hasNewWish) this.#shareOut('subscriptionChanged', [member])
+    else if (!this.#areTopicsShared()) this.#shareOut('topicsChanged')
 
     const before = member.holding.assigned
     this.#isHeard(member, now)
@@ -218,7 +227,7 @@ export class ConsumerGroup {
       this.#isHeard(member, now)
       member.actsUntil = NEVER
       this.#setHolding(member, { ...member.holding, epoch, revoking: NO_PARTITIONS })
-    } else this.#removeAll([member])
+    } else this.#removeAll([member], 'left')
     return { epoch, assigned: null }
   }
 
@@ -278,7 +287,7 @@ export class ConsumerGroup {
     if (error !== null) return error
     const member = this.#members.get(caller.memberId)!
     this.#isHeard(member, now)
-    if (!this.#areTopicsShared()) this.#shareOut()
+    if (!this.#areTopicsShared()) this.#shareOut('topicsChanged')
     if (!this.#isBehind(member)) return null
     member.actsUntil = Math.min(member.actsUntil, now + member.details.rebalanceTimeoutMs)
     return 'REBALANCE_IN_PROGRESS'
@@ -300,12 +309,12 @@ export class ConsumerGroup {
   }
 
   /** Removes a member. An administrator gives the instance id without a member id. Null: it is removed. */
-  leave({ memberId, instanceId }: Omit<Caller, 'generation'>): GroupError | null {
+  leave({ memberId, instanceId, reason }: LeaveRequest): GroupError | null {
     const known = this.#instance(instanceId)
     if (memberId !== '' && known !== undefined && known.id !== memberId) return 'FENCED_INSTANCE_ID'
     const member = this.#members.get(memberId) ?? known
     if (member === undefined) return 'UNKNOWN_MEMBER_ID'
-    this.#removeAll([member])
+    this.#removeAll([member], memberId === '' ? 'removed' : 'left', reason)
     return null
   }
 
@@ -321,8 +330,10 @@ export class ConsumerGroup {
 
   /** Removes members that were silent for too long, or did not do in time what they were asked for. */
   pass(now: number): void {
+    const gone = [...this.#members.values()].filter(each => Math.min(each.heardUntil, each.actsUntil) <= now)
     this.#removeAll(
-      [...this.#members.values()].filter(each => Math.min(each.heardUntil, each.actsUntil) <= now),
+      gone,
+      gone.some(({ heardUntil }) => heardUntil <= now) ? 'sessionExpired' : 'rebalanceTimeout',
     )
   }
 
@@ -332,9 +343,9 @@ export class ConsumerGroup {
 
   // Partitions.
 
-  #removeAll(members: readonly ConsumerMember[]): void {
+  #removeAll(members: readonly ConsumerMember[], cause: RebalanceCause, reason?: string | null): void {
     for (const member of members) this.#remove(member)
-    if (members.length > 0) this.#shareOut()
+    if (members.length > 0) this.#shareOut(cause, members, reason)
   }
 
   #remove(member: ConsumerMember): void {
@@ -363,7 +374,12 @@ export class ConsumerGroup {
   }
 
   /** Assigns all partitions: the group gets a new epoch, and each member a target for it. */
-  #shareOut(): void {
+  #shareOut(
+    cause: RebalanceCause,
+    members: readonly ConsumerMember[] = [],
+    reason: string | null = null,
+  ): void {
+    this.#rebalances.push({ cause, generation: this.#epoch, members, reason })
     this.#epoch += 1
     this.#changes.add({ part: 'group', memberId: '', value: { epoch: this.#epoch } })
     // The version is read before the topics: it may change while they are read.

@@ -46,6 +46,7 @@ async function join({ broker, groups }: KafkaContext, request: RequestOf<typeof 
     sessionTimeoutMs,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs < 0 ? sessionTimeoutMs : request.rebalanceTimeoutMs,
     protocolType: request.protocolType,
+    reason: request.reason,
     // Copied, because the metadata outlives the request.
     protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
   })

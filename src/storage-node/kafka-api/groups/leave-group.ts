@@ -10,12 +10,14 @@ export const handleLeaveGroup = handler(
   async ({ groups }, request, { version }) => {
     const { groupId } = request
     const isOne = version < LEAVES_IN_LISTS_FROM
-    const wanted = isOne ? [{ memberId: request.memberId, groupInstanceId: null }] : request.members
+    const wanted = isOne
+      ? [{ memberId: request.memberId, groupInstanceId: null, reason: null }]
+      : request.members
     if (groupId === '') return refused(KAFKA_ERRORS.INVALID_GROUP_ID)
     const shard = await groups.shardOf(groupId)
     if (typeof shard === 'string') return refused(groupCodeOf(shard))
-    const members = wanted.map(({ memberId, groupInstanceId }) => {
-      const error = shard.leave(groupId, { memberId, instanceId: groupInstanceId })
+    const members = wanted.map(({ memberId, groupInstanceId, reason }) => {
+      const error = shard.leave(groupId, { memberId, instanceId: groupInstanceId, reason })
       return { memberId, groupInstanceId, errorCode: groupCodeOf(error) }
     })
     return { throttleTimeMs: 0, errorCode: isOne ? members[0]!.errorCode : groupCodeOf(null), members }

@@ -7,6 +7,7 @@ import { GROUP_CODEC } from '../../../../../src/storage-node/coordinators/groups
 import { CoordinatorLog } from '../../../../../src/storage-node/coordinators/runtime/coordinator-log.ts'
 import type { JoinRequest } from '../../../../../src/storage-node/groups/classic/messages.ts'
 import type { CommittedOffset } from '../../../../../src/storage-node/groups/offsets.ts'
+import type { Rebalance } from '../../../../../src/storage-node/groups/rebalance.ts'
 import { FakeClock } from '../../../metadata-node/consensus/fake-clock.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
 import { openRecords } from '../../records/store.ts'
@@ -21,6 +22,7 @@ export class Coordinator {
   readonly clock = new FakeClock()
   readonly held: HeldPartition
   readonly deletedTopics = new Set<string>()
+  readonly rebalances: Rebalance[] = []
   /** What the configs say, for members that a new leader finds. */
   sessionMs = 45_000
   shard: GroupShard
@@ -61,6 +63,7 @@ export class Coordinator {
       log,
       clock: this.clock,
       initialDelayMs: 0,
+      onRebalance: (_group, rebalance) => this.rebalances.push(rebalance),
       isCurrent,
       topics,
       sessionMsOf: () => this.sessionMs,
@@ -118,7 +121,7 @@ export function committed(offset: number, partition = 0): TopicPartition & Commi
   return { topic: 'read', partition, offset, leaderEpoch: 3, metadata: 'why', time: 7, topicId: null }
 }
 
-function joining(request: Partial<JoinRequest>): JoinRequest {
+export function joining(request: Partial<JoinRequest>): JoinRequest {
   return {
     memberId: '',
     newMemberId: 'a',
