@@ -1,4 +1,5 @@
 import { pool } from '../base/memory-pool.ts'
+import type { AcceptPriority } from './accept-priority.ts'
 import type { Timer } from './clock.ts'
 import type { Closing, OnClosing } from './closing.ts'
 import { ConnectionDeadlines } from './connection-deadlines.ts'
@@ -16,6 +17,7 @@ type ConnectionParts = Pick<ResponseWriterParts, 'take' | 'abandon'> & {
   readonly clock: ServerClock
   readonly requestBytesMax: number
   readonly handle: Handle
+  readonly acceptPriority: Pick<AcceptPriority, 'isHolding' | 'whenReleased'>
   /** {@link Turn.mayOverlap} */
   readonly mayOverlap: (request: Buffer) => boolean
   /** {@link RequestServerOptions.isReused} */
@@ -180,11 +182,20 @@ export class Connection implements Client {
   }
 
   #resume(): void {
-    if (this.#socket.isPaused() && this.#mayRead) this.#socket.resume()
+    if (!this.#socket.isPaused()) return
+    if (this.#mayRead) this.#socket.resume()
+    else this.#resumeAfterAccepts()
+  }
+
+  #resumeAfterAccepts(): void {
+    const { acceptPriority } = this.#parts
+    if (acceptPriority.isHolding) acceptPriority.whenReleased(() => this.#resume())
   }
 
   get #mayBeginRequest(): boolean {
-    return this.#throttle === null && this.#writer.pending < PIPELINED_MAX
+    return (
+      this.#throttle === null && this.#writer.pending < PIPELINED_MAX && !this.#parts.acceptPriority.isHolding
+    )
   }
 
   get #mayRead(): boolean {
@@ -197,7 +208,9 @@ export class Connection implements Client {
     if (this.#isClosed) return
     this.#deadlines.noteActivity()
     this.#reader.read(bytes, isInPlace)
-    if (!this.#mayRead) this.#socket.pause()
+    if (this.#mayRead) return
+    this.#socket.pause()
+    this.#resumeAfterAccepts()
   }
 
   #serve(request: Buffer, claim: Claim): void {

@@ -1,5 +1,6 @@
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer, type Server } from 'node:net'
+import { AcceptPriority } from './accept-priority.ts'
 import type { Timer } from './clock.ts'
 import type { OnClosing } from './closing.ts'
 import { LISTEN_BACKLOG } from './descriptors.ts'
@@ -52,6 +53,7 @@ export class RequestServer {
   readonly #servers = new Set<Server>()
   readonly #acceptors = new Set<TlsAcceptor>()
   readonly #connections = new Set<Connection>()
+  readonly #acceptPriority: AcceptPriority
   readonly #memory: RequestMemory
   readonly #strangersMemory = new StrangersMemory()
   /** Unanswered requests of closed connections, each with the time of closing. */
@@ -62,6 +64,7 @@ export class RequestServer {
     this.#options = options
     this.#clock = clock
     this.#handle = handle
+    this.#acceptPriority = new AcceptPriority(clock)
     this.#memory = new RequestMemory(options.memoryBytesMax)
     this.#lookLater()
   }
@@ -75,9 +78,11 @@ export class RequestServer {
     const acceptor =
       tls && new TlsAcceptor({ ...tls, takesPlain: false, onClosing, hasRoom, timeoutFactor }, accept)
     if (acceptor) this.#acceptors.add(acceptor)
-    const server = createServer({ noDelay: true }, socket =>
-      acceptor ? acceptor.take(socket) : accept(socket),
-    )
+    const server = createServer({ noDelay: true }, socket => {
+      this.#acceptPriority.noteAccepted()
+      if (acceptor) acceptor.take(socket)
+      else accept(socket)
+    })
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
       server.listen({ port, host, backlog: LISTEN_BACKLOG }, () => {
@@ -152,6 +157,7 @@ export class RequestServer {
       clock: this.#clock,
       requestBytesMax,
       handle: this.#handle,
+      acceptPriority: this.#acceptPriority,
       mayOverlap,
       isReused,
       onClosing,

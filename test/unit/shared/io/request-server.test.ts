@@ -62,6 +62,24 @@ test('answers come in the order of the requests, whichever is ready first', asyn
   await server.close()
 })
 
+test('a crowd that waits to connect is let in before the requests of its first members are served', async () => {
+  const CROWD = 100
+  const connectionsAtRequests: number[] = []
+  // Time stands still, so the hold ends only when nobody waits.
+  const clock = { ...nodeClock, monotonic: () => 0 }
+  const handle: Handle = bytes => {
+    connectionsAtRequests.push(server.connections)
+    return [bytes]
+  }
+  const { server, port, socket } = await serve(handle, {}, clock)
+  const crowd = Array.from({ length: CROWD }, () => connect(port, '127.0.0.1'))
+  for (const one of crowd) one.write(request('a'))
+  await Promise.all(crowd.map(one => received(one, 1)))
+  assert.deepEqual(connectionsAtRequests, Array(CROWD).fill(CROWD + 1))
+  for (const one of [socket, ...crowd]) one.destroy()
+  await server.close()
+})
+
 test('a request may come in any pieces, and one that wants no answer gets none', async () => {
   const { server, socket } = await serve(bytes => (bytes.toString() === 'quiet' ? null : [bytes]))
   for (const byte of Buffer.concat([request('quiet'), request('hello')])) {
