@@ -140,7 +140,7 @@ export class SharePartition {
     const { nextOffset: next, stateEpoch, uncommitted } = this.state.progress
     this.#committedEnd = Math.min(keptUpTo, next - uncommitted)
     if (keptUpTo < next) {
-      for (const offset of this.#offsetsIn(keptUpTo, next)) this.#table.set(offset, null)
+      for (const offset of this.state.offsetsIn(keptUpTo, next)) this.#table.set(offset, null)
       this.#table.cutEnds(keptUpTo)
       // An early lock is cut by a clean election too. The other jobs keep their receipts then, and {@link hasHandedOut} refuses its own.
       const isClean = keptUpTo >= next - uncommitted
@@ -336,7 +336,9 @@ export class SharePartition {
     const next = this.state.progress.nextOffset
     assert(first <= next, 'no record before a gap is passed over')
     // A holder may still finish its job, and a dead one gets its letter even without the record.
-    const gone = this.#offsetsIn(first, end).filter(offset => this.#table.job(offset)!.state === 'available')
+    const gone = this.state
+      .offsetsIn(first, end)
+      .filter(offset => this.#table.job(offset)!.state === 'available')
     for (const offset of gone) this.#table.set(offset, null)
     const { removed } = this.state.progress
     const stillRemoved = removed.filter(offset => offset >= end)
@@ -349,14 +351,6 @@ export class SharePartition {
     if (count === 0) return
     this.#advance({ deleted: this.state.progress.deleted + count })
     this.#counters.deleted += count
-  }
-
-  /** Returns the offsets of the jobs from `first` up to `end`, in their order. */
-  #offsetsIn(first: number, end: number): number[] {
-    const { jobs, progress } = this.state
-    const length = Math.max(0, Math.min(end, progress.nextOffset) - first)
-    if (length <= jobs.size) return Array.from({ length }, (_, i) => first + i).filter(one => jobs.has(one))
-    return [...jobs.keys().filter(one => one >= first && one < end)].sort((a, b) => a - b)
   }
 
   /** Returns the offsets that a worker has got for this request, and still holds. One that another has finished meanwhile never comes again. */

@@ -73,6 +73,8 @@ export class ShareState {
   readonly #jobs = new Map<number, Job>()
   readonly #keys = new Map<number, number>()
   #reasonLength = 0
+  #watchedUpTo = 0
+  #beforeChange: ((offset: number) => void) | null = null
 
   constructor(whole: ShareChange) {
     this.progress = whole.progress
@@ -111,7 +113,27 @@ export class ShareState {
     return this.#keys.get(offset) ?? 0
   }
 
+  /** Returns the offsets of the jobs from `first` up to `end`, in their order. */
+  offsetsIn(first: number, end: number): number[] {
+    const { jobs, progress } = this
+    const length = Math.max(0, Math.min(end, progress.nextOffset) - first)
+    if (length <= jobs.size) return Array.from({ length }, (_, i) => first + i).filter(one => jobs.has(one))
+    return [...jobs.keys().filter(one => one >= first && one < end)].sort((a, b) => a - b)
+  }
+
+  /** Calls back before each change of an offset below `end`. A state has one watcher at most. */
+  watch(end: number, beforeChange: (offset: number) => void): void {
+    this.#watchedUpTo = end
+    this.#beforeChange = beforeChange
+  }
+
+  unwatch(): void {
+    this.#watchedUpTo = 0
+    this.#beforeChange = null
+  }
+
   set(offset: number, job: Job | null, key: number): void {
+    if (offset < this.#watchedUpTo) this.#beforeChange!(offset)
     this.#reasonLength += (job?.reason.length ?? 0) - (this.#jobs.get(offset)?.reason.length ?? 0)
     if (job === null) this.#jobs.delete(offset)
     else this.#jobs.set(offset, job)

@@ -20,9 +20,10 @@ import type { Broker } from '../../broker/broker.ts'
 import { bucketTroubleOf } from '../../broker/tiers/bucket-trouble.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { ShareGroups } from '../../coordinators/groups/share/share-groups.ts'
-import { Census, type Moment, Standings } from '../../queues/census.ts'
+import { Census } from '../../queues/census.ts'
 import type { Job } from '../../queues/job.ts'
 import { failureText, NEW_JOB, timeOf } from '../../queues/job.ts'
+import { JobTally, type Moment } from '../../queues/job-tally.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { JOB_BYTES, NO_PROGRESS, ShareState } from '../../queues/share-state.ts'
 import { WORKERS_MAX } from '../shares/idle-workers.ts'
@@ -33,6 +34,7 @@ const LEADER_TIMEOUT_MS = 3_000
 /** How long a list reads records, or waits for those that are being loaded from the bucket. The node that has asked waits for 9 s. */
 const PEEK_TIMEOUT_MS = 5_000
 const BUCKET_RETRY_MS = 200
+const LISTED: readonly JobState[] = ['available', 'running', 'waiting', 'blocked', 'dying']
 const NO_JOBS = new ShareState({ progress: NO_PROGRESS, ranges: [] })
 
 type Subject = RequestIn<typeof messages.describeQueue>
@@ -154,10 +156,9 @@ export class CoordinatorSide {
     const shares = this.#sharesOf(groups, subject)
     // Counted before the wait, so that they belong to the offsets from which the leaders count on.
     const censuses = shares.map(share => new Census(share.state, this.#moment(share)))
-    const dyingJobs = shares.filter((_, i) => censuses[i]!.counts.dying > 0).flatMap(dyingJobsOf)
-    const starts = shares.map(({ state }) => state.start)
+    const dyingJobs = shares.flatMap((share, i) => dyingJobsOf(share, censuses[i]!))
     const workers = workersIn(
-      shares,
+      censuses,
       groups.group(group)?.members.keys() ?? [],
       this.#broker.expiryClock.epoch(),
     )
@@ -169,10 +170,11 @@ export class CoordinatorSide {
     const isCoordinatorFull = this.#groups.shareStore.roomOf(groups.group(group)) < JOB_BYTES
     const partitions = shares.map((share, i) => {
       const log = logs[i] ?? null
-      const hasLostJobs = log !== null && log.start > starts[i]!
+      const { start } = censuses[i]!
+      const hasLostJobs = log !== null && log.start > start
       const census = hasLostJobs ? new Census(share.state, this.#moment(share, log.start)) : censuses[i]!
       const oldestBlockedMs = blockedAges.get(share) ?? 0
-      return { ...partitionOf(share, census, starts[i]!, log, isCoordinatorFull), oldestBlockedMs }
+      return { ...partitionOf(share, census, start, log, isCoordinatorFull), oldestBlockedMs }
     })
     check(group, await groups.committed())
     return {
@@ -205,7 +207,7 @@ export class CoordinatorSide {
     const { state, topic, partition } = share
     const [log] = await this.#logsOf([share])
     const moment = this.#moment(share, log?.start)
-    const standings = new Standings(state, moment)
+    const tally = JobTally.at(state, moment)
     const mayRead = readable.includes(topic)
     const viewOf = (offset: number, standing: JobState, job: Job = NEW_JOB): JobView => ({
       topic,
@@ -222,12 +224,8 @@ export class CoordinatorSide {
     })
 
     const jobs = new Map<number, JobView>()
-    for (const offset of Float64Array.from(state.jobs.keys()).sort()) {
-      if (jobs.size === max) break
-      const standing = standings.standingOf(offset)
-      if (offset >= from && standing !== 'deleted' && (wanted ?? standing) === standing)
-        jobs.set(offset, viewOf(offset, standing, state.jobs.get(offset)))
-    }
+    for (const offset of tally.list(wanted == null ? LISTED : [wanted], from, max))
+      jobs.set(offset, viewOf(offset, tally.standingOf(offset) as JobState, state.jobs.get(offset)))
     const peek = {
       ...positionOf(share),
       next: share.next === null ? null : state.progress.nextOffset,
@@ -333,14 +331,15 @@ export function rangesIn(offsets: Iterable<number>): [first: number, end: number
   return ranges
 }
 
-function dyingJobsOf({ topic, partition, state }: Share): DyingJobs | [] {
+function dyingJobsOf({ topic, partition, state }: Share, { dyingOffsets }: Census): DyingJobs | [] {
   const offsets: number[] = []
   let since = Number.POSITIVE_INFINITY
-  for (const [offset, job] of state.jobs)
-    if (job.state === 'dead') {
-      offsets.push(offset)
-      since = Math.min(since, job.diedAt)
-    }
+  for (const offset of dyingOffsets) {
+    const job = state.jobs.get(offset)!
+    if (job.state !== 'dead') continue
+    offsets.push(offset)
+    since = Math.min(since, job.diedAt)
+  }
   return offsets.length === 0 ? [] : { topic, partition, ranges: rangesIn(offsets), since }
 }
 
@@ -392,13 +391,12 @@ function partitionOf(
 
 type Workers = Map<string, QueueView['workers'][number]>
 
-function workersIn(shares: readonly Share[], members: Iterable<string>, now: number): Workers {
+function workersIn(censuses: readonly Census[], members: Iterable<string>, now: number): Workers {
   const workers: Workers = new Map()
   for (const name of members) workers.set(`kafka ${name}`, { name, protocol: 'kafka', running: 0 })
-  for (const { state } of shares)
-    for (const job of state.jobs.values()) {
-      if (job.state !== 'acquired' || job.lockExpiresAt <= now) continue
-      const { owner } = job
+  for (const { running } of censuses)
+    for (const { owner, lockExpiresAt } of running) {
+      if (lockExpiresAt <= now) continue
       const protocol = owner.isSession ? 'kafka' : 'http'
       const worker = workers.get(`${protocol} ${owner.name}`) ?? { name: owner.name, protocol, running: 0 }
       worker.running += 1

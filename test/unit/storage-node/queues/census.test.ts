@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
-import { Census } from '../../../../src/storage-node/queues/census.ts'
 import { type Job, NEW_JOB } from '../../../../src/storage-node/queues/job.ts'
+import { JobTally } from '../../../../src/storage-node/queues/job-tally.ts'
 import { NO_PROGRESS, ShareState } from '../../../../src/storage-node/queues/share-state.ts'
 
 const NOW = 1_000
@@ -18,12 +18,12 @@ function standingsOf(jobs: readonly Partial<Job>[], order: string, logStart = 0)
       key: 7,
     })),
   })
-  const census = new Census(state, {
+  const tally = JobTally.at(state, {
     rules: shareRulesFrom({ 'dmq.share.order': order }),
     now: NOW,
     logStart,
   })
-  return jobs.map((_, offset) => census.standingOf(offset))
+  return jobs.map((_, offset) => tally.standingOf(offset))
 }
 
 test('census: a lock or a backoff that is over counts as available, and after the last attempt as dying', () => {
