@@ -52,6 +52,23 @@ test('answers name the client id of a quota before its user', async () => {
   assert.deepEqual(entries![0]!.entity, [clientId, user])
 })
 
+test("DescribeClientQuotas: limits come in Kafka's order, and a user's own quota before those of its client ids", async () => {
+  const user = { entityType: 'user', entityName: 'ordered' }
+  const entities = [[user], [{ entityType: 'client-id', entityName: 'one' }, user]]
+  const limits = ['consumer_byte_rate', 'request_percentage', 'producer_byte_rate']
+  const setAll = async (value: number): Promise<void> => {
+    for (const entity of entities) for (const key of limits.toReversed()) await alter(entity, key, value)
+  }
+  await setAll(1_000)
+  const components = [{ entityType: 'user', matchType: MATCH.exact, match: user.entityName }]
+  const { entries } = await client.ask(describeClientQuotas, 1, { components, strict: false })
+  await setAll(0)
+  assert.deepEqual(
+    entries!.map(({ entity, values }) => [entity, values.map(({ key }) => key)]),
+    entities.map(entity => [entity, limits]),
+  )
+})
+
 test('quotas are set, found by client id, and refused for entities and limits that do not exist', async () => {
   await alter([{ ...CLIENTS, entityName: 'reports' }], 'consumer_byte_rate', 1_000_000)
   await alter([CLIENTS], 'producer_byte_rate', 2_000_000)

@@ -1,4 +1,9 @@
-import { QUOTA_LIMITS, type Quota, type QuotaEntity } from '../../../shared/metadata/quotas.ts'
+import {
+  QUOTA_LIMITS,
+  type Quota,
+  type QuotaEntity,
+  type QuotaLimit,
+} from '../../../shared/metadata/quotas.ts'
 import {
   alterClientQuotas,
   describeClientQuotas,
@@ -19,6 +24,13 @@ const FIELDS: ReadonlyMap<string, keyof QuotaEntity> = new Map([
   ['user', 'user'],
 ])
 
+/** The place of each limit in Kafka's responses. Clients count on this order too. */
+const LIMIT_RANKS: Readonly<Record<QuotaLimit, number>> = {
+  consumer_byte_rate: 0,
+  request_percentage: 1,
+  producer_byte_rate: 2,
+}
+
 export const handleDescribeClientQuotas = handler(
   describeClientQuotas,
   onCluster('DESCRIBE_CONFIGS'),
@@ -33,16 +45,19 @@ export const handleDescribeClientQuotas = handler(
         (!strict || partsOf(quota).length === components.length),
     )
 
-    return {
-      throttleTimeMs: 0,
-      ...DONE,
-      entries: found.map(quota => ({
-        entity: partsOf(quota),
-        values: Object.entries(quota.limits).map(([key, value]) => ({ key, value })),
-      })),
-    }
+    // Kafka's order of quotas follows the hashes of their names. Clients expect a user's own quota before those of its client ids.
+    const entries = found
+      .map(quota => ({ entity: partsOf(quota), values: valuesOf(quota) }))
+      .sort((a, b) => a.entity.length - b.entity.length)
+    return { throttleTimeMs: 0, ...DONE, entries }
   },
 )
+
+function valuesOf({ limits }: Quota): { key: QuotaLimit; value: number }[] {
+  return QUOTA_LIMITS.filter(key => limits[key] !== undefined)
+    .sort((a, b) => LIMIT_RANKS[a] - LIMIT_RANKS[b])
+    .map(key => ({ key, value: limits[key]! }))
+}
 
 function filterFault(components: readonly QuotaFilter[]): Outcome | null {
   if (components.some(isRepeated(components, ({ entityType }) => entityType))) return REPEATED
