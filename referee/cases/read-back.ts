@@ -132,6 +132,25 @@ const quotas: Case = {
         components: [{ entityType: 'user', matchType: 0, match: entityName }],
       })
     }
+
+    const user = { entityType: 'user', entityName: stage.name('all') }
+    const ops = ['producer_byte_rate', 'request_percentage', 'consumer_byte_rate'].map(key => ({
+      key,
+      value: 1_000,
+    }))
+    const entity = [user, { entityType: 'client-id', entityName: 'c' }]
+    await stage.prepare(alterClientQuotas, 1, { entries: [{ entity, ops }] })
+    // As texts, since lists are compared without their order.
+    await stage.ask(
+      'the order of parts and limits',
+      describeClientQuotas,
+      1,
+      { components: [{ entityType: 'user', matchType: 0, match: user.entityName }] },
+      ({ entries }) => ({
+        parts: entries![0]!.entity.map(({ entityType }) => entityType).join(),
+        limits: entries![0]!.values.map(({ key }) => key).join(),
+      }),
+    )
   },
 }
 

@@ -2,12 +2,16 @@ import {
   addOffsetsToTxn,
   addPartitionsToTxn,
   consumerGroupHeartbeat,
+  deleteGroups,
+  describeGroups,
   describeProducers,
   describeTransactions,
   endTxn,
   initProducerId,
   listOffsets,
   listTransactions,
+  offsetCommit,
+  offsetDelete,
   offsetFetch,
   produce,
   txnOffsetCommit,
@@ -205,6 +209,46 @@ const commits = inVersions(txnOffsetCommit, [3, 4, 5], 'requests', async (stage,
   )
 })
 
+const deletions: Case = {
+  name: 'offsets of an open transaction, deleted',
+  async play(stage) {
+    const topic = await stage.topic('a', {}, 2)
+    const topics = [{ name: topic.name, partitions: [{ partitionIndex: 0 }] }]
+    for (const deleted of ['offset', 'group'])
+      for (const before of ['nothing', 'an offset', 'a later offset'])
+        for (const again of [false, true]) {
+          const what = `the ${deleted}, beside ${before}${again ? ', and sent again' : ''}`
+          const groupId = stage.name(what.replaceAll(/\W+/g, '-'))
+          const owner = await ownerOf(stage, `t-${groupId.slice(stage.name('').length)}`)
+          const commit = (offset: number) =>
+            stage.prepare(offsetCommit, 8, { groupId, topics: commitTopics(topic, offset) })
+          const send = (offset: number, partitionIndex = 0) =>
+            stage.prepare(txnOffsetCommit, 5, {
+              ...owner,
+              groupId,
+              topics: commitTopics(topic, offset, { partitionIndex }),
+            })
+          const read = async (when: string): Promise<void> => {
+            const request = offsetFetchRequest(groupId, topic, [0, 1], { requireStable: true })
+            await stage.ask(`${what}: ${when}`, offsetFetch, 8, request)
+            await stage.ask(`${what}: ${when}`, describeGroups, 5, { groups: [groupId] })
+          }
+
+          if (before === 'an offset') await commit(3)
+          await send(5)
+          await send(6, 1)
+          if (before === 'a later offset') await commit(7)
+          await read('open')
+          if (deleted === 'offset') await stage.ask(what, offsetDelete, 0, { groupId, topics })
+          else await stage.ask(what, deleteGroups, 2, { groupsNames: [groupId] })
+          await read('deleted')
+          if (again) await send(9)
+          await stage.ask(what, endTxn, 5, { ...owner, committed: true })
+          await read('committed')
+        }
+  },
+}
+
 const lists = inVersions(listTransactions, [1], 'requests', async (stage, version) => {
   const [idle, open] = [await ownerOf(stage, 'idle'), await ownerOf(stage, 'open')]
   await stage.prepare(addPartitionsToTxn, 3, adding(open, await stage.topic('a')))
@@ -232,6 +276,15 @@ const lists = inVersions(listTransactions, [1], 'requests', async (stage, versio
 })
 
 /** Each runs alone: Kafka checks the writes of several producers together, and words its errors for the version of the first. */
-export const TRANSACTION_CASES: Case[] = [ids, additions, offsetAdditions, writes, ends, commits, lists]
+export const TRANSACTION_CASES: Case[] = [
+  ids,
+  additions,
+  offsetAdditions,
+  writes,
+  ends,
+  commits,
+  deletions,
+  lists,
+]
   .flat()
   .map((one): Case => ({ ...one, isAlone: true }))

@@ -77,7 +77,7 @@ export class GroupShard implements Shard {
   constructor(parts: GroupShardParts) {
     this.#parts = parts
     this.log = parts.log
-    this.shares = new ShareGroups({ ...parts, isConsumerGroup: id => this.#isConsumerGroup(id) })
+    this.shares = new ShareGroups({ ...parts, isConsumerGroup: id => this.#groups.has(id) })
     this.shareMembers = new ShareMembers(this.shares, parts)
     this.#members = new GroupMembers({
       ...parts,
@@ -97,11 +97,6 @@ export class GroupShard implements Shard {
 
   get size(): number {
     return this.#groups.size + this.shares.size
-  }
-
-  /** An open transaction may be about to make the group. */
-  #isConsumerGroup(id: string): boolean {
-    return this.#groups.has(id) || this.#pending.hasGroup(id)
   }
 
   /** A consumer group cannot have the id of a share group. */
@@ -127,6 +122,7 @@ export class GroupShard implements Shard {
     const now = clock.monotonic()
     for (const [id, written] of groups)
       this.#members.settle(this.#keep(id, this.#groupOf(id, written, now), written))
+    for (const id of this.#pending.groups) this.#of(id)
   }
 
   /** Hands the records of share groups to those, and yields the others. */
@@ -184,7 +180,9 @@ export class GroupShard implements Shard {
 
   /** Forgets a group that exists only because a request named it. */
   #forgetIfNothing(kept: Kept): void {
-    if (kept.group instanceof Group && kept.group.isNew && isNothing(kept.written)) this.#remove(kept)
+    const { id, group, written } = kept
+    if (group instanceof Group && group.isNew && isNothing(written) && !this.#pending.hasGroup(id))
+      this.#remove(kept)
   }
 
   #remove(kept: Kept): void {
@@ -271,7 +269,11 @@ export class GroupShard implements Shard {
     if (offsets.length === 0) return null
     if (this.#isOneTooMany(id)) return 'POLICY_VIOLATION'
     const records = offsets.map(each => offsetRecord(id, each, each))
-    const written = (): void => this.#pending.add(transaction, records)
+    const written = (): void => {
+      this.#pending.add(transaction, records)
+      // As in Kafka, the group exists from now on, so that it can be described and deleted.
+      this.#of(id)
+    }
     return (await this.log.write({ records, transaction }, { written })) ? null : this.log.whyNot
   }
 
@@ -293,12 +295,16 @@ export class GroupShard implements Shard {
   /** Ends a transaction in this partition. Resolves with whether that is committed by now. */
   async endTransaction(marker: EndMarker): Promise<boolean> {
     let records: readonly OffsetRecord[] = []
+    // A group may be deleted before the marker is committed. Its offsets must not go to a new group of that name.
+    const groups = new Map<string, Kept>()
     const written = (): void => {
+      for (const id of this.#pending.groupsOf(marker.producerId)) groups.set(id, this.#of(id))
       records = this.#pending.end(marker)
-      for (const record of records) applyRecord(record, this.#of(record.key.group).written)
+      for (const record of records) applyRecord(record, groups.get(record.key.group)!.written)
+      for (const kept of groups.values()) this.#forgetIfNothing(kept)
     }
     const committed = (): void => {
-      for (const record of records) applyRecord(record, this.#of(record.key.group).committed)
+      for (const record of records) applyRecord(record, groups.get(record.key.group)!.committed)
       this.#pending.settled(records)
     }
     return (await this.log.write(marker, { written, committed })) ?? false
@@ -309,9 +315,10 @@ export class GroupShard implements Shard {
     return this.#pending.has(id, partition)
   }
 
-  /** Forgets the group's offsets in these partitions. */
+  /** Forgets the group's offsets in these partitions, also those of open transactions. */
   async forget(id: string, partitions: readonly TopicPartition[]): Promise<GroupError | null> {
     const kept = this.#of(id)
+    if (!this.#overtakePending(kept, partitions)) return this.log.whyNot
     const known = partitions.filter(each => kept.written.offsets.get(each) !== undefined)
     const isCommitted = await this.#commit(
       kept,
@@ -324,11 +331,26 @@ export class GroupShard implements Shard {
   /** Deletes a group without members. A later group with the same name is another one. */
   async delete(id: string): Promise<GroupError | null> {
     const kept = this.#of(id)
+    if (!this.#overtakePending(kept, this.#pending.partitionsOf(id))) return this.log.whyNot
     const offsets = Array.from(kept.written.offsets, each => offsetRecord(id, each, null))
     const records = [...offsets, ...consumerTombstones(id, kept.written.consumer), groupRecord(id, null)]
     const committing = this.#write(kept, records)
     if (committing !== null) this.#remove(kept)
     return (await committing) ? null : this.log.whyNot
+  }
+
+  /**
+   * Commits "no offset" where open transactions have offsets, in a batch before the tombstones. A tombstone removes only the pending
+   * offsets that have lost to the deleted one, and stored logs and older nodes count on that. Returns false if it cannot be written.
+   */
+  #overtakePending(kept: KeptGroup, partitions: readonly TopicPartition[]): boolean {
+    const open = partitions.filter(each => this.#pending.isOpen(kept.id, each))
+    const records = open.map(each => {
+      // With the time of the known offset, it could be taken for a repeat of that.
+      const time = (kept.written.offsets.get(each)?.time ?? 0) + 1
+      return offsetRecord(kept.id, each, { offset: -1, leaderEpoch: -1, metadata: '', time, topicId: null })
+    })
+    return records.length === 0 || this.#write(kept, records) !== null
   }
 
   sweep(now: number): void {
@@ -351,9 +373,10 @@ export class GroupShard implements Shard {
     const { isCurrent, topics } = this.#parts
     const isExpired = expiryOf(kept, topics, { now, before })
     const all = [...written.offsets]
-    const gone = all.filter(each => isExpired(each) || !isCurrent(each))
+    // An open transaction is about to renew its offsets, and would lose them with the old ones.
+    const gone = all.filter(each => (isExpired(each) || !isCurrent(each)) && !this.#pending.isOpen(id, each))
     const isOver = group.state === 'Empty' && gone.length === all.length && lastChangeOf(written) < before
-    if (isOver && !isNothing(written)) void this.delete(id)
+    if (isOver && !isNothing(written) && !this.#pending.hasGroup(id)) void this.delete(id)
     else if (gone.length > 0) void this.forget(id, gone)
   }
 }

@@ -21,6 +21,8 @@ export class PendingOffsets {
   readonly #open = new Map<number, Open>()
   /** Their offsets by {@link placeOf}: at most one of each producer, in the order in which they were written. */
   readonly #offsets = new Map<string, readonly Pending[]>()
+  /** The keys of `#offsets`, by group. */
+  readonly #ofGroups = new Map<string, Map<string, TopicPartition>>()
   /** Offsets whose transactions are committed, although the next coordinator may not know that yet. */
   readonly #ending = new Set<readonly OffsetRecord[]>()
 
@@ -43,6 +45,8 @@ export class PendingOffsets {
       if (record.kind !== 'offset') continue
       const place = placeOf(record.key)
       places.add(place)
+      const { group } = record.key
+      this.#ofGroups.set(group, (this.#ofGroups.get(group) ?? new Map()).set(place, record.key))
       const all = this.#offsets.get(place) ?? []
       const own = all.find(each => each.producerId === producerId)
       // A repeat keeps its turn: a rewrite of the log may break off before it repeats the later offsets.
@@ -80,9 +84,14 @@ export class PendingOffsets {
   }
 
   #drop(place: string, isGone: (pending: Pending) => boolean): void {
-    const left = this.#offsets.get(place)?.filter(each => !isGone(each)) ?? []
-    if (left.length === 0) this.#offsets.delete(place)
-    else this.#offsets.set(place, left)
+    const all = this.#offsets.get(place)
+    if (all === undefined) return
+    const left = all.filter(each => !isGone(each))
+    if (left.length > 0) return void this.#offsets.set(place, left)
+    this.#offsets.delete(place)
+    const { group } = all[0]!.record.key
+    const places = this.#ofGroups.get(group)!
+    if (places.delete(place) && places.size === 0) this.#ofGroups.delete(group)
   }
 
   settled(records: readonly OffsetRecord[]): void {
@@ -91,12 +100,37 @@ export class PendingOffsets {
 
   /** True if an open transaction has offsets of this group. */
   hasGroup(group: string): boolean {
-    return this.#offsets.values().some(all => all[0]!.record.key.group === group)
+    return this.#ofGroups.has(group)
+  }
+
+  /** The groups of which open transactions have offsets. */
+  get groups(): Iterable<string> {
+    return this.#ofGroups.keys()
+  }
+
+  /** Returns the partitions in which open transactions have offsets of this group. */
+  partitionsOf(group: string): TopicPartition[] {
+    return [...(this.#ofGroups.get(group)?.values() ?? [])]
+  }
+
+  /** Returns the groups of which this producer's transaction has offsets. */
+  groupsOf(producerId: number): Set<string> {
+    const places = this.#open.get(producerId)?.places.values()
+    return new Set(
+      places
+        ?.flatMap(place => this.#offsets.get(place)?.slice(0, 1) ?? [])
+        .map(({ record }) => record.key.group),
+    )
+  }
+
+  /** True if an open transaction has an offset of the group there. */
+  isOpen(group: string, { topic, partition }: TopicPartition): boolean {
+    return this.#offsets.has(placeOf({ group, topic, partition }))
   }
 
   /** True if a transaction that has not ended for good has an offset of the group there. */
   has(group: string, { topic, partition }: TopicPartition): boolean {
-    if (this.#offsets.has(placeOf({ group, topic, partition }))) return true
+    if (this.isOpen(group, { topic, partition })) return true
     const isThere = ({ key }: OffsetRecord): boolean =>
       key.group === group && key.topic === topic && key.partition === partition
     return this.#ending.values().some(records => records.some(isThere))

@@ -60,7 +60,56 @@ for (const [name, pause] of Object.entries(BREAKS)) {
     await one.shard.endTransaction(marker(1))
     assert.deepEqual([one.offsets.g, one.isPending('g')], [undefined, false])
   })
+
+  for (const deleted of ['offset', 'group'])
+    test(`deleting the ${deleted} deletes the offsets of open transactions too, but no later one, ${name}`, async () => {
+      for (const known of [undefined, 4]) {
+        const one = await Coordinator.start()
+        if (known !== undefined) await one.commit('g', known)
+        for (const id of [1, 2])
+          await one.shard.commitInTransaction('g', NOBODY, producer(id), [committed(id)])
+        await pause(one)
+        assert.ok(one.shard.group('g'))
+        await (deleted === 'group' ? one.shard.delete('g') : one.shard.forget('g', [committed(0)]))
+        await pause(one)
+        assert.deepEqual([one.shard.group('g'), one.isPending('g')], [undefined, false])
+        await one.shard.commitInTransaction('g', NOBODY, producer(2), [committed(8)])
+        await one.shard.endTransaction(marker(1))
+        assert.equal(one.offsets.g, undefined)
+        await one.shard.endTransaction(marker(2))
+        await pause(one)
+        assert.equal(one.offsets.g, 8)
+      }
+    })
 }
+
+test('retention leaves the offsets of an open transaction, and their group', async () => {
+  for (const partition of [0, 1]) {
+    const one = await Coordinator.start()
+    await one.commit('g', 4, partition)
+    await one.shard.commitInTransaction('g', NOBODY, producer(1), [committed(9)])
+    one.shard.sweep(one.clock.epoch())
+    await one.shard.endTransaction(marker(1))
+    assert.deepEqual(
+      Array.from(one.shard.group('g')!.committed.offsets, ({ offset }) => offset),
+      [9],
+    )
+  }
+})
+
+test('a group that only a transaction has named ends with its abort', async () => {
+  const one = await Coordinator.start()
+  await one.shard.commitInTransaction('g', NOBODY, producer(1), [committed(9)])
+  await one.shard.endTransaction(marker(1, false))
+  assert.equal(one.shard.size, 0)
+})
+
+test('a group that is deleted before the marker of its transaction is committed stays deleted', async () => {
+  const one = await Coordinator.start()
+  await one.shard.commitInTransaction('g', NOBODY, producer(1), [committed(9)])
+  await Promise.all([one.shard.endTransaction(marker(1)), one.shard.delete('g')])
+  assert.deepEqual(one.offsets, {})
+})
 
 async function read(log: readonly Entry<GroupRecord>[]) {
   async function* entries() {
