@@ -7,6 +7,7 @@ import { until } from '../../harness/until.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
+import { HOUR_MS } from './queue-scene.ts'
 
 describe('a direct queue whose topic is not served', () => {
   const shared = sharedScene(1)
@@ -38,6 +39,30 @@ describe('a direct queue whose topic is not served', () => {
     assert.deepEqual(valuesOf(await scene.take('adopted', 1)), ['b'])
     await until('only that is left', async () => (await scene.describe('adopted')).lag === 1)
     assert.deepEqual(await scene.receive('adopted'), [])
+  })
+})
+
+describe('a direct queue on a full disk', () => {
+  const shared = sharedScene(1)
+
+  test('the room of its finished jobs is freed, although no record follows them', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'full')
+    for (const id of 'abc') await queue.change([{ add: { id, value: id.repeat(200_000) } }])
+    const { broker } = scene.cluster.nodes.running[0]!
+    const { held } = queue.tracked().store.schedule
+    // Its segment is closed and compacted with the jobs in it.
+    await scene.advance(2 * HOUR_MS)
+    await broker.compactor.runDueWork()
+    assert.ok(held.bytes > 600_000)
+
+    t.mock.getter(broker, 'writeFault', () => 'the disk is full')
+    const ends = (await scene.take('full', 3)).map(({ status }) => ({
+      end: { id: status!.id, lock: status!.lock!, outcome: 'completed', keep: { count: 0 } } as const,
+    }))
+    await queue.change(ends)
+    await broker.compactor.runDueWork()
+    assert.ok(held.bytes < 20_000, `the schedule has ${held.bytes} bytes`)
   })
 })
 

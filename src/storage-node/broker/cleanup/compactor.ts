@@ -3,6 +3,7 @@ import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { sleep } from '../../../shared/io/clock.ts'
 import { COMPACTION_KEEPS_PRODUCERS, supports } from '../../../shared/metadata/features.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import type { CompactionRules } from '../../records/compaction/compaction-rules.ts'
@@ -34,6 +35,8 @@ export type CompactorParts = {
   readonly held: () => Iterable<HeldPartition>
   /** Returns the bytes that a compaction may write now. */
   readonly room: () => number
+  /** Returns false while the disk is so full that clients cannot write. */
+  readonly hasSpace: () => boolean
   /** Left out: the compaction works in this thread. */
   readonly rewriter?: Rewriter
 }
@@ -128,7 +131,8 @@ export class Compactor {
     // Compaction would delete records that only seem to be aborted.
     if (!log.transactions.isChecked) return this.#delay(held, 'failed', 'its transactions could not be read')
     // No later record may come that would begin the next segment.
-    if (this.#now - (log.compaction.openSince ?? this.#now) > log.limits.segmentMs)
+    const { openSince } = log.compaction
+    if (openSince !== null && (this.#now - openSince > log.limits.segmentMs || this.#isUrgent(config)))
       await records.rewrites.roll(log)
 
     let compactedElsewhere = 0
@@ -145,6 +149,14 @@ export class Compactor {
         return
     }
     this.#noteRest(held, this.#rulesFor(held, config), compactedElsewhere)
+  }
+
+  /**
+   * A schedule has the data of its jobs, and the few bytes of their tombstones fill no segment and reach no dirty ratio. While the disk
+   * takes no new jobs, nothing else would ever free the room of the finished ones.
+   */
+  #isUrgent(config: Topic['config']): boolean {
+    return scheduleTargetOf({ config }) !== null && !this.#parts.hasSpace()
   }
 
   /** False: it has failed. */
@@ -235,7 +247,7 @@ export class Compactor {
       olderThan: lagMs === 0 ? Number.POSITIVE_INFINITY : now - lagMs,
       overdueBefore: now - configNumber(config, 'max.compaction.lag.ms'),
       deletedBefore: now - configNumber(config, 'delete.retention.ms'),
-      dirtyRatio: configNumber(config, 'min.cleanable.dirty.ratio'),
+      dirtyRatio: this.#isUrgent(config) ? 0 : configNumber(config, 'min.cleanable.dirty.ratio'),
       keepsProducers,
       room,
       pieceBytes: limits.compactionBytes,

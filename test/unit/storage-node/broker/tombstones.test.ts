@@ -63,6 +63,7 @@ async function compact(brokers: Brokers, brokerId: number): Promise<void> {
     clock: nodeClock,
     held: () => [brokers.held(brokerId)],
     room: () => Number.POSITIVE_INFINITY,
+    hasSpace: () => true,
     events: { compacted() {}, notCompacted() {} },
     compactedEnds: endsOf(brokers, brokerId),
   })
