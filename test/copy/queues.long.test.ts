@@ -106,7 +106,7 @@ describe('dmq copy of a queue', () => {
     const before = await busyQueue('hooks')
     await copy(`${from} --to ${folder} --topic hooks --topic dlq.hooks`)
     const { format, groups } = JSON.parse(readFileSync(join(folder, 'copy.json'), 'utf8'))
-    assert.deepEqual([format, groups], [1, []])
+    assert.deepEqual([format, groups], [3, []])
 
     await copy(`--from ${folder} --to ${source.url} --finish --rename hooks=then --rename dlq.hooks=dlq.then`)
     await assertCopied(here!, 'then', before)

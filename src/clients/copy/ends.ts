@@ -30,6 +30,8 @@ export type SourceTopic = {
   readonly partitions: readonly SourcePartition[]
   /** Only a backup has this. */
   readonly moments?: Moments
+  /** Set if `--keep` has compacted it. Its records up to an earlier time than this are not all there. */
+  readonly exactFrom?: number | undefined
 }
 
 /** Epoch milliseconds; null: never, or not known. */
@@ -149,7 +151,7 @@ export type TargetTopic = {
   readonly config: Config
   readonly copiedAt?: number | undefined
 }
-export type NewTopic = Pick<SourceTopic, 'name' | 'origin' | 'replicationFactor'> & {
+export type NewTopic = Pick<SourceTopic, 'name' | 'origin' | 'replicationFactor' | 'exactFrom'> & {
   readonly config: Config
   readonly partitions: number
 }

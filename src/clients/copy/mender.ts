@@ -81,6 +81,7 @@ export class Mender {
     // It reads as a copy does that has got as far as the damage.
     const reader = new PartitionCopy(copy, { tell })
     reader.isCompacted = copy.isCompacted
+    reader.renameRecords = copy.renameRecords
     reader.follow({ ...now, start: from })
     reader.reached(from)
     const batches = covers(range.from, from)

@@ -69,6 +69,8 @@ export class PartitionCopy implements CopiedPlace {
   limit = Number.POSITIVE_INFINITY
   /** Returns why it must not go past a hole that follows a record of this time; null: it may. */
   holeFault: (lastAt: number | null) => string | null = () => null
+  /** Returns a batch with the names that the target has, if its records have names of the source. */
+  renameRecords: (batch: Buffer) => Promise<Buffer> = async batch => batch
   /** The time of the last record that the target is known to have. */
   #lastAt: number | null = null
   #isAway = false
@@ -311,7 +313,7 @@ export class PartitionCopy implements CopiedPlace {
   /** Returns a batch from offset `from` on, as the target stores it. The target has everything before `covered`. Null: the copy stops. */
   async #partOf(batch: Buffer, from: number, covered: number): Promise<Buffer | null> {
     const fault = await batchContentFault(batch)
-    if (fault === null) return withoutProducer(await batchPart(batch, from))
+    if (fault === null) return this.renameRecords(withoutProducer(await batchPart(batch, from)))
     this.#unreadable.name(batch, fault.message)
     // It cannot be split, so the records before the start of the log come along.
     if (baseOffsetOf(batch) >= covered) return withoutProducer(batch)
@@ -325,7 +327,11 @@ export class PartitionCopy implements CopiedPlace {
     if (check === null) return true
     this.#toCheck = null
     const found = await recordDigest(first, check.offset)
-    if (found !== null && found.digest !== check.digest) this.diverged(check.offset)
+    if (found !== null && found.digest !== check.digest) {
+      // Both forms count, since a copy that release 0.6 has begun has the names of the source.
+      const renamed = await recordDigest(await this.renameRecords(first), check.offset)
+      if (renamed?.digest !== check.digest) this.diverged(check.offset)
+    }
     if (found !== null && timeOf(first) > (this.#rules.until ?? Number.POSITIVE_INFINITY))
       this.stop(
         'the copy has later records than --until allows. Copy it again, under another name with --rename',

@@ -1,4 +1,5 @@
 import { inParallel } from '../../shared/base/in-parallel.ts'
+import { timeText } from '../../shared/base/time-text.ts'
 import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import { sleep } from '../../shared/io/clock.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
@@ -17,6 +18,7 @@ import type { Outages, Subject } from './outages.ts'
 import { PartitionCopy } from './partition-copy.ts'
 import { PAUSE_MS } from './patience.ts'
 import { QueueParts } from './queue-parts.ts'
+import { lettersRenamer } from './renamed-letters.ts'
 import { renamedTopicConfig } from './renaming.ts'
 import {
   checkEnds,
@@ -171,12 +173,12 @@ export class Planner {
   }
 
   async #planTopic(source: SourceTopic, there: ReadonlyMap<string, TargetTopic>): Promise<void> {
-    const { name, origin } = source
+    const { name, origin, exactFrom } = source
     const { renamed, clock } = this.#options
     const into = renamed.get(name) ?? name
     const before = there.get(into)
     const known = this.#planned.get(name)
-    const conflict = conflictOf(source, into, before, known)
+    const conflict = conflictOf(source, into, before, known) ?? untilFault(source, this.#options.until)
     if (conflict !== null) return this.#refuse(name, conflict)
     // Whether the target's retention would delete records is judged by all partitions.
     const isComplete = source.partitions.every(({ away }) => away === undefined)
@@ -202,6 +204,7 @@ export class Planner {
       )
       const copy = partitions[partition]
       copy.isCompacted ||= this.#source.isCluster && isCompacted(facts.config)
+      copy.renameRecords = lettersRenamer(renamed, facts.config)
       copy.follow(offsets)
     }
     const replicationFactor = this.#options.replicationFactor ?? source.replicationFactor
@@ -211,7 +214,14 @@ export class Planner {
       factsAt: read === undefined ? known!.factsAt : clock.monotonic(),
       before,
       partitions,
-      topic: { name: into, origin, config, replicationFactor, partitions: partitions.length },
+      topic: {
+        name: into,
+        origin,
+        config,
+        replicationFactor,
+        partitions: partitions.length,
+        ...(exactFrom !== undefined && { exactFrom }),
+      },
     })
   }
 
@@ -241,6 +251,14 @@ export class Planner {
       `the target would delete records at once: ${loss}. Keep them with --config retention.ms=-1 (and retention.bytes), or give --accept-retention`
     )
   }
+}
+
+/** Returns why a topic cannot be copied as it was at this time, or null. */
+function untilFault({ exactFrom }: SourceTopic, until: number | undefined): string | null {
+  if (until === undefined || exactFrom === undefined || until >= exactFrom) return null
+  // Rounded up, so that the time which is shown is allowed.
+  const earliest = timeText(Math.ceil(exactFrom / 1_000) * 1_000)
+  return `--until is ${timeText(until)}, but --keep has compacted this schedule, so jobs of that time would be missing. Give ${earliest} or later, or use an earlier copy of the backup`
 }
 
 /** Returns why a topic cannot be copied into what the target has under its name, or null. */

@@ -11,6 +11,7 @@ import type { NodeName } from '../../shared/security/caller.ts'
 import { USER } from '../../shared/security/caller.ts'
 import { altNamesIn, commonNameIn, nodeUri } from '../../shared/security/certificate-names.ts'
 import { userNameFault } from '../../shared/security/user.ts'
+import { holderFolder } from './holder-folder.ts'
 import { type AltName, type Issuer, issue, keyText, newCa, newKey, type Wish } from './issuer.ts'
 
 /** Nodes that share one certificate, and the hosts at which they are reached. */
@@ -57,7 +58,11 @@ export class CertificateFolder {
       })),
       ...nodes.map(node => ({ type: 'url' as const, value: nodeUri(node) })),
     ]
-    const folder = await this.#issue(name, { commonName: name.slice(0, 64), altNames }, days)
+    const folder = await this.#issue(
+      holderFolder(this.#path, name),
+      { commonName: name.slice(0, 64), altNames },
+      days,
+    )
     if (!hasClusterKey) return folder
     const key = join(this.#path, CLUSTER_KEY)
     if (!existsSync(key)) write(key, `${randomBytes(32).toString('hex')}\n`)
@@ -69,7 +74,7 @@ export class CertificateFolder {
     const fault = userNameFault(user)
     if (fault !== null) throw new FatalError(fault)
     return this.#issue(
-      `user-${encodeURIComponent(user)}`,
+      holderFolder(this.#path, `user-${encodeURIComponent(user)}`),
       { commonName: user, altNames: [] },
       days,
       hasNewKey,

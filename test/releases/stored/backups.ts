@@ -44,7 +44,7 @@ export function folderBackup(held: readonly Subject[]): Subject {
   }
 }
 
-/** Its closed files make it one of format 2. */
+/** Its closed files are in lists, as from format 2 on. */
 export const bucketBackup: Subject = {
   name: 'a backup in a bucket',
   since: FORMAT_2,

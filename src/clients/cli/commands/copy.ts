@@ -106,7 +106,7 @@ export function copy(program: Command): void {
     .addOption(new Option('--verify', 'read a backup through, and copy nothing').conflicts('to'))
     .option(
       '--keep <age>',
-      'delete older files of the backup, such as 30d; never those of compacted topics',
+      'delete older files of the backup, such as 30d; schedules are compacted, and other compacted topics stay',
       ageIn,
     )
     .option('--keep-while-at-source', 'with --keep: delete no records that the source still has')

@@ -6,6 +6,7 @@ import { type Bucket, BucketError, type Precondition, type Upload } from '../../
 import { sleep } from '../../../shared/io/clock.ts'
 import { Spool } from '../../../shared/io/spool.ts'
 import { Archived, type BackupStore, type CountedFile, type NameRange } from '../folder/backup-store.ts'
+import { isLogName } from '../folder/partition-folders.ts'
 import { Later, PAUSE_MS } from '../patience.ts'
 import { BucketLease, type LeaseOptions } from './bucket-lease.ts'
 
@@ -22,7 +23,6 @@ const SPOOL_BYTES = 256 * 2 ** 20
 /** A smaller object is downloaded and written again with its next batches. Else each run would add one for every partition. */
 const CONTINUED_BYTES_MAX = 2 ** 20
 const UPLOADS_AT_ONCE = 6
-const LOG_NAME = /^\d{20}\.log$/
 
 /**
  * A backup in a bucket. Its objects have the names and the bytes that the files of a folder have.
@@ -197,7 +197,7 @@ export class BucketStore implements BackupStore {
       const name = `${folder}/${listed.name}`
       const bytes = sizes.get(name)
       const hasTail = name === counted.at(-1)?.name && listed.bytes > bytes!
-      if (!LOG_NAME.test(listed.name) || (bytes !== undefined && !hasTail)) continue
+      if (!isLogName(listed.name) || (bytes !== undefined && !hasTail)) continue
       try {
         await this.#retry(() => this.#bucket.copy(name, `${aside}/${name}`))
         if (bytes === undefined) await this.remove(name)

@@ -2,7 +2,6 @@
 // The files that a round has closed go into one small list of that round. Every 64 of those move into the pages of their partitions.
 
 import { inParallel } from '../../../shared/base/in-parallel.ts'
-import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { nameOf } from '../ends.ts'
 import type { BackupStore } from './backup-store.ts'
 import type { FilePages } from './file-pages.ts'
@@ -12,8 +11,8 @@ import {
   MANIFEST,
   type Manifest,
   manifestBytes,
+  type Placed,
   readManifest,
-  type SavedPartition,
   SPARE_MANIFEST,
 } from './manifest.ts'
 
@@ -32,8 +31,6 @@ export type CatalogLimits = {
 
 /** The closed files that are new or have changed, by the names of their partitions. */
 type Round = { readonly number: number; readonly files: readonly (readonly [string, readonly Entry[]])[] }
-
-type Placed = { readonly place: TopicPartition; readonly saved: SavedPartition }
 
 /** Reads the manifest, with the files of its rounds. Null: the folder has none. Throws `FatalError`. */
 export async function readCatalog(store: BackupStore): Promise<FoundManifest | null> {
@@ -64,7 +61,7 @@ export class CatalogWriter {
   readonly #store: BackupStore
   readonly #pages: FilePages
   readonly #limits: CatalogLimits
-  /** Undefined: the backup is in format 1. */
+  /** Undefined: `copy.json` lists all files itself. */
   #rounds: Manifest['rounds']
   /** The first round of the manifest in the store. While no later one can be written, its lists must keep their names. */
   #storedFrom: number

@@ -4,9 +4,9 @@ import type { AsyncDisk, AsyncFile } from '../../../shared/io/async-disk.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { isAbsent } from '../../../shared/io/descriptors.ts'
 import type { BackupStore, CountedFile, NameRange } from './backup-store.ts'
+import { isLogName } from './partition-folders.ts'
 
 const SYNCS_AT_ONCE = 4
-const LOG_NAME = /^\d{20}\.log$/
 
 /** A backup in a directory. No file stays open between calls, since a backup may have more partitions than a process has descriptors. */
 export class DirectoryStore implements BackupStore {
@@ -79,7 +79,7 @@ export class DirectoryStore implements BackupStore {
     const isPaged = (name: string): boolean => paged !== undefined && name >= paged.from && name < paged.to
     const own = new Set(counted.map(({ name }) => basename(name)))
     for (const name of await this.list(folder))
-      if (LOG_NAME.test(name) && !own.has(name) && !isPaged(`${folder}/${name}`))
+      if (isLogName(name) && !own.has(name) && !isPaged(`${folder}/${name}`))
         await this.#disk.rename(this.locate(join(folder, name)), await this.#asidePath(folder, name))
     const last = counted.at(-1)
     if (last !== undefined) await this.#truncateTail(folder, last).catch(nullIfAbsent)

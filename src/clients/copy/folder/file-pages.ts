@@ -3,7 +3,8 @@ import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { nameOf } from '../ends.ts'
 import { type BackupStore, nullIfUnreadable, Unreadable } from './backup-store.ts'
 import { type Entry, entryOf, fileOf, namesOf, readList, writeList } from './list-files.ts'
-import type { LogFile, SavedPartition } from './manifest.ts'
+import { type LogFile, type Placed, type SavedPartition, startOf } from './manifest.ts'
+import { folderOf } from './partition-folders.ts'
 
 const PAGE_FILES = 1_024
 const CACHED_MAX = 256
@@ -11,10 +12,8 @@ const CACHED_MAX = 256
 /** `end`: the offset behind its last file. A killed run may have added files that the manifest still has as its own. */
 type Page = { readonly number: number; readonly end: number; readonly files: readonly Entry[] }
 
-/** A file of a backup. `end`: the offset behind it. `page`: left out if the file is one of `saved.files`. */
-export type Located = {
-  readonly place: TopicPartition
-  readonly saved: SavedPartition
+/** A file of a backup. `end`: the offset behind it. `page`: left out if the file is in the manifest. */
+export type Located = Placed & {
   readonly file: LogFile
   readonly end: number
   readonly page?: number
@@ -46,10 +45,10 @@ export class FilePages {
   async *filesOf(
     place: TopicPartition,
     saved: SavedPartition,
-    offset = saved.start,
+    offset = startOf(saved),
   ): AsyncGenerator<Located> {
     // Files may move into pages while the caller has one, so each is looked for by its offset.
-    for (let at = Math.max(offset, saved.start); ; ) {
+    for (let at = Math.max(offset, startOf(saved)); ; ) {
       const found = await this.fileAt(place, saved, at)
       if (found === null) return
       const isLast = found.file.base === saved.files.at(-1)!.base
@@ -64,9 +63,10 @@ export class FilePages {
     const { files, paged } = saved
     const i = files.findLastIndex(({ base }) => base <= offset)
     if (i >= 0) return { place, saved, file: files[i]!, end: files[i + 1]?.base ?? saved.end }
-    if (paged === undefined || offset < saved.start) return null
+    if (offset < saved.start) return compactedAt({ place, saved }, offset)
+    if (paged === undefined) return null
 
-    const page = await this.#pageWith(place, paged, offset)
+    const page = await this.#pageWith({ place, saved }, offset)
     const at = page.files.findLastIndex(([base]) => base <= offset)
     const file = fileOf(page.files[at]!)
     if (paged.damaged.includes(file.base)) file.isDamaged = true
@@ -74,17 +74,13 @@ export class FilePages {
     return { place, saved, file, end, page: page.number }
   }
 
-  async #pageWith(
-    place: TopicPartition,
-    paged: { first: number; last: number },
-    offset: number,
-  ): Promise<Page> {
-    let low = paged.first
-    let high = paged.last
+  async #pageWith(placed: Placed, offset: number): Promise<Page> {
+    const { place, saved } = placed
+    let { first: low, last: high } = saved.paged!
     // Most readers go forward, so the last page and the one behind it are tried first.
     let guess = Math.min(high, Math.max(low, this.#lastFound.get(nameOf(place)) ?? low))
     for (let tries = 0; low <= high; tries++) {
-      const page = await this.#read(place, guess)
+      const page = await this.#read(placed, guess)
       if (offset < page.files[0]![0]) high = guess - 1
       else if (offset >= page.end) low = guess + 1
       else {
@@ -94,7 +90,7 @@ export class FilePages {
       guess = tries === 0 ? low : Math.floor((low + high) / 2)
     }
     throw new Unreadable(
-      `${this.#store.locate(`lists/${nameOf(place)}`)} has no file with offset ${offset}: it is not from the same copy of the backup as copy.json`,
+      `${this.#store.locate(`lists/${folderOf(placed)}`)} has no file with offset ${offset}: it is not from the same copy of the backup as copy.json`,
     )
   }
 
@@ -103,7 +99,7 @@ export class FilePages {
     const now = (await this.fileAt(place, saved, file.base))!
     if (now.page === undefined) {
       if (!file.isDamaged) delete now.file.isDamaged
-      Object.assign(now.file, file)
+      Object.assign(now.file, file, { checksums: file.checksums })
       return
     }
     const paged = saved.paged!
@@ -113,8 +109,8 @@ export class FilePages {
     ]
     const [before, entry] = [now.file, file].map(soundEntryOf)
     if (`${before}` === `${entry}`) return
-    const page = await this.#read(place, now.page)
-    await this.#write(place, { ...page, files: page.files.map(one => (one[0] === file.base ? entry! : one)) })
+    const page = await this.#read(now, now.page)
+    await this.#write(now, { ...page, files: page.files.map(one => (one[0] === file.base ? entry! : one)) })
     paged.bytes += file.bytes - now.file.bytes
   }
 
@@ -126,7 +122,9 @@ export class FilePages {
     const { paged } = saved
     if (closed.length === 0) return
     const before =
-      paged === undefined ? [] : (await this.#read(place, paged.last).catch(nullIfUnreadable))?.files
+      paged === undefined
+        ? []
+        : (await this.#read({ place, saved }, paged.last).catch(nullIfUnreadable))?.files
     const kept = before?.filter(([base]) => base < closed[0]!.base) ?? []
     const isFull = before === undefined || kept.length >= pageFiles
     const entries = [...(isFull ? [] : kept), ...closed.map(soundEntryOf)]
@@ -134,7 +132,7 @@ export class FilePages {
     let number = (paged?.last ?? first) + (isFull ? 1 : 0) - 1
     for (let at = 0; at < entries.length; at += pageFiles) {
       const end = entries[at + pageFiles]?.[0] ?? last.base
-      await this.#write(place, { number: ++number, end, files: entries.slice(at, at + pageFiles) })
+      await this.#write({ place, saved }, { number: ++number, end, files: entries.slice(at, at + pageFiles) })
     }
     const times = [paged?.oldest, ...closed.map(({ oldest }) => oldest)].filter(time => time != null)
     saved.paged = {
@@ -164,12 +162,12 @@ export class FilePages {
         ? undefined
         : { ...paged, first, bytes: paged.bytes - bytes, oldest: file.oldest ?? paged.oldest, damaged }
     return Array.from({ length: first - paged.first }, (_, i) =>
-      namesOf(listOf(place, paged.first + i)),
+      namesOf(listOf({ place, saved }, paged.first + i)),
     ).flat()
   }
 
-  async #read(place: TopicPartition, number: number): Promise<Page> {
-    const list = listOf(place, number)
+  async #read(placed: Placed, number: number): Promise<Page> {
+    const list = listOf(placed, number)
     const cached = this.#cached.get(list)
     if (cached !== undefined) return this.#keep(list, cached)
     const { content, isSpare } = await readList<Page>(this.#store, list, number)
@@ -178,8 +176,8 @@ export class FilePages {
     return this.#keep(list, content)
   }
 
-  async #write(place: TopicPartition, page: Page): Promise<void> {
-    const list = listOf(place, page.number)
+  async #write(placed: Placed, page: Page): Promise<void> {
+    const list = listOf(placed, page.number)
     this.#cached.delete(list)
     await writeList(this.#store, list, page)
     this.#keep(list, page)
@@ -195,6 +193,12 @@ function soundEntryOf({ isDamaged: _, ...file }: LogFile): Entry {
   return entryOf(file)
 }
 
-function listOf(place: TopicPartition, number: number): string {
-  return `${nameOf(place)}/${number}`
+function compactedAt({ place, saved }: Placed, offset: number): Located | null {
+  const files = saved.compacted?.files ?? []
+  const i = files.findLastIndex(({ base }) => base <= offset)
+  return i < 0 ? null : { place, saved, file: files[i]!, end: files[i + 1]?.base ?? saved.start }
+}
+
+function listOf(placed: Placed, number: number): string {
+  return `${folderOf(placed)}/${number}`
 }

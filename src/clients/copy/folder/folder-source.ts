@@ -10,10 +10,11 @@ import {
   type Wanted,
 } from '../ends.ts'
 import { type BackupStore, Unreadable } from './backup-store.ts'
-import { readCatalog } from './catalog.ts'
+import { partitionsOf, readCatalog } from './catalog.ts'
 import { FilePages, type Located } from './file-pages.ts'
 import { type Cursor, LogFileReader, SCAN_BYTES } from './log-file-reader.ts'
-import { type FoundManifest, MANIFEST, type Manifest, type SavedTopic } from './manifest.ts'
+import { type FoundManifest, MANIFEST, type Manifest, type SavedTopic, startOf } from './manifest.ts'
+import { mixedUpTopics } from './partition-folders.ts'
 import { PARTIAL, type Verdict, verifyBackup } from './verify.ts'
 
 /** A backup, as it was when it was opened. Every batch that is read is checked. */
@@ -26,6 +27,8 @@ export class FolderSource implements Source {
   /** Where the last read of each partition has ended, and where its last batch began: that one is read again to compare the ends. */
   readonly #known = new Map<string, { readonly located: Located; readonly cursors: readonly Cursor[] }>()
   readonly #pages: FilePages
+  /** Why each of these topics cannot be restored. */
+  readonly #mixedUp: ReadonlyMap<string, string>
 
   static async open(store: BackupStore): Promise<FolderSource> {
     const found = await readCatalog(store)
@@ -33,10 +36,15 @@ export class FolderSource implements Source {
       throw new FatalError(
         `${store.locate('')} is not a backup: it has no ${MANIFEST}. A cluster is named as kafka://host:9092`,
       )
-    return new FolderSource(store, found)
+    return new FolderSource(store, found, await mixedUpTopics(store, partitionsOf(found.manifest)))
   }
 
-  private constructor(store: BackupStore, { manifest, damage }: FoundManifest) {
+  private constructor(
+    store: BackupStore,
+    { manifest, damage }: FoundManifest,
+    mixedUp: ReadonlyMap<string, string>,
+  ) {
+    this.#mixedUp = mixedUp
     this.damage = damage
     this.#store = store
     this.#manifest = manifest
@@ -47,23 +55,34 @@ export class FolderSource implements Source {
   async topics(isWanted: (name: string) => boolean, names: readonly string[]): ReturnType<Source['topics']> {
     return {
       topics: this.#manifest.topics
-        .filter(({ name }) => isWanted(name))
-        .map(({ name, origin, replicationFactor, partitions, copiedAt, stillAt }) => ({
+        .filter(({ name }) => isWanted(name) && !this.#mixedUp.has(name))
+        .map(({ name, origin, replicationFactor, partitions, copiedAt, stillAt, exactFrom }) => ({
           name,
           origin,
           replicationFactor,
-          partitions: partitions.map(({ start, end }) => ({ start, end, written: end, lane: 0 })),
+          partitions: partitions.map(saved => ({
+            start: startOf(saved),
+            end: saved.end,
+            written: saved.end,
+            lane: 0,
+          })),
+          exactFrom: laterOf(exactFrom, partitions[0]?.compacted?.exactFrom),
           moments: { wholeAt: copiedAt, stillAt: stillAt ?? null },
         })),
-      refused: names
-        .filter(name => !this.#topics.has(name))
-        .map(name => `${name}: the backup has no such topic`),
+      refused: [
+        ...names.filter(name => !this.#topics.has(name)).map(name => `${name}: the backup has no such topic`),
+        ...Array.from(this.#mixedUp).flatMap(([name, why]) => (isWanted(name) ? why : [])),
+      ],
     }
   }
 
   async facts({ name }: SourceTopic): Promise<TopicFacts> {
     const { config, partitions, copiedAt } = this.#topics.get(name)!
-    const parts = partitions.map(({ paged, files }) => (paged === undefined ? files : [paged, ...files]))
+    const parts = partitions.map(({ compacted, paged, files }) => [
+      ...(compacted?.files ?? []),
+      ...(paged ? [paged] : []),
+      ...files,
+    ])
     const times = parts.flat().flatMap(({ oldest }) => oldest ?? [])
     const sizes = parts.map(some => some.reduce((sum, { bytes }) => sum + bytes, 0))
     return {
@@ -139,6 +158,10 @@ export class FolderSource implements Source {
   }
 
   close(): void {}
+}
+
+function laterOf(a: number | undefined, b: number | undefined): number | undefined {
+  return a === undefined || b === undefined ? (a ?? b) : Math.max(a, b)
 }
 
 function failedIfUnreadable(error: unknown): Read {

@@ -1,5 +1,6 @@
 import { FatalError, messageOf } from '../../../shared/base/errors.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { type LastRecord, recordDigest, SPAN_MAX } from '../../../shared/protocol/kafka/copied-batches.ts'
 import {
   BATCH_LENGTH_END,
@@ -24,6 +25,7 @@ import {
   type WholeTopic,
 } from '../ends.ts'
 import { Later } from '../patience.ts'
+import { isCompacted } from '../topic-plan.ts'
 import { BackupRepair } from './backup-repair.ts'
 import { Archived, type BackupStore, nullIfUnreadable } from './backup-store.ts'
 import { type CatalogLimits, CatalogWriter, partitionsOf, readCatalog } from './catalog.ts'
@@ -39,12 +41,14 @@ import { FilePages } from './file-pages.ts'
 import { countBatch, emptyFile } from './log-file.ts'
 import {
   type LogFile,
-  logName,
   MANIFEST,
   type Manifest,
+  type Placed,
   type SavedPartition,
   type SavedTopic,
 } from './manifest.ts'
+import { assertNotMixedUp, folderOf, logName, PartitionFolders } from './partition-folders.ts'
+import { ScheduleCompaction } from './schedule-compaction.ts'
 
 export type FolderOptions = KeepRules &
   CatalogLimits & {
@@ -80,6 +84,9 @@ export class FolderTarget implements Target {
   readonly #unsynced = new Set<string>()
   readonly #pages: FilePages
   readonly #catalog: CatalogWriter
+  readonly #folders: PartitionFolders
+  /** Null: all records are kept. */
+  readonly #compaction: ScheduleCompaction | null
   /** The partitions as of the last sync, by their names, to go back to when the store loses appends. */
   #synced = new Map<string, SavedPartition>()
   /** Last files that cannot be read, and so not be continued. */
@@ -99,6 +106,7 @@ export class FolderTarget implements Target {
       throw new FatalError(
         `${store.locate('')} has ${other}, and no ${MANIFEST}. A new backup needs an empty folder`,
       )
+    if (found !== null) await assertNotMixedUp(store, partitionsOf(found.manifest))
     if (found?.damage !== undefined) options.tell(found.damage)
     return new FolderTarget(store, options, found?.manifest ?? { topics: [], groups: [], settings: [] })
   }
@@ -110,11 +118,14 @@ export class FolderTarget implements Target {
     this.#groups = new Map(manifest.groups.map(group => [group.groupId, group]))
     this.#shareGroups = new Map(manifest.shareGroups?.map(group => [group.groupId, group]))
     this.#settings = manifest.settings
+    this.#folders = new PartitionFolders(partitionsOf(manifest))
     this.#noteSynced()
-    const { now, tell, pageFiles } = options
+    const { now, tell, pageFiles, keepMs, fileBytes } = options
     const pages = new FilePages(store, { pageFiles, isWriter: options.isDryRun !== true })
     this.#pages = pages
     this.#catalog = new CatalogWriter(store, pages, manifest, options)
+    this.#compaction =
+      keepMs === undefined ? null : new ScheduleCompaction(store, pages, { ...options, keepMs })
     this.repair = new BackupRepair({
       store,
       pages,
@@ -122,6 +133,7 @@ export class FolderTarget implements Target {
       save: () => this.#save(),
       now,
       tell,
+      fileBytes,
     })
   }
 
@@ -143,7 +155,11 @@ export class FolderTarget implements Target {
     if (this.#topics.size === 0) await this.#save()
     const known = this.#topics.get(topic.name)
     const partitions = known?.partitions ?? []
-    while (partitions.length < count) partitions.push(emptyPartition())
+    while (partitions.length < count) {
+      const saved = emptyPartition()
+      this.#folders.assign({ place: { topic: topic.name, partition: partitions.length }, saved })
+      partitions.push(saved)
+    }
     this.#topics.set(topic.name, { ...known, ...topic, partitions, copiedAt: known?.copiedAt ?? null })
   }
 
@@ -163,9 +179,14 @@ export class FolderTarget implements Target {
 
   /** Makes a partition fit to be appended to. */
   async #prepare(place: TopicPartition, saved: SavedPartition): Promise<void> {
-    const counted = saved.files.map(({ base, bytes }) => ({ name: logName(place, base), bytes }))
-    const paged = saved.paged && { from: logName(place, saved.start), to: counted[0]!.name }
-    await this.#store.setStraysAside?.(nameOf(place), counted, paged)
+    const placed = { place, saved }
+    const files = [...(saved.compacted?.files ?? []), ...saved.files]
+    const counted = files.map(file => ({ name: logName(placed, file), bytes: file.bytes }))
+    const paged = saved.paged && {
+      from: logName(placed, { base: saved.start }),
+      to: logName(placed, saved.files[0]!),
+    }
+    await this.#store.setStraysAside?.(folderOf(placed), counted, paged)
     await this.#markEnd(place, saved)
     const last = counted.at(-1)
     if (last === undefined || last.bytes === 0 || this.#unsynced.has(last.name)) return
@@ -181,7 +202,7 @@ export class FolderTarget implements Target {
   /** Kafka takes the offset of a partition without records from the name of an empty file. */
   async #markEnd(place: TopicPartition, saved: SavedPartition): Promise<void> {
     if (saved.files.length > 0 || saved.end === 0) return
-    await this.#store.replaceFile(logName(place, saved.end), Buffer.alloc(0))
+    await this.#store.replaceFile(logName({ place, saved }, { base: saved.end }), Buffer.alloc(0))
     saved.files = [emptyFile(saved.end, this.#options.now())]
   }
 
@@ -196,7 +217,7 @@ export class FolderTarget implements Target {
       if (at === 0 && end <= start) continue
       if (files.at(-1)?.bytes === 0) files.pop()
       const last = files.at(-1)
-      const isOpen = last !== undefined && (runs.has(last.base) || this.#isOpen(place, last))
+      const isOpen = last !== undefined && (runs.has(last.base) || this.#isOpen({ place, saved }, last))
       if (!isOpen || this.#isFull(last, lastOffset)) files.push(emptyFile(baseOffset, this.#options.now()))
       const file = files.at(-1)!
       if (!runs.has(file.base)) runs.set(file.base, { position: file.bytes, batches: [] })
@@ -206,6 +227,7 @@ export class FolderTarget implements Target {
     }
 
     const written = {
+      ...saved,
       files,
       lastAt,
       end,
@@ -214,19 +236,19 @@ export class FolderTarget implements Target {
     await this.#markEnd(place, written)
     await this.#undoingOnFailure(async () => {
       for (const { base } of files.slice(Math.max(0, saved.files.length - 1))) {
-        const name = logName(place, base)
+        const name = logName({ place, saved }, { base })
         const run = runs.get(base)
         if (run !== undefined) await this.#store.append(name, run.position, run.batches)
         if (base !== files.at(-1)!.base) await this.#store.closeFile(name)
       }
     })
-    for (const base of runs.keys()) this.#unsynced.add(logName(place, base))
+    for (const base of runs.keys()) this.#unsynced.add(logName({ place, saved }, { base }))
     Object.assign(saved, written)
     delete this.#topics.get(place.topic)!.stillAt
   }
 
-  #isOpen(place: TopicPartition, { base, bytes, isDamaged }: LogFile): boolean {
-    const name = logName(place, base)
+  #isOpen(placed: Placed, { base, bytes, isDamaged }: LogFile): boolean {
+    const name = logName(placed, { base })
     return !isDamaged && !this.#archived.has(name) && this.#store.canAppend(name, bytes)
   }
 
@@ -258,7 +280,7 @@ export class FolderTarget implements Target {
     const { lastAt } = partition
     const saved = lastAt && (await this.#pages.fileAt(place, partition, lastAt[0]))?.file
     if (!saved || saved.base !== lastAt[0] || saved.isDamaged) return null
-    const name = logName(place, saved.base)
+    const name = logName({ place, saved: partition }, saved)
     if (this.#unsynced.has(name)) return null
     const head = Buffer.alloc(BATCH_LENGTH_END)
     await this.#store.read(name, lastAt[1], head)
@@ -320,6 +342,23 @@ export class FolderTarget implements Target {
       hasMore = await this.#expire(whole)
       await this.#writeManifest()
     }
+    for (const { name } of whole) await this.#compact(this.#topics.get(name)!)
+  }
+
+  /** It follows the commit, so one that takes long or fails holds back no record. */
+  async #compact(topic: SavedTopic): Promise<void> {
+    const schedule = this.#scheduleOf(topic)
+    const obsolete = schedule && (await this.#compaction?.compact(schedule, topic.config))
+    if (!obsolete?.length) return
+    for (const name of obsolete) this.#expired.push(name)
+    await this.#writeManifest()
+    await this.#removeExpired()
+  }
+
+  #scheduleOf(topic: Pick<NewTopic, 'name' | 'config'>): Placed | null {
+    const saved = this.#topics.get(topic.name)?.partitions[0]
+    if (saved === undefined || scheduleTargetOf(topic) === null || !isCompacted(topic.config)) return null
+    return { place: { topic: topic.name, partition: 0 }, saved }
   }
 
   async #removeExpired(): Promise<void> {
@@ -365,7 +404,7 @@ export class FolderTarget implements Target {
     for (const { name, starts } of whole)
       for await (const expired of this.#expiredIn(this.#topics.get(name)!, starts, room)) {
         this.#options.tell(deletionText(expired, 'deletes'))
-        for (const base of expired.bases) this.#expired.push(logName(expired.next.place, base))
+        for (const base of expired.bases) this.#expired.push(logName(expired.next, { base }))
         this.#expired.push(...this.#pages.beginWith(expired.next, expired.bytes))
         // No undoing may bring back a file that is going to be removed.
         this.#synced.set(nameOf(expired.next.place), structuredClone(expired.next.saved))
@@ -374,6 +413,8 @@ export class FolderTarget implements Target {
   }
 
   async deletionsIn(topic: NewTopic, starts: readonly number[], oldest: number | null): Promise<string[]> {
+    const schedule = this.#scheduleOf(topic)
+    if (schedule !== null) return (await this.#compaction?.preview(schedule).catch(nullIfUnreadable)) ?? []
     const lines = await Array.fromAsync(
       this.#expiredIn(topic, starts, () => Number.POSITIVE_INFINITY),
       one => deletionText(one, 'would delete'),

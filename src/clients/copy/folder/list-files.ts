@@ -13,15 +13,25 @@ export type Entry = readonly [
   bytes: number,
   oldest: number | null,
   newest: number | null,
-  isDamaged?: true,
+  isDamaged?: true | null,
+  checksums?: LogFile['checksums'],
 ]
 
-export function entryOf({ base, madeAt, bytes, oldest, newest, isDamaged }: LogFile): Entry {
+export function entryOf({ base, madeAt, bytes, oldest, newest, isDamaged, checksums }: LogFile): Entry {
+  if (checksums) return [base, madeAt, bytes, oldest, newest, isDamaged ?? null, checksums]
   return isDamaged ? [base, madeAt, bytes, oldest, newest, true] : [base, madeAt, bytes, oldest, newest]
 }
 
-export function fileOf([base, madeAt, bytes, oldest, newest, isDamaged]: Entry): LogFile {
-  return { base, madeAt, bytes, oldest, newest, ...(isDamaged && { isDamaged }) }
+export function fileOf([base, madeAt, bytes, oldest, newest, isDamaged, checksums]: Entry): LogFile {
+  return {
+    base,
+    madeAt,
+    bytes,
+    oldest,
+    newest,
+    ...(isDamaged && { isDamaged }),
+    ...(checksums && { checksums }),
+  }
 }
 
 export function namesOf(list: string): [string, string] {

@@ -12,7 +12,9 @@ import {
 import { PIECES_BYTES_MAX } from '../../../shared/protocol/rest/copy-schemas.ts'
 import type { BackupStore } from './backup-store.ts'
 import type { Located } from './file-pages.ts'
-import { logName } from './manifest.ts'
+import { checksumWith } from './log-file.ts'
+import type { LogFile } from './manifest.ts'
+import { logName } from './partition-folders.ts'
 
 export const SCAN_BYTES = 4 * 2 ** 20
 
@@ -25,6 +27,8 @@ export type Stretch = {
   readonly next: Cursor
   readonly batches: readonly Buffer[]
   readonly damage?: string
+  /** Set if this is all of a file whose batches are sound, but not those of the backup. Stretches that came before do not count. */
+  readonly isForeign?: true
 }
 
 /** Reads one file of a backup, checks every batch, and finds the next sound one behind damage. */
@@ -33,11 +37,14 @@ export class LogFileReader {
   readonly #name: string
   readonly #bytes: number
   readonly #end: number
+  readonly #checksums: LogFile['checksums']
   readonly start: Cursor
 
-  constructor(store: BackupStore, { place, file, end }: Located) {
+  constructor(store: BackupStore, located: Located) {
+    const { file, end } = located
+    this.#checksums = file.checksums
     this.#store = store
-    this.#name = logName(place, file.base)
+    this.#name = logName(located, file)
     this.#bytes = file.bytes
     this.#end = end
     this.start = { position: 0, offset: file.base }
@@ -45,11 +52,31 @@ export class LogFileReader {
 
   /** Goes by offsets, not by bytes: a run that was killed while it mended leaves a file of another length. */
   async *stretches(): AsyncGenerator<Stretch> {
+    let checksum = 0
+    let isSound = true
     for (let cursor = this.start; cursor.offset < this.#end; ) {
       const stretch = await this.read(cursor, SCAN_BYTES)
+      isSound &&= stretch.damage === undefined
+      for (const batch of stretch.batches) checksum = checksumWith(batch, checksum)
       yield stretch
       cursor = stretch.next
     }
+    if (isSound && checksum !== (this.#checksums?.[1] ?? checksum)) yield this.#foreign()
+  }
+
+  #foreign(): Stretch {
+    return {
+      from: this.start,
+      next: { position: this.#bytes, offset: this.#end },
+      batches: [],
+      damage: `${this.#store.locate(this.#name)} has other records than were written to it, such as those of another topic`,
+      isForeign: true,
+    }
+  }
+
+  /** A restore looks only at the first batch: it would have written the others before it knew the checksum of all. */
+  #beginsForeign([first]: readonly Buffer[]): boolean {
+    return this.#checksums !== undefined && checksumWith(first!) !== this.#checksums[0]
   }
 
   /** Reads about `bytesMax`, and at least one batch. */
@@ -69,7 +96,8 @@ export class LogFileReader {
         batches.push(batch)
         next = { position: next.position + batch.length, offset: lastOffsetOf(batch) + 1 }
       }
-      if (batches.length > 0) return { from, next, batches }
+      if (batches.length > 0)
+        return from.position === 0 && this.#beginsForeign(batches) ? this.#foreign() : { from, next, batches }
       const damage = `${path} is damaged at byte ${from.position} (${why})`
       return { ...rest, next: (await this.#nextSound(from, bytes)) ?? rest.next, damage }
     } catch (error) {

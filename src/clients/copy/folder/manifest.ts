@@ -2,14 +2,17 @@ import { crc32 } from 'node:zlib'
 import { FatalError } from '../../../shared/base/errors.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { CopiedGroup } from '../../../shared/protocol/rest/copy-schemas.ts'
-import { type Config, type CopiedShareGroup, nameOf } from '../ends.ts'
+import type { Config, CopiedShareGroup } from '../ends.ts'
 import type { BackupStore } from './backup-store.ts'
 
 export const MANIFEST = 'copy.json'
 /** The same again, so that one bad byte does not cost the whole backup. Earlier releases do not update it. */
 export const SPARE_MANIFEST = 'copy.json.spare'
-/** Format 2 has its closed files in `lists/`. Format 1 is still written while there are few, so that earlier releases can read it. */
-const FORMAT = 2
+/**
+ * Format 2 may have its closed files in `lists/`. Format 3 adds the checksums of files, folders with other names than their
+ * partitions, and compacted files. Each reads the ones before it as they are.
+ */
+const FORMAT = 3
 
 /** Bytes of a file beyond `bytes` do not count. `oldest` and `newest`: times of its records; null: it has none. `madeAt`: when it was begun. */
 export type LogFile = {
@@ -20,6 +23,23 @@ export type LogFile = {
   newest: number | null
   /** Set until it is mended. Nothing is appended to it meanwhile. */
   isDamaged?: true
+  /** Of its first batch, and of all. They tell it from a sound file of another topic. Left out: it was begun before format 3. */
+  checksums?: readonly [first: number, all: number] | undefined
+  /** Set for a compacted file. It is a part of its name. */
+  readonly generation?: number
+}
+
+/** What `--keep` has left of the files of a schedule that have expired. They lie before the partition's `start`. */
+export type CompactedFiles = {
+  readonly files: readonly LogFile[]
+  /** Where the first batch with records begins; null: they have none. */
+  readonly firstRecord: number | null
+  /** They lack the records that others before this offset have replaced. */
+  readonly readTo: number
+  /** The time of the newest of those others. A restore up to an earlier time would lack jobs. */
+  readonly exactFrom: number
+  /** When they were compacted. */
+  readonly at: number
 }
 
 /** The files of a partition that are in its pages, which have the numbers from `first` to `last`. */
@@ -35,6 +55,9 @@ export type PagedFiles = {
 
 /** `files`: the newest ones, behind those of `paged`. `lastAt`: the last batch that has records, by the base of its file and its position. */
 export type SavedPartition = {
+  /** Left out: it has the name of the partition. */
+  folder?: string
+  compacted?: CompactedFiles
   start: number
   end: number
   files: LogFile[]
@@ -52,6 +75,8 @@ export type SavedTopic = {
   readonly replicationFactor: number
   readonly config: Config
   readonly partitions: SavedPartition[]
+  /** Set if it was copied from a backup in which it was compacted: that one's {@link CompactedFiles.exactFrom}. */
+  readonly exactFrom?: number | undefined
   /** It has all that the source had at this time; null: no run has got that far. */
   copiedAt: number | null
   /** Set while it ends where the source stood still at this time. Topics with the same time end at the same moment. */
@@ -65,16 +90,19 @@ export type Manifest = {
   readonly settings: readonly string[]
   /** Left out: there are none. Earlier releases pass over them, and their next backup drops them. */
   readonly shareGroups?: readonly CopiedShareGroup[]
-  /** Only in format 2: the lists of rounds that count, by their numbers. `to` is that of the next. */
+  /** From format 2 on: the lists of rounds that count, by their numbers. `to` is that of the next. */
   readonly rounds?: { readonly from: number; readonly to: number }
 }
 
-export function logName(place: TopicPartition, base: number): string {
-  return `${nameOf(place)}/${String(base).padStart(20, '0')}.log`
+export type Placed = { readonly place: TopicPartition; readonly saved: SavedPartition }
+
+/** Returns the first offset of a partition. */
+export function startOf({ compacted, start }: SavedPartition): number {
+  return compacted?.files[0]?.base ?? start
 }
 
 export function manifestBytes(manifest: Manifest): Buffer {
-  return checkedBytes(manifest.rounds === undefined ? 1 : FORMAT, manifest)
+  return checkedBytes(FORMAT, manifest)
 }
 
 export function checkedBytes(format: number, content: object): Buffer {
@@ -106,11 +134,17 @@ function manifestIn(bytes: Buffer, path: string): Manifest | null {
     throw new FatalError(
       `${path} has format ${format}, and this release reads up to ${FORMAT}. Use a later one. If the file is damaged, delete it: ${SPARE_MANIFEST} stands in for it`,
     )
-  if ((format !== 1 && format !== FORMAT) || checksum !== crc32(JSON.stringify(manifest))) return null
+  if ((format !== 1 && format !== 2 && format !== FORMAT) || checksum !== crc32(JSON.stringify(manifest)))
+    return null
   // A name becomes a path.
-  const odd = (manifest as Manifest).topics.find(({ name }) => !/^[\w.-]+$/.test(name))
+  const odd = (manifest as Manifest).topics.find(
+    ({ name, partitions }) =>
+      !/^[\w.-]+$/.test(name) || partitions.some(({ folder = '_-0' }) => !/^[\w.~-]+-\d+$/.test(folder)),
+  )
   if (odd !== undefined)
-    throw new FatalError(`${path} names the topic ${JSON.stringify(odd.name)}, which no cluster can have`)
+    throw new FatalError(
+      `${path} names the topic ${JSON.stringify(odd.name)}, which no cluster can have, or a folder outside the backup`,
+    )
   return manifest as Manifest
 }
 

@@ -8,7 +8,8 @@ import { partitionsOf } from './catalog.ts'
 import { reportDamage } from './damage-report.ts'
 import { FilePages, type Located } from './file-pages.ts'
 import { LogFileReader } from './log-file-reader.ts'
-import { type FoundManifest, logName } from './manifest.ts'
+import type { FoundManifest } from './manifest.ts'
+import { logName, mixedUpTopics } from './partition-folders.ts'
 import { readUsers } from './saved-users.ts'
 
 export const PARTIAL = 'no run of the backup has got to its end, so only a part of it is there'
@@ -43,6 +44,8 @@ export async function verifyBackup(
   if (topics.length === 0)
     verdict.faults.push(`${store.locate('')} has no topic: its source had none, or no run has got to its end`)
 
+  verdict.faults.push(...(await mixedUpTopics(store, partitionsOf({ topics }))).values())
+
   await readUsers(store).catch(error => {
     if (!(error instanceof FatalError)) throw error
     verdict.faults.push(error.message)
@@ -61,7 +64,7 @@ export async function verifyBackup(
     try {
       for await (const located of pages.filesOf(place, saved))
         if ((await isSound(store, located, verdict, unreadable).catch(noteUnreadable)) === false)
-          damaged.push(logName(place, located.file.base))
+          damaged.push(logName(located, located.file))
     } catch (error) {
       noteUnreadable(error)
     }

@@ -5,7 +5,7 @@ import { AppendsLost } from '../../../../src/clients/copy/ends.ts'
 import type { BackupStore } from '../../../../src/clients/copy/folder/backup-store.ts'
 import { FolderSource } from '../../../../src/clients/copy/folder/folder-source.ts'
 import { FolderTarget } from '../../../../src/clients/copy/folder/folder-target.ts'
-import { checkedBytes, manifestBytes } from '../../../../src/clients/copy/folder/manifest.ts'
+import { checkedBytes } from '../../../../src/clients/copy/folder/manifest.ts'
 import { stamp } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith, recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
 import { backUp, copied, FOLDER, folderOn, hastyClock, OneTopic, saved, storeOn, verified } from './scene.ts'
@@ -15,20 +15,20 @@ const SMALL = { fileBytes: 1, inlineFilesMax: 2, roundsMax: 2, pageFiles: 3 }
 const logOf = (base: number): string => `${FOLDER}/t-0/${`${base}`.padStart(20, '0')}.log`
 const range = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, i) => `${from + i}:v${from + i}`)
-const formatOf = async (disk: MemoryDisk) => JSON.parse(`${await storeOn(disk).readFile('copy.json')}`).format
+const hasLists = (disk: MemoryDisk): boolean => disk.exists(`${FOLDER}/lists`)
 
 async function backupOf(runs: number) {
   const [disk, source] = [new MemoryDisk(), new OneTopic()]
   for (let run = 0; run < runs; run++) {
     source.add([`v${run}`], { timestamp: 1_000 * run })
     assert.deepEqual((await backUp(source, disk, SMALL)).faults, [])
-    assert.equal(await formatOf(disk), run < 3 ? 1 : 2)
+    assert.equal(hasLists(disk), run >= 3)
     assert.deepEqual((await saved(disk)).records, range(0, run + 1))
   }
   return { disk, source }
 }
 
-test('a backup goes from format 1 to lists, and is whole after each run', async () => {
+test('a backup goes from copy.json alone to lists, and is whole after each run', async () => {
   const { disk } = await backupOf(16)
   const { records, faults } = await verified(disk)
   assert.deepEqual([records, faults, disk.exists(`${FOLDER}/aside`)], [16, [], false])
@@ -156,7 +156,7 @@ function madeUp(pages: number) {
     copiedAt: 0,
   }
   const written = new Map([
-    ['copy.json', manifestBytes({ topics: [topic], groups: [], settings: [], rounds: { from: 0, to: 0 } })],
+    ['copy.json', checkedBytes(2, { topics: [topic], groups: [], settings: [], rounds: { from: 0, to: 0 } })],
   ])
   const cost = { requests: 0, bytes: 0 }
   const counted = <T extends Buffer | null>(content: T): T => {

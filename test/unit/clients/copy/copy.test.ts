@@ -204,8 +204,8 @@ test('a folder with other files, and a backup of a later format, are refused', a
   disk.makeFolder(FOLDER)
   disk.replaceFile(`${FOLDER}/notes.txt`, Buffer.from('mine'))
   await assert.rejects(backUp(new OneTopic(), disk), /has notes.txt, and no copy.json/)
-  disk.replaceFile(`${FOLDER}/copy.json`, Buffer.from('{"format":3}'))
-  await assert.rejects(backUp(new OneTopic(), disk), /has format 3/)
+  disk.replaceFile(`${FOLDER}/copy.json`, Buffer.from('{"format":4}'))
+  await assert.rejects(backUp(new OneTopic(), disk), /has format 4/)
 })
 
 test('configs that DMQ lacks are named and left out, and retention that would delete at once is found', () => {

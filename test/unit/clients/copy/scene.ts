@@ -16,7 +16,7 @@ import {
   stamp,
   TRANSACTIONAL,
 } from '../../../../src/shared/protocol/kafka/record-batch.ts'
-import { batchWith, recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
+import { batchWith, type KeyAndValue, recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
 
 export const FOLDER = '/backup'
 
@@ -54,6 +54,10 @@ export class OneTopic implements Source {
         { timestamp, ...inTransaction },
       ),
     )
+  }
+
+  addRecords(records: readonly KeyAndValue[], timestamp = 1): this {
+    return this.#push(batchWith(records, { timestamp }))
   }
 
   mark(producerId: number, isCommitted: boolean): this {
