@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
+import { listenAtAll } from '../src/shared/io/listen.ts'
 
 /** Returns ports that were free a moment ago. No other test gets them while this process lives. */
 export async function freePorts(count: number): Promise<number[]> {
@@ -23,8 +24,8 @@ export async function freePortsInRow(count: number): Promise<number[]> {
 
 async function isOurs(port: number): Promise<boolean> {
   if (!(await claim(port))) return false
-  const server = createServer().listen(port, 'localhost')
-  const isFree = await once(server, 'listening').then(
+  const server = createServer()
+  const isFree = await listenAtAll(server, { host: 'localhost', port }).then(
     () => true,
     () => false,
   )

@@ -1,5 +1,7 @@
+import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { isLoopback } from '../shared/io/ip-address.ts'
+import { boundAddressesOf } from '../shared/io/listen.ts'
 import type { Service, Services } from '../shared/io/services.ts'
 import type { Log } from './log/logger.ts'
 
@@ -8,16 +10,10 @@ const RESOLVE_AGAIN_MS = 500
 
 /** Returns the addresses on which the server really listens. A host name can stand for an unexpected address. */
 export function listeningAt(app: FastifyInstance): string {
-  return addressesOf(app).map(textOf).join(' and ')
+  return boundAddressesOf(app.server).map(textOf).join(' and ')
 }
 
-type Address = { readonly address: string; readonly port: number }
-
-function addressesOf(app: FastifyInstance): Address[] {
-  return app.addresses().filter(address => typeof address === 'object')
-}
-
-function textOf({ address, port }: Address): string {
+function textOf({ address, port }: AddressInfo): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
 
@@ -31,7 +27,7 @@ export async function tellIfAlone(
   { metadata, storage }: Services,
   log: Log,
 ): Promise<void> {
-  const own = await Promise.all(addressesOf(app).map(({ address }) => isLoopback(address)))
+  const own = await Promise.all(boundAddressesOf(app.server).map(({ address }) => isLoopback(address)))
   if (own.includes(false)) return
 
   const others = [...metadata, ...storage].filter(({ url }) => url !== self.url)

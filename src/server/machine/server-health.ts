@@ -1,7 +1,7 @@
-import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { FatalError, messageOf } from '../../shared/base/errors.ts'
 import { hostPort, type NodeAddress } from '../../shared/base/node-address.ts'
+import { HTTP_SOCKETS, listenAtAll } from '../../shared/io/listen.ts'
 import { type Probed, probe } from './probe.ts'
 
 /** Shorter than the timeouts of the chart's probes, so that a node that hangs is named. */
@@ -39,7 +39,7 @@ export async function serveHealth(
     response.writeHead(isWell ? 200 : 503, { 'content-type': 'application/json' })
     response.end(JSON.stringify({ status: isWell ? 'ready' : 'not ready', reasons }))
   })
-  await once(server.listen(port, host), 'listening').catch(error => {
+  await listenAtAll(server, { host, port }, { sockets: HTTP_SOCKETS }).catch(error => {
     throw new FatalError(
       `cannot listen at ${hostPort(host, port)} (${messageOf(error)}). Give another --health-port`,
     )

@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises'
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import type { NodeAddress } from '../../shared/base/node-address.ts'
@@ -49,6 +48,5 @@ export async function listenForRest(
     })
   })
   app.addHook('preClose', async () => acceptor.close())
-  // For this name Fastify would open a second server, without TLS.
-  return listen(app, host === 'localhost' ? (await lookup(host, { order: 'ipv4first' })).address : host, port)
+  return listen(app, host, port)
 }

@@ -12,6 +12,7 @@ import { hostPort, isEveryAddress, servedUrl } from '../../shared/base/node-addr
 import { shellWord } from '../../shared/base/shell-word.ts'
 import { LOCAL_KEY_FILE } from '../../shared/io/cluster-key-file.ts'
 import { HttpClient } from '../../shared/io/http-client.ts'
+import { listenAtAll } from '../../shared/io/listen.ts'
 import { parseServices, type Service, type Services } from '../../shared/io/services.ts'
 import { withHome } from '../../shared/io/text-file.ts'
 import { callNode } from '../../shared/protocol/rest/call.ts'
@@ -173,13 +174,16 @@ async function checkPorts(
   )
 }
 
-function isFree(port: number, host: string): Promise<boolean> {
-  return new Promise(resolve => {
-    const probe = createServer()
+async function isFree(port: number, host: string): Promise<boolean> {
+  const probe = createServer(socket => socket.destroy())
+  try {
+    await listenAtAll(probe, { host, port })
+  } catch (error) {
     // A wrong address is told by the node that is to listen there.
-    probe.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code !== 'EADDRINUSE'))
-    probe.listen({ port, host }, () => probe.close(() => resolve(true)))
-  })
+    return (error as NodeJS.ErrnoException).code !== 'EADDRINUSE'
+  }
+  await new Promise(resolve => probe.close(resolve))
+  return true
 }
 
 /** Returns the files of a mirror that lies in the cluster's folder. It is of the cluster that is forgotten. */

@@ -2,7 +2,7 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { DmqError, ERRORS, FatalError, messageOf } from '../base/errors.ts'
 import { plainHost } from '../base/node-address.ts'
 import type { OnClosing } from '../io/closing.ts'
-import { LISTEN_BACKLOG } from '../io/descriptors.ts'
+import { HTTP_SOCKETS, listenAtAll } from '../io/listen.ts'
 import { HEAD_BYTES_MAX } from '../protocol/rest/named-path.ts'
 import { isForRegistry, registryErrorOf } from '../protocol/rest/registry-errors.ts'
 import { SEGMENT_LENGTH_MAX } from '../protocol/rest/request.ts'
@@ -154,7 +154,12 @@ function hostFault({ raw }: FastifyRequest): DmqError | undefined {
 /** Begins to serve. If the port is in use, the error names it and says what to do. */
 export async function listen(app: FastifyInstance, host: string, port: number): Promise<void> {
   try {
-    await app.listen({ host: plainHost(host), port, backlog: LISTEN_BACKLOG })
+    // For localhost Fastify would open a second server itself, without the TLS and the bounds of the first.
+    await listenAtAll(
+      app.server,
+      { host: plainHost(host), port },
+      { sockets: HTTP_SOCKETS, bind: binding => app.listen({ ...binding }) },
+    )
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') {
       throw new FatalError(

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:net'
 import { AcceptPriority } from './accept-priority.ts'
 import type { Timer } from './clock.ts'
 import type { OnClosing } from './closing.ts'
-import { LISTEN_BACKLOG } from './descriptors.ts'
+import { listenAtAll } from './listen.ts'
 import type { Client, ClientSocket, Handle, ServerClock } from './request-client.ts'
 import { Connection } from './request-connection.ts'
 import { type Claim, RequestMemory, StrangersMemory } from './request-memory.ts'
@@ -83,13 +83,7 @@ export class RequestServer {
       if (acceptor) acceptor.take(socket)
       else accept(socket)
     })
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      server.listen({ port, host, backlog: LISTEN_BACKLOG }, () => {
-        server.off('error', reject)
-        resolve()
-      })
-    })
+    await listenAtAll(server, { host, port }, { sockets: { noDelay: true } })
     // The system could not hand over a connection. Without a listener, this would end the process.
     server.on('error', error =>
       onClosing({ reason: 'too_many', text: `it could not be accepted: ${error.message}` }, 'a new client'),

@@ -1,9 +1,10 @@
-import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { FatalError, messageOf } from '../../../shared/base/errors.ts'
+import { plainHost } from '../../../shared/base/node-address.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
+import { HTTP_SOCKETS, listenAtAll } from '../../../shared/io/listen.ts'
 import type { Copy } from '../../copy/copy.ts'
 
 const TELL_MS = 1_000
@@ -96,7 +97,11 @@ export async function serveMetrics(
     )
     response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(text.join(''))
   })
-  await once(server.listen(Number(port), hostname.replace(/^\[|\]$/g, '')), 'listening').catch(error => {
+  await listenAtAll(
+    server,
+    { host: plainHost(hostname), port: Number(port) },
+    { sockets: HTTP_SOCKETS },
+  ).catch(error => {
     throw new FatalError(`--metrics: ${messageOf(error)}`)
   })
   return server
