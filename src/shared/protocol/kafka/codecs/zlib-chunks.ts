@@ -1,4 +1,13 @@
-import { constants, createGunzip, createZstdDecompress } from 'node:zlib'
+import { promisify } from 'node:util'
+import {
+  constants,
+  createGunzip,
+  createZstdDecompress,
+  gunzip,
+  gzipSync,
+  zstdCompressSync,
+  zstdDecompress,
+} from 'node:zlib'
 import type { Decoder } from './chunks.ts'
 
 /**
@@ -24,10 +33,33 @@ type Engine = {
   close(): void
 }
 
+export type ZlibCodec = {
+  /** Returns an {@link Engine}, if Node still has that. */
+  readonly create: () => unknown
+  readonly flush: number
+  readonly compress: (bytes: Buffer) => Buffer
+  readonly decompress: (bytes: Buffer, options: object) => Promise<unknown>
+}
+
+export const GZIP: ZlibCodec = {
+  create: createGunzip,
+  flush: constants.Z_FINISH,
+  compress: gzipSync,
+  decompress: promisify(gunzip),
+}
+export const ZSTD: ZlibCodec = {
+  create: createZstdDecompress,
+  flush: constants.ZSTD_e_end,
+  compress: zstdCompressSync,
+  decompress: promisify(zstdDecompress),
+}
+
+const SAMPLE = Buffer.from('DMQ')
 const CHUNK_BYTES = 256 * 1024
+const WHOLE_BYTES_MAX = 256 * 1024 * 1024
 let output: Buffer | undefined
 
-function decoderOf(create: () => unknown, flush: number): Decoder {
+function privateDecoder({ create, flush }: ZlibCodec): Decoder {
   let idle: Engine | undefined
   return function* (compressed) {
     const engine = idle ?? (create() as Engine)
@@ -60,5 +92,55 @@ function decoderOf(create: () => unknown, flush: number): Decoder {
   }
 }
 
-export const gzipChunks = decoderOf(createGunzip, constants.Z_FINISH)
-export const zstdChunks = decoderOf(createZstdDecompress, constants.ZSTD_e_end)
+/** Holds all records of a batch in memory, and works in another thread. */
+function publicDecoder({ decompress }: ZlibCodec): Decoder {
+  const options = { info: true, chunkSize: CHUNK_BYTES, maxOutputLength: WHOLE_BYTES_MAX }
+  const whole = async (compressed: Buffer): Promise<Buffer> => {
+    const parts: Buffer[] = []
+    // A call stops behind a frame of zstd, and before what follows the last member of gzip.
+    for (let at = 0, bytes = 0; at < compressed.length || parts.length === 0; ) {
+      const result = await decompress(compressed.subarray(at), options)
+      const { buffer, engine } = result as { buffer: Buffer; engine: { bytesWritten: number } }
+      bytes += buffer.length
+      if (bytes > WHOLE_BYTES_MAX) throw new Error(`they come to more than ${WHOLE_BYTES_MAX} bytes`)
+      if (engine.bytesWritten === 0)
+        throw new Error(`${compressed.length - at} bytes follow the compressed data`)
+      parts.push(buffer)
+      at += engine.bytesWritten
+    }
+    return Buffer.concat(parts)
+  }
+  return function* (compressed) {
+    yield () => whole(compressed)
+  }
+}
+
+/** Twice, since an engine is used again. */
+function works(decoder: Decoder, { compress }: ZlibCodec): boolean {
+  const isRight = (): boolean => {
+    const chunks = decoder(compress(SAMPLE))
+      .take(3)
+      .map(chunk => Buffer.from(chunk as Buffer))
+    return Buffer.concat(chunks.toArray()).equals(SAMPLE)
+  }
+  try {
+    return isRight() && isRight()
+  } catch {
+    return false
+  }
+}
+
+/** No release of Node promises its engines. So the first batch tries one, and the public functions stand in if that fails. */
+export function zlibDecoder(codec: ZlibCodec): Decoder {
+  let chosen: Decoder | undefined
+  return compressed => {
+    if (chosen === undefined) {
+      const fast = privateDecoder(codec)
+      chosen = works(fast, codec) ? fast : publicDecoder(codec)
+    }
+    return chosen(compressed)
+  }
+}
+
+export const gzipChunks = zlibDecoder(GZIP)
+export const zstdChunks = zlibDecoder(ZSTD)
