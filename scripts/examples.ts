@@ -1,5 +1,5 @@
 // npm run examples: runs the projects of examples/ with this package, installed as users install it, most on each Node version
-// that dmq/testing supports. Both libraries also run on Bun and Deno, and dmq-queue on Node 20. Other versions of Node, and the packages that the examples need, come from the npm registry
+// that dmq/testing supports. All libraries also run on Bun and Deno, and those for jobs on Node 20. Other versions of Node, and the packages that the examples need, come from the npm registry
 // into a temporary folder. Its name has blanks and umlauts, as those of users may have.
 
 import assert from 'node:assert/strict'
@@ -62,7 +62,7 @@ function fetchNode(version: string): string {
   return join(prefix, 'node_modules', `node-${platform}`, 'bin')
 }
 
-const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+const { version, devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 for (const packed of ['.', './packages/dmq-queue', './packages/dmq-bullmq'])
   npm(['pack', packed, '--pack-destination', folder], root)
 const packedAs = (name: string): string => `${name}@file:${join(folder, `${name}-${version}.tgz`)}`
@@ -122,12 +122,14 @@ assert.deepEqual(
   readdirSync(join(runtimes, 'node_modules')).filter(name => !name.startsWith('.')),
   ['dmq-queue'],
 )
+npm(['install', '--no-package-lock', packedAs('dmq-bullmq'), `bullmq@${devDependencies.bullmq}`], runtimes)
 for (const command of [[tooOld], ...nodes.map(([, path]) => [join(path, 'node')]), ...others]) {
-  await using cluster = await startCluster({ queues: { jobs: { backoff: 'off' } } })
-  assert.equal(await runWith(command, 'queue.mjs', cluster.restUrl), 'six jobs have run\n')
+  await using cluster = await startCluster()
+  for (const name of ['queue', 'bullmq'])
+    assert.equal(await runWith(command, `${name}.mjs`, cluster.restUrl), `dmq-${name} works\n`)
 }
 console.log(
-  `dmq-queue runs on Node ${[TOO_OLD, process.versions.node, ...OTHER_NODES].join(', ')}${others.length > 0 ? ', Bun and Deno' : ''}`,
+  `dmq-queue and dmq-bullmq run on Node ${[TOO_OLD, process.versions.node, ...OTHER_NODES].join(', ')}${others.length > 0 ? ', Bun and Deno' : ''}`,
 )
 npm(['install', '--no-package-lock', packedAs('dmq')], runtimes)
 for (const command of others) assert.equal(await runWith(command, 'testing.mjs'), 'hello\n')

@@ -1,36 +1,99 @@
-// Uses the packed queue library on whichever runtime runs this file. It needs a cluster with the queue `jobs`, at DMQ_URL.
+// Calls every public method of the packed queue library, on whichever runtime runs this file. It needs a cluster at DMQ_URL.
 
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import process from 'node:process'
+import { setTimeout as pause } from 'node:timers/promises'
 import { connect, QueueError, Reject, Retry } from 'dmq-queue'
 
 const required = createRequire(import.meta.url)('dmq-queue')
 assert.ok(new required.Reject('a') instanceof Reject)
 
 const connection = connect({ urls: process.env.DMQ_URL, timeoutMs: 150_000 })
-await assert.rejects(
-  connection.queue('missing').send(1),
-  error => error instanceof QueueError && error.code === 'UNKNOWN_TOPIC',
-)
+const QUIET = { onError() {} }
 
-const jobs = connection.queue('jobs')
-await jobs.sendMany(['plain €', 'retried', 'rejected', 'slow'].map(value => ({ value })))
-await jobs.send('delayed', { delayMs: 50 })
-await jobs.send('moved', { id: 'moved', delay: '1h' })
-await jobs.reschedule('moved', { delayMs: 0 })
+async function until(isSo) {
+  while (!(await isSo())) await pause(20)
+}
 
-const done = new Set()
-await new Promise(allDone => {
+async function valuesOf(jobs) {
+  const values = []
+  for await (const { value } of jobs) values.push(value)
+  return values
+}
+
+async function runPlainJobs() {
+  await assert.rejects(
+    connection.queue('missing').send(1),
+    error => error instanceof QueueError && error.code === 'UNKNOWN_TOPIC',
+  )
+  const jobs = await connection.createQueue('plain', { backoff: 'off' })
+  await jobs.sendMany(['plain €', 'retried', 'rejected', 'slow'].map(value => ({ value })))
+  await jobs.send('delayed', { delayMs: 50 })
+  await jobs.send('moved', { id: 'moved', delay: '1h' })
+  await jobs.reschedule('moved', { delayMs: 0 })
+  await jobs.send('cancelled', { id: 'cancelled', delay: '1h' })
+  await jobs.cancel('cancelled')
+  await jobs.repeat('leap', 'repeated', { cron: '0 0 29 2 *' })
+  await jobs.runNow('leap')
+
+  const done = new Set()
   const handle = async ({ value, attempt, signal }) => {
     if (value === 'retried' && attempt === 1) throw new Retry('not yet', { delayMs: 10 })
     if (value === 'slow' && attempt === 1)
       return new Promise(resolve => signal.addEventListener('abort', resolve))
-    if (done.add(value).size === 6) allDone()
+    done.add(value)
     if (value === 'rejected') throw new required.Reject('no address')
   }
-  jobs.work(handle, { concurrency: 4, timeoutMs: 500, onError() {} })
-})
-// The process must end by itself, though the worker was waiting for jobs.
+  const worker = connection.work([jobs], handle, { concurrency: 4, timeoutMs: 500, ...QUIET })
+  await until(async () => done.size === 7 && (await valuesOf(jobs.deadJobs())).includes('rejected'))
+  await worker.pause()
+  assert.equal(worker.status().isPaused, true)
+  worker.resume()
+  await worker.stop()
+  assert.equal((await jobs.repeats())[0].name, 'leap')
+  assert.equal(await jobs.stopRepeating('leap'), true)
+}
+
+async function runTrackedJobs(name, settings) {
+  const jobs = await connection.createQueue(name, settings)
+  const events = await jobs.events()
+  await jobs.pause()
+  assert.equal((await jobs.counts()).isPaused, true)
+  await jobs.sendMany([21, 0, 1].map(value => ({ value, id: `job ${value}`, priority: 1 })))
+  assert.deepEqual((await valuesOf(jobs.jobs())).sort(), [0, 1, 21])
+  assert.equal(await jobs.remove('job 1'), true)
+  await jobs.resume()
+
+  // It is left waiting for jobs: the process must end all the same.
+  jobs.work(async job => {
+    if (job.value === 0) {
+      await job.update(5)
+      throw new Reject('zero')
+    }
+    await job.progress(50)
+    await job.log('half')
+    return job.value * 2
+  }, QUIET)
+  assert.equal(await jobs.result('job 21'), 42)
+  await assert.rejects(jobs.result('job 0'), /zero/)
+  assert.equal(await jobs.retry('job 0'), true)
+  assert.equal(await jobs.result('job 0'), 10)
+  assert.deepEqual(await jobs.log('job 21'), ['half'])
+  assert.equal((await jobs.job('job 21')).progress, 50)
+  assert.equal((await jobs.status('job 21')).state, 'completed')
+  assert.equal((await jobs.statuses({ state: 'completed' })).length, 2)
+  for await (const { event } of events) if (event === 'completed') break
+  assert.equal(await jobs.purge({ state: 'completed' }), 2)
+}
+
+await runPlainJobs()
+await runTrackedJobs('tracked', { track: true })
+await runTrackedJobs('direct', { direct: true })
+await connection
+  .queue('plain')
+  .work(() => {})
+  [Symbol.asyncDispose]()
+await connect({ urls: process.env.DMQ_URL })[Symbol.asyncDispose]()
 await connection.close()
-console.log('six jobs have run')
+console.log('dmq-queue works')

@@ -5,9 +5,11 @@ export type Deferred<T> = {
   readonly reject: (error: unknown) => void
 }
 
-/** `Promise.withResolvers`, which the queue library cannot count on: Node 20 lacks it. */
+/** The queue library cannot count on `withResolvers`: Node 20 lacks it, and so do its types. */
+const Native: PromiseConstructor & { withResolvers?: <T>() => Deferred<T> } = Promise
+
 export const deferred: <T>() => Deferred<T> =
-  typeof Promise.withResolvers === 'function' ? () => Promise.withResolvers() : byConstructor
+  typeof Native.withResolvers === 'function' ? () => Native.withResolvers!() : byConstructor
 
 function byConstructor<T>(): Deferred<T> {
   let ends!: Omit<Deferred<T>, 'promise'>

@@ -93,7 +93,7 @@ export class Results {
   async #checkAll(): Promise<void> {
     try {
       for (await nextTurn(); this.#unchecked.size > 0 && this.#following?.cursor !== undefined; ) {
-        const ids = this.#unchecked.values().take(TRACKED_LIMITS.page).toArray()
+        const ids = firstOf(this.#unchecked, TRACKED_LIMITS.page)
         const waiters = ids.map(id => [...(this.#waiters.get(id) ?? [])])
         for (const id of ids) this.#unchecked.delete(id)
         const { jobs, tracksAll } = await throughOutages(
@@ -185,4 +185,11 @@ export class Results {
 
 function failure(id: string, reason = ''): QueueError {
   return new QueueError('JOB_FAILED', `the job ${shown(id)} has failed: ${reason}`)
+}
+
+/** Node 20 has no `take` for iterators. */
+function firstOf(ids: Iterable<string>, count: number): string[] {
+  const first: string[] = []
+  for (const id of ids) if (first.push(id) === count) break
+  return first
 }
