@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { stopThenGiveUp } from '../shared/io/repeated-signals.ts'
 import { missingHeapFlags, withThreads } from './heap-flags.ts'
-import { EXIT, outlivesHangUp } from './process.ts'
+import { EXIT, outlivesHangUp, SERVES } from './process.ts'
 import { PACKAGE_FOLDER } from './version.ts'
 
 /** A node that runs in a process of its own, under `dmq up` or `dmq server`. */
@@ -10,6 +10,9 @@ export type Child = { readonly kind: 'metadata' | 'storage'; readonly process: C
 
 export const MAIN = join(PACKAGE_FOLDER, 'bin', 'dmq.mjs')
 const STOP_TIMEOUT_MS = 10_000
+
+/** The nodes that have started, and so stop in order when their channel closes. */
+const serving = new WeakSet<ChildProcess>()
 
 /** Starts a node. It stops when this process says so: nodes stop in order. If this process dies, the channel to it closes, and the node stops, too. */
 export function spawnNode(args: readonly string[], variables: NodeJS.ProcessEnv): ChildProcess {
@@ -21,10 +24,11 @@ export function spawnNode(args: readonly string[], variables: NodeJS.ProcessEnv)
     ...(terminal ? { LOG_FORMAT: process.env.LOG_FORMAT ?? 'story', FORCE_COLOR: '1' } : {}),
   }
   const heap = missingHeapFlags([], process.env.NODE_OPTIONS)
-  return spawn(process.execPath, [...heap, MAIN, ...args], {
+  const child = spawn(process.execPath, [...heap, MAIN, ...args], {
     env,
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   })
+  return child.on('message', message => message === SERVES && serving.add(child))
 }
 
 /** The nodes that stop together. */
@@ -36,7 +40,7 @@ export type Children<C extends Child> = {
   fail(): void
 }
 
-/** Stops all nodes, and then this process, on a signal. `ended` hears of a node that ends by itself, and returns whether the others must stop too. */
+/** Stops all nodes, and then this process, on a signal, or when the channel to its launcher closes. `ended` hears of a node that ends by itself, and returns whether the others must stop too. */
 export function stopTogether<C extends Child>(
   nodes: readonly C[],
   ended: (node: C, how: string) => boolean,
@@ -70,6 +74,15 @@ export function stopTogether<C extends Child>(
     })
   }
   for (const node of nodes) watch(node)
+
+  const leave = (): void => {
+    if (!stopping) void stop(EXIT.ok)
+  }
+  if (process.env.DMQ_SUPERVISED === '1') {
+    process.on('disconnect', leave)
+    // The launcher ended while this process started.
+    if (process.connected === false) leave()
+  }
   return {
     running,
     fail,
@@ -87,7 +100,9 @@ async function stopOne(node: Child): Promise<void> {
   if (hasEnded(node)) return
   const child = node.process
   const over = new Promise<void>(resolve => child.once('exit', () => resolve()))
-  child.kill('SIGTERM')
+  // On Windows every signal kills at once.
+  if (serving.has(child) && child.connected) child.disconnect()
+  else child.kill('SIGTERM')
   const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)
   await over
   clearTimeout(timer)
