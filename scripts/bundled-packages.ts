@@ -1,6 +1,6 @@
 // Packages whose code lies inside `dist/`. They are not installed with DMQ, so neither their licences nor npm's audit would cover them.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
 const root = dirname(import.meta.dirname)
@@ -21,9 +21,20 @@ export function licencesOf(folders: readonly string[]): string {
     const texts = readdirSync(join(root, folder), { withFileTypes: true })
       .filter(file => file.isFile() && /^(licen[cs]e|notice|copying|copyright)/i.test(file.name))
       .map(file => read(file.name))
-    if (typeof license !== 'string' && texts.length === 0)
-      throw new Error(`${folder} is bundled, and names no licence`)
+    if (texts.length === 0) texts.push(...keptTextsOf(name, license))
     return [`${name} ${version}${typeof license === 'string' ? ` (${license})` : ''}`, ...texts].join('\n\n')
   })
   return `${['The files in this folder contain code of the following packages.', ...each].join(`\n\n${'-'.repeat(80)}\n\n`)}\n`
+}
+
+/** For a package that ships no such file. Ours is the plain Apache licence, which names no owner. */
+function keptTextsOf(name: string, license: unknown): string[] {
+  const kept = `scripts/licences/${name.replace('/', '+')}.txt`
+  const own = license === 'Apache-2.0' ? [] : [kept]
+  if (own.some(file => !existsSync(join(root, file))))
+    throw new Error(
+      `${name} is bundled, and ships no text of its licence (${license}). Put that text into ${kept}`,
+    )
+  const files = [...own, ...(String(license).includes('Apache-2.0') ? ['LICENSE'] : [])]
+  return files.map(file => readFileSync(join(root, file), 'utf8').trim())
 }

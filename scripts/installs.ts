@@ -61,7 +61,8 @@ async function tryCommand(dmq: string, cwd: string): Promise<void> {
 
 async function packed(): Promise<string> {
   const clone = join(home, 'clone')
-  await run(home, 'git', 'clone', '--quiet', root, clone)
+  // As Git for Windows does.
+  await run(home, 'git', 'clone', '--quiet', '--config', 'core.autocrlf=true', root, clone)
   // Two commands at once in a fresh clone: one waits for the other's install.
   await Promise.all([run(clone, 'npm', 'pack'), run(clone, 'npm', 'start', '--', '--help')])
   await tryReadme(clone)

@@ -2,9 +2,9 @@
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, sep } from 'node:path'
+import { join } from 'node:path'
 
-const UNIT = join('test', 'unit') + sep
+const UNIT = 'test/unit/'
 /** Files of a process run one after the other. With more of them, one process would be left to run alone in the end. */
 const FILES_MAX = { unit: 24, others: 6 }
 const SUITES = new URL('file-suites.ts', import.meta.url)

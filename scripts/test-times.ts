@@ -10,7 +10,10 @@ type FileTime = { readonly file: string | null; readonly cpuSeconds: number; rea
 /** Linux counts in hundredths of a second. */
 const TICKS = 100
 
-/** The seconds of each long file, in a run with others. They order a suite, and size the share of the gate. */
+/**
+ * The seconds of each long file, in a run with others. They order a suite, and size the share of the gate. Other files are
+ * there with their processor time, if that is a second or more: it says which of them `npm test` has room for.
+ */
 const KEPT = join(import.meta.dirname, '..', 'test', 'seconds.json')
 
 export function keptSeconds(): Record<string, number> {
@@ -43,8 +46,12 @@ export function watchTimes(): void {
 
 function keepSeconds(times: readonly FileTime[]): void {
   const all = keptSeconds()
-  for (const { file, seconds } of times)
-    if (file !== null && /\blong\b/.test(file)) all[file] = Math.ceil(seconds)
+  for (const { file, seconds, cpuSeconds } of times) {
+    if (file === null) continue
+    if (/\blong\b/.test(file)) all[file] = Math.ceil(seconds)
+    else if (cpuSeconds >= 1) all[file] = Math.round(cpuSeconds)
+    else delete all[file]
+  }
   const files = Object.keys(all).filter(existsSync).sort()
   writeFileSync(KEPT, `${JSON.stringify(all, files, 2)}\n`)
 }

@@ -1,6 +1,6 @@
-// npm test: all tests except the long ones.
+// npm test: one path through each feature, and the quick unit tests.
 // npm run test-long: the long ones, which kill, cut off and restart whole clusters for minutes, or try thousands of random histories.
-//   With files, only those.
+//   Also the part `details`. With files, only those.
 // npm test -- --part NAME: the files of one part of CI (`ci/parts.ts`). With files after the name, only those, as a suite.
 // npm test -- FILE ...: only these files, with a line for each test. Flags of `node --test` may stand before them.
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
@@ -30,16 +30,24 @@ watchTimes()
 
 const args = process.argv.slice(2)
 const [first, part, ...some] = args
-if (first === undefined)
-  process.exitCode = await runSuite(inSharedProcesses(filesOf(partNamed('short'))), SHORT_RUN)
+if (first === undefined) process.exitCode = await runSuite(sharing('short'), SHORT_RUN)
 else if (first === '--long')
-  process.exitCode = await runSuite(longestFirst(args.length > 1 ? args.slice(1) : longFiles()), LONG_RUN)
+  process.exitCode = await runSuite(
+    args.length > 1 ? longestFirst(args.slice(1)) : [...longestFirst(longFiles()), ...sharing('details')],
+    LONG_RUN,
+  )
+else if (first === '--part' && part === 'details' && some.length === 0)
+  process.exitCode = await runSuite(sharing(part), SHORT_RUN)
 else if (first === '--part')
   process.exitCode = await runSuite(
     longestFirst(some.length > 0 ? some : filesOf(partNamed(part!))),
     LONG_RUN,
   )
 else runNamed()
+
+function sharing(name: string): string[] {
+  return inSharedProcesses(filesOf(partNamed(name)))
+}
 
 function runNamed(): never {
   const { concurrency, timeoutMs } = args.some(file => /\blong\b/.test(file)) ? LONG_RUN : SHORT_RUN

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import { existsSync, globSync, readFileSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join, posix } from 'node:path'
 import { test } from 'node:test'
+import { projectFiles } from '../harness/files.ts'
 
 const root = dirname(import.meta.dirname)
-const files = globSync('src/**/*.{ts,tsx}', { cwd: root }).sort()
+const files = projectFiles('src/**/*.{ts,tsx}')
 
 const architecture = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8')
 
@@ -63,7 +64,7 @@ test('every room imports only the rooms below it', () => {
   assert.equal(PURE.length, 6)
   for (const file of files) {
     for (const target of importsOf(file).filter(name => name.startsWith('.'))) {
-      const imported = relative(root, join(root, dirname(file), target))
+      const imported = posix.join(dirname(file), target)
       assert.ok(mayImport(roomOf(file), roomOf(imported)), `${file} may not import ${imported}`)
       const inner = innerRoomOf(file)
       if (inner !== null && roomOf(imported) === DELIVERY)
@@ -84,13 +85,13 @@ const TOOLS: Readonly<Record<string, readonly string[]>> = {
 
 test('tests, benchmarks, soak, referee and simulator import the harness and not each other, except that a test imports its subject', () => {
   const folderOf = (file: string): string => file.split('/')[0]!
-  for (const file of globSync(`{${Object.keys(TOOLS)}}/**/*.ts`, { cwd: root })) {
+  for (const file of projectFiles(`{${Object.keys(TOOLS)}}/**/*.ts`)) {
     // Also finds modules that are loaded later, or by another process.
     const paths = readFileSync(join(root, file), 'utf8').matchAll(
       /(?:from |import |import\(|resolve\()'(\.[^']+)'/g,
     )
     for (const [, path] of paths) {
-      const imported = relative(root, join(root, dirname(file), path!))
+      const imported = posix.join(dirname(file), path!)
       const testsOfIt = TOOLS[folderOf(imported)]
       if (testsOfIt === undefined || ['harness', folderOf(file)].includes(folderOf(imported))) continue
       assert.ok(
@@ -132,7 +133,7 @@ test('files, sockets and clocks are reached through io alone', () => {
 })
 
 test('every file and folder of src/ that a page names is there', () => {
-  for (const page of globSync(['*.md', 'docs/**/*.md'], { cwd: root })) {
+  for (const page of projectFiles(['*.md', 'docs/**/*.md'])) {
     const text = readFileSync(join(root, page), 'utf8')
     for (const [path] of text.matchAll(/\bsrc\/[\w./-]*\w(?![\w./*-])/g))
       assert.ok(existsSync(join(root, path)), `${page} names ${path}`)
@@ -147,12 +148,12 @@ test('names say what things are', () => {
 })
 
 test('a module that test files share has no hooks or tests of its own: in a shared process, only one file would get them', () => {
-  const modules = globSync(['harness/**/*.ts', 'test/**/*.ts'], {
-    cwd: root,
+  const modules = projectFiles(
+    ['harness/**/*.ts', 'test/**/*.ts'],
     // Each of these two folders is the parts of one test file.
-    exclude: ['**/*.test.ts', '**/*.long.ts', 'test/api/{contract,hostile}/*'],
-  })
-  assert.ok(modules.includes(join('harness', 'cluster.ts')))
+    ['**/*.test.ts', '**/*.long.ts', 'test/api/{contract,hostile}/*'],
+  )
+  assert.ok(modules.includes('harness/cluster.ts'))
   for (const file of modules)
     assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), /^(before|after|describe|test)\w*\(/m, file)
 })
@@ -168,7 +169,7 @@ test('variables are declared one by one, not as a tuple', () => {
 })
 
 test('every property test has a seed', () => {
-  for (const file of globSync('test/**/*.ts', { cwd: root })) {
+  for (const file of projectFiles('test/**/*.ts')) {
     const source = readFileSync(join(root, file), 'utf8')
     if (/\bfc\.(assert|check|sample)\(/.test(source))
       assert.match(source, /^import fc from '.*harness\/fast-check\.ts'/m, file)
@@ -211,9 +212,7 @@ function sentencesIn(source: string): string[] {
 }
 
 test('what users read has the words of the field', () => {
-  const pages = globSync(['{README,CHANGELOG}.md', 'docs/*.md', 'docs/{using,operating,reference}/*.md'], {
-    cwd: root,
-  })
+  const pages = projectFiles(['{README,CHANGELOG}.md', 'docs/*.md', 'docs/{using,operating,reference}/*.md'])
   const found = [...files, ...pages].flatMap(file => {
     const text = readFileSync(join(root, file), 'utf8')
     const isGuide = file.endsWith('.md') && !file.startsWith('docs/reference/')

@@ -13,6 +13,9 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - id: list
+        env:
+          DMQ_RUNNER_WITH_CGROUPS_V1: ${{ vars.DMQ_RUNNER_WITH_CGROUPS_V1 }}
+          DMQ_RUNNER_WITH_LARGE_DISK: ${{ vars.DMQ_RUNNER_WITH_LARGE_DISK }}
         run: |
           parts=$(.ci/run second-stage)
           echo "parts=$parts" >>"$GITHUB_OUTPUT"
@@ -21,7 +24,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(needs.list.outputs.parts) }}
+        include: ${{ fromJSON(needs.list.outputs.parts) }}
     uses: ./.github/workflows/parts.yml
     with:
       parts: ${{ matrix.part }}
+      runner: ${{ matrix.runner }}

@@ -7,11 +7,15 @@ on:
         description: The arguments of .ci/run. Empty for the gate.
         type: string
         default: ''
+      runner:
+        description: The label of a runner with Linux and Docker.
+        type: string
+        default: ubuntu-24.04
 permissions:
   contents: read
 jobs:
   run:
-    runs-on: ubuntu-24.04
+    runs-on: ${{ inputs.runner }}
     # The parts install Debian's packages, and need root for namespaces and small disks.
     container:
       image: node:24-bookworm

@@ -1,4 +1,5 @@
-import { basename, dirname } from 'node:path'
+import { sep } from 'node:path'
+import { basename, dirname } from 'node:path/posix'
 import { type Deferred, deferred } from '../../src/shared/base/deferred.ts'
 import type { Disk, DiskFile } from '../../src/shared/io/disk.ts'
 
@@ -60,12 +61,14 @@ export class MemoryDisk implements Disk {
 
   // Methods of `Disk`.
 
-  makeFolder(path: string): void {
+  makeFolder(given: string): void {
+    const path = slashed(given)
     this.begin({ kind: 'makeFolder', path })
     for (let folder = path; !this.#folders.has(folder); folder = dirname(folder)) this.#folders.add(folder)
   }
 
-  list(path: string): string[] {
+  list(given: string): string[] {
+    const path = slashed(given)
     if (!this.#folders.has(path)) throw systemError('ENOENT', path)
     const inside = [...this.#names.keys(), ...this.#folders].filter(
       name => dirname(name) === path && name !== path,
@@ -73,7 +76,8 @@ export class MemoryDisk implements Disk {
     return inside.map(name => basename(name)).sort()
   }
 
-  exists(path: string): boolean {
+  exists(given: string): boolean {
+    const path = slashed(given)
     return this.#names.has(path) || this.#folders.has(path)
   }
 
@@ -81,7 +85,8 @@ export class MemoryDisk implements Disk {
     return Buffer.from(this.#inode(path).seen)
   }
 
-  replaceFile(path: string, bytes: Uint8Array): void {
+  replaceFile(given: string, bytes: Uint8Array): void {
+    const path = slashed(given)
     const aside = `${path}.tmp`
     this.#name({ kind: 'create', path: aside }, aside, new Inode())
     this.#writeWhole(aside, bytes)
@@ -89,28 +94,33 @@ export class MemoryDisk implements Disk {
     this.syncFolder(dirname(path))
   }
 
-  open(path: string, mode: 'create' | 'existing'): DiskFile {
+  open(given: string, mode: 'create' | 'existing'): DiskFile {
+    const path = slashed(given)
     if (!this.#folders.has(dirname(path))) throw systemError('ENOENT', path)
     if (mode === 'create') this.#name({ kind: 'create', path }, path, new Inode())
     return new MemoryFile(this, this.#inode(path))
   }
 
-  rename(from: string, to: string): void {
+  rename(givenFrom: string, givenTo: string): void {
+    const [from, to] = [slashed(givenFrom), slashed(givenTo)]
     const inode = this.#inode(from)
     this.#name({ kind: 'rename', path: to }, to, inode, from)
   }
 
   /** Folders come and go at once, without a sync: only the names in them matter. */
-  removeFolder(path: string): void {
+  removeFolder(given: string): void {
+    const path = slashed(given)
     this.begin({ kind: 'removeFolder', path })
     this.#folders.delete(path)
   }
 
-  remove(path: string): void {
+  remove(given: string): void {
+    const path = slashed(given)
     this.#name({ kind: 'remove', path }, null, this.#inode(path), path)
   }
 
-  syncFolder(path: string): void {
+  syncFolder(given: string): void {
+    const path = slashed(given)
     this.begin({ kind: 'syncFolder', path })
     const inside = (change: NameChange): boolean => dirname(change.to ?? change.from ?? '') === path
     for (const change of this.#pendingNames.filter(inside)) applyName(this.#durableNames, change)
@@ -142,7 +152,8 @@ export class MemoryDisk implements Disk {
   }
 
   /** Replaces the content of a file, durably. The length may change. */
-  put(path: string, bytes: Buffer): void {
+  put(given: string, bytes: Buffer): void {
+    const path = slashed(given)
     const inode = new Inode()
     inode.seen = Buffer.from(bytes)
     inode.durable = Buffer.from(bytes)
@@ -170,11 +181,12 @@ export class MemoryDisk implements Disk {
 
   /** Returns the content on the device under a durable name: no power failure can take it away. Null if there is no such name. */
   durableFile(path: string): Buffer | null {
-    return this.#durableNames.get(path)?.durable ?? null
+    return this.#durableNames.get(slashed(path))?.durable ?? null
   }
 
   /** Returns the durable names in a folder, sorted. */
-  durableList(folder: string): string[] {
+  durableList(given: string): string[] {
+    const folder = slashed(given)
     return [...this.#durableNames.keys()]
       .filter(path => dirname(path) === folder)
       .map(path => basename(path))
@@ -226,7 +238,7 @@ export class MemoryDisk implements Disk {
   }
 
   #inode(path: string): Inode {
-    const inode = this.#names.get(path)
+    const inode = this.#names.get(slashed(path))
     if (inode === undefined) throw systemError('ENOENT', path)
     return inode
   }
@@ -253,6 +265,11 @@ export class MemoryDisk implements Disk {
     const inodes = [...this.#durableNames.values(), ...this.#pendingNames.map(change => change.inode)]
     return [...new Set(inodes)].filter(inode => inode.isDirty)
   }
+}
+
+/** On Windows, nodes join their paths with backslashes, and tests write theirs with slashes. */
+function slashed(path: string): string {
+  return sep === '/' ? path : path.replaceAll(sep, '/')
 }
 
 type Contents = {

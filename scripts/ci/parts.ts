@@ -1,7 +1,6 @@
 // The parts of CI. Each runs alone on a clean checkout, and within an hour. Every file of tests belongs to exactly one.
 
-import { globSync } from 'node:fs'
-import { root } from '../../harness/program.ts'
+import { projectFiles } from '../../harness/files.ts'
 import { LAST_RELEASE } from '../../test/releases/releases.ts'
 
 export type Part = {
@@ -15,9 +14,30 @@ export type Part = {
   readonly files?: readonly string[]
   /** A line of bash. Default: {@link suiteOf}. In the second stage, `SEED` is a fresh one. */
   readonly command?: string
+  /** Set if GitHub's own runners cannot run it. `variable`: that of the repository which has the label of one that can. */
+  readonly runner?: { readonly needs: string; readonly variable: string }
 }
 
 const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
+/** They share processes, as those of `npm test` do, so the gate takes no longer for having them apart. */
+const DETAILS = [
+  'test/api/contract.test.ts',
+  'test/bullmq/handlers.test.ts',
+  'test/cli/job.test.ts',
+  'test/cluster/moved-node.test.ts',
+  'test/docs/examples.test.ts',
+  'test/kafka/{admin,own-configs}.test.ts',
+  'test/queue-client/{control,one-view,schedule,shared-ids,stream,unique-ids,whole-queue}.test.ts',
+  'test/queues/{create,delivery,direct-races,first-start,job-lists,short-way,unique-ids}.test.ts',
+  'test/schemas/adopting.test.ts',
+  'test/security/job-lists.test.ts',
+  'test/testing/service.test.ts',
+  'test/unit/clients/copy/{catalog,compaction}.test.ts',
+  'test/unit/metadata-node/{consensus/driver-crash,raft/default-timing}.test.ts',
+  'test/unit/shared/{metadata/snapshot,schemas/fuzz}.test.ts',
+  'test/unit/storage-node/records/{flushing,indexes,journal-damage,truncation}.test.ts',
+  'test/unit/storage-node/topics/topic-reader.test.ts',
+]
 /** The flags of each batch of seeds, with its minutes. */
 const SIMULATIONS = {
   '': 5,
@@ -26,7 +46,7 @@ const SIMULATIONS = {
   '--brokers 6 --hosts': 5,
   '--brokers 4': 30,
 }
-const BUG_PARTS = 4
+const BUG_PARTS = 8
 const READS_RECORDS = 'test/kafka/{protocol,{follow,large-reads,replication}.long}.test.ts'
 
 const script = (file: string): string => `node scripts/bootstrap.mjs scripts/${file}`
@@ -36,10 +56,16 @@ const GATE: readonly Omit<Part, 'stage'>[] = [
   { name: 'check', about: 'lint, format and types', command: 'npm run --silent check' },
   {
     name: 'short',
-    about: 'npm test',
+    about: 'npm test, with the loopback addresses of macOS',
     install: '.ci/clients python',
     files: ['test/**/*.test.ts'],
-    command: '.ci/with-postgres npm test',
+    command: '.ci/as-laptop .ci/with-postgres npm test',
+  },
+  {
+    name: 'details',
+    about: 'tests like those of npm test, for which its three minutes have no room',
+    files: DETAILS,
+    command: `.ci/as-laptop ${suiteOf('details')}`,
   },
   {
     name: 'long',
@@ -163,6 +189,7 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
     about: 'the chart on a real Kubernetes',
     install: '.ci/deploy-tools kubernetes',
     files: ['test/deploy/kubernetes.long.ts'],
+    runner: { needs: 'cgroups v1', variable: 'DMQ_RUNNER_WITH_CGROUPS_V1' },
   },
   {
     name: 'buckets',
@@ -172,9 +199,10 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
   },
   {
     name: 'large-copy',
-    about: '10 GB through dmq copy; needs 30 GB of disk',
+    about: '10 GB through dmq copy',
     install: '.ci/clients seaweedfs',
     files: ['test/copy/large.long.ts'],
+    runner: { needs: '30 GB of free disk', variable: 'DMQ_RUNNER_WITH_LARGE_DISK' },
   },
   {
     name: 'keycloak',
@@ -208,16 +236,14 @@ export function partNamed(name: string): Part {
   process.exit(2)
 }
 
-const matching = (patterns: readonly string[] = []): string[] => globSync(patterns, { cwd: root }).sort()
-
 export function longFiles(): string[] {
-  return matching(LONG)
+  return projectFiles(LONG)
 }
 
 export function filesOf(part: Part): string[] {
   const before = PRECEDENCE.slice(0, PRECEDENCE.indexOf(part))
-  const taken = new Set(before.flatMap(({ files }) => matching(files)))
-  return matching(part.files).filter(file => !taken.has(file))
+  const taken = new Set(before.flatMap(({ files = [] }) => projectFiles(files)))
+  return projectFiles(part.files ?? []).filter(file => !taken.has(file))
 }
 
 const PRECEDENCE = [

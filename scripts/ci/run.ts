@@ -3,6 +3,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { table } from '../../src/clients/cli/table.ts'
+import { nightlyJobs } from './nightly-jobs.ts'
 import { PARTS, type Part, partNamed, suiteOf } from './parts.ts'
 import { shareOf } from './share.ts'
 
@@ -13,11 +14,15 @@ if (args[0] === 'list')
   console.log(
     table(
       ['PART', 'STAGE', 'WHAT'],
-      PARTS.map(one => [one.name, one.stage, one.about]),
+      PARTS.map(one => [
+        one.name,
+        one.stage,
+        `${one.about}${one.runner ? `; needs ${one.runner.needs}` : ''}`,
+      ]),
     ),
   )
 else if (args[0] === 'second-stage')
-  console.log(JSON.stringify(PARTS.filter(({ stage }) => stage !== 'gate').map(({ name }) => name)))
+  console.log(JSON.stringify(nightlyJobs(process.env, note => console.error(`::warning::${note}`))))
 else process.exitCode = runParts(chosen()) ? 0 : 1
 
 function chosen(): readonly Part[] {

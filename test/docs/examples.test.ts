@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
-import { globSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { type Command, CommanderError } from 'commander'
+import { projectFiles } from '../../harness/files.ts'
 import type { CopyFlags } from '../../src/clients/cli/commands/copy.ts'
 import { mistakeIn } from '../../src/clients/cli/copy/copy-line.ts'
 import { createProgram } from '../../src/program.ts'
@@ -89,10 +90,7 @@ async function mistakeOf({ words, isMention }: Example): Promise<string | null> 
 
 test('the command line parser takes every example of every --help and of every page', async () => {
   const ofHelp = allOf(createProgram()).flatMap(examplesOfHelp)
-  const pages = globSync(['*.md', '{docs,deploy,examples}/**/*.md'], {
-    cwd: root,
-    exclude: ['**/node_modules'],
-  })
+  const pages = projectFiles(['*.md', '{docs,deploy,examples}/**/*.md'], ['**/node_modules'])
   const ofPages = pages.flatMap(examplesOfPage)
   assert.ok(ofHelp.length > 100 && ofPages.length > 300, `${ofHelp.length} and ${ofPages.length} examples`)
 

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import { existsSync, globSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join, posix } from 'node:path'
 import { test } from 'node:test'
+import { projectFiles } from '../../harness/files.ts'
 
 const root = join(import.meta.dirname, '..', '..')
-const pages = globSync(['*.md', 'docs/**/*.md'], { cwd: root })
+const pages = projectFiles(['*.md', 'docs/**/*.md'])
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 const withoutCode = (page: string): string => read(page).replaceAll(/```.*?```/gs, '')
 
@@ -23,7 +24,7 @@ function linksOf(page: string): { path: string; anchor: string | undefined }[] {
   return Array.from(
     withoutCode(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g),
     ([, path, anchor]) => ({
-      path: path === '' ? page : join(dirname(page), path!),
+      path: path === '' ? page : posix.join(dirname(page), path!),
       anchor,
     }),
   )
@@ -53,7 +54,7 @@ test('every page can be reached from the README', () => {
 
 test('the index links every page for users and operators', () => {
   const linked = linksOf('docs/README.md').map(({ path }) => path)
-  const manual = globSync(['docs/*.md', 'docs/{using,operating,reference}/*.md'], { cwd: root })
+  const manual = projectFiles(['docs/*.md', 'docs/{using,operating,reference}/*.md'])
   assert.deepEqual(
     manual.filter(page => page !== 'docs/README.md' && !linked.includes(page)),
     [],
@@ -87,9 +88,9 @@ test('every page that an earlier release names still exists', () => {
 })
 
 test('every source file that a page names exists', () => {
-  const files = globSync('{src,test,harness,simulator,referee,soak,bench,scripts}/**/*.ts', {
-    cwd: root,
-  }).map(file => `/${file}`)
+  const files = projectFiles('{src,test,harness,simulator,referee,soak,bench,scripts}/**/*.ts').map(
+    file => `/${file}`,
+  )
   const missing = pages.flatMap(page =>
     (withoutCode(page).match(/(?<=`)[\w./-]+\w\.ts(?=`)/g) ?? [])
       .filter(name => !files.some(file => file.endsWith(`/${name}`)))
@@ -99,9 +100,10 @@ test('every source file that a page names exists', () => {
 })
 
 test('every page that a message or a comment names exists, with the heading', () => {
-  const files = globSync(['{src,test,harness,simulator,referee,soak,bench,scripts}/**/*.ts', 'docs/*.yml'], {
-    cwd: root,
-  })
+  const files = projectFiles([
+    '{src,test,harness,simulator,referee,soak,bench,scripts}/**/*.ts',
+    'docs/*.yml',
+  ])
   for (const file of files)
     for (const [, before, page, after] of read(file).matchAll(
       /(?:"([^"]+)" in )?(docs\/[\w/-]+\.md)(?:, "([^"]+)")?/g,

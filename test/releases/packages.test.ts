@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
-import { globSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { projectFiles } from '../../harness/files.ts'
 import { root } from '../../harness/program.ts'
 import { bundleProgram, NATIVE } from '../../scripts/bundle.ts'
 import { bundledPackages, licencesOf } from '../../scripts/bundled-packages.ts'
@@ -26,7 +27,7 @@ test('packages: the server installs only what cannot be bundled, and the queue l
 })
 
 test('packages: no package is loaded with require, which the bundler does not follow, unless it is installed', () => {
-  for (const file of globSync('src/**/*.ts', { cwd: root })) {
+  for (const file of projectFiles('src/**/*.ts')) {
     const calls = readFileSync(join(root, file), 'utf8').matchAll(
       /(?:\brequire|\.url\))\('(?!node:|\.)([^']+)'\)/g,
     )
@@ -39,7 +40,10 @@ test('packages: what is bundled has its licence in the package, and is audited',
   const licences = licencesOf(bundled)
   for (const name of ['fastify', '@aws-sdk/client-s3', 'preact', 'find-my-way', 'yaml'])
     assert.match(licences, new RegExp(`^${name} \\d`, 'm'))
-  assert.match(licences, /Permission is hereby granted/)
+  for (const entry of licences.split('-'.repeat(80)).slice(1))
+    assert.match(entry, /permission|Redistribution and use|TERMS AND CONDITIONS|public domain/i)
+  assert.match(licences, /Copyright 2008 Google Inc/)
+  assert.throws(() => licencesOf(['runtime']), /Put that text into scripts.licences/)
 
   const of = (name: string) => ({ name, severity: 'high', nodes: [`node_modules/${name}`] })
   const report = { vulnerabilities: { fastify: of('fastify'), kafkajs: of('kafkajs') } }

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { needsPosix } from '../../../harness/platform.ts'
 import { reloadClusterKey, warnOfCommentProofs } from '../../../src/server/options/cluster-key.ts'
 import { authorize, ClusterKey } from '../../../src/shared/io/cluster-key.ts'
 import { readClusterKey } from '../../../src/shared/io/cluster-key-file.ts'
@@ -20,21 +21,25 @@ const page = readFileSync(join(import.meta.dirname, '../../../docs/operating/sec
 const steps = [...page.matchAll(/^(.* cluster\.key) +# \d\. /gm)].map(([, command]) => command!)
 
 for (const end of ['', '\n', '\n\n'])
-  test(`the key is changed as the page says, with files that end in ${JSON.stringify(end)}`, () => {
-    writeFileSync(join(home, 'old.key'), OLD + end)
-    writeFileSync(join(home, 'new.key'), NEW + end)
-    const read = steps.map(command => {
-      execFileSync('sh', ['-c', command], { cwd: home })
-      const key = readClusterKey(file, null)!
-      const accepted = [OLD, NEW].filter(secret => key.verify(new ClusterKey(secret).prove('x'), 'x'))
-      return [key.count, accepted, key.prove('x') === new ClusterKey(NEW).prove('x')]
-    })
-    assert.deepEqual(read, [
-      [2, [OLD, NEW], false],
-      [2, [OLD, NEW], true],
-      [1, [NEW], true],
-    ])
-  })
+  test(
+    `the key is changed as the page says, with files that end in ${JSON.stringify(end)}`,
+    needsPosix('sh'),
+    () => {
+      writeFileSync(join(home, 'old.key'), OLD + end)
+      writeFileSync(join(home, 'new.key'), NEW + end)
+      const read = steps.map(command => {
+        execFileSync('sh', ['-c', command], { cwd: home })
+        const key = readClusterKey(file, null)!
+        const accepted = [OLD, NEW].filter(secret => key.verify(new ClusterKey(secret).prove('x'), 'x'))
+        return [key.count, accepted, key.prove('x') === new ClusterKey(NEW).prove('x')]
+      })
+      assert.deepEqual(read, [
+        [2, [OLD, NEW], false],
+        [2, [OLD, NEW], true],
+        [1, [NEW], true],
+      ])
+    },
+  )
 
 test('a node says how many keys it has read again', () => {
   const key = new ClusterKey(OLD)

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import fc from '../../../../harness/fast-check.ts'
+import { needsPosix } from '../../../../harness/platform.ts'
 import { dmq } from '../../../../src/clients/console/text/commands.ts'
 import { shown } from '../../../../src/clients/console/text/content.ts'
 import { csv } from '../../../../src/clients/console/text/export.ts'
@@ -34,7 +35,7 @@ test('no cell of an export begins as a formula, wherever a spreadsheet splits', 
   fc.assert(property, { seed: 1, numRuns: 2_000 })
 })
 
-test('a shell takes the names in a command as they are', () => {
+test('a shell takes the names in a command as they are', needsPosix('sh'), () => {
   const name = `-a'b" $(false); \n*`
   const line = dmq('group delete', [name], { '--topic': [name, ''], '--yes': true, '--no': false })
   const words = execFileSync('sh', ['-c', `dmq() { printf '%s\\0' "$@"; }; ${line}`], { encoding: 'utf8' })

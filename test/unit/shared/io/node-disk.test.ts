@@ -5,6 +5,7 @@ import { join, relative } from 'node:path'
 import { after, mock, test } from 'node:test'
 import { seeded } from '../../../../harness/chance.ts'
 import { failOnce, MemoryDisk, outages } from '../../../../harness/disks/memory-disk.ts'
+import { needsPosix } from '../../../../harness/platform.ts'
 import { SegmentedLog } from '../../../../src/metadata-node/raft-log/segmented-log.ts'
 import type { Disk } from '../../../../src/shared/io/disk.ts'
 import { closeToOthers, nodeDisk } from '../../../../src/shared/io/node-disk.ts'
@@ -18,13 +19,17 @@ const memoryDisk = new MemoryDisk()
 memoryDisk.makeFolder(root)
 const DISKS: Record<string, Disk> = { 'node disk': nodeDisk, 'memory disk': memoryDisk }
 
-test('node disk: nobody else reads a folder, be it new or one that an earlier release left open', () => {
-  const [made, old] = [join(root, 'new'), join(root, 'old')]
-  nodeDisk.makeFolder(made)
-  fs.mkdirSync(old, { mode: 0o755 })
-  closeToOthers(old)
-  for (const folder of [made, old]) assert.equal(fs.statSync(folder).mode & 0o777, 0o700, folder)
-})
+test(
+  'node disk: nobody else reads a folder, be it new or one that an earlier release left open',
+  needsPosix('the modes of files'),
+  () => {
+    const [made, old] = [join(root, 'new'), join(root, 'old')]
+    nodeDisk.makeFolder(made)
+    fs.mkdirSync(old, { mode: 0o755 })
+    closeToOthers(old)
+    for (const folder of [made, old]) assert.equal(fs.statSync(folder).mode & 0o777, 0o700, folder)
+  },
+)
 
 test('node disk: an error names the file that could not be written', t => {
   t.mock.method(fs, 'writeFileSync', () => {

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { connect, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { deferred } from '../../../../src/shared/base/deferred.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import type { Handle, Response, ServerClock } from '../../../../src/shared/io/request-client.ts'
 import { RequestServer, type RequestServerOptions } from '../../../../src/shared/io/request-server.ts'
+import { TcpClientSocket } from '../../../../src/shared/io/tcp-client-socket.ts'
 
 type Options = Partial<RequestServerOptions>
 
@@ -19,6 +20,20 @@ async function serve(handle: Handle, options: Options = {}, clock: ServerClock =
   const socket = connect(port, '127.0.0.1')
   await once(socket, 'connect')
   return { server, port, socket }
+}
+
+/** The server sees that address. Only Linux has a second one for loopback. */
+async function connectFrom(address: string, server: RequestServer): Promise<Socket> {
+  const door = createServer().listen(0, '127.0.0.1')
+  await once(door, 'listening')
+  const client = connect((door.address() as AddressInfo).port, '127.0.0.1')
+  const [socket] = await once(door, 'connection')
+  door.close()
+  server.accept(
+    new TcpClientSocket(Object.defineProperty(socket, 'remoteAddress', { value: address }), false),
+    'TEST',
+  )
+  return client
 }
 
 const turn = () => new Promise(resolve => setImmediate(resolve))
@@ -184,7 +199,7 @@ test('strangers have a budget of their own, and one address a part of it', async
   assert.equal(await received(socket, 5), 'login')
   socket.write(request('write'.repeat(20_000)))
   assert.equal(await received(socket, 5), 'write')
-  const elsewhere = connect({ port, host: '127.0.0.1', localAddress: '127.0.0.2' })
+  const elsewhere = await connectFrom('203.0.113.7', server)
   elsewhere.write(request('token'.repeat(2_000)))
   assert.equal(await received(elsewhere, 5), 'token')
   assert.equal(server.memoryBytes, 2 ** 20)
