@@ -191,7 +191,7 @@ function watchNpm() {
   const parent = process.ppid
   const comm = `/proc/${parent}/comm`
   // A shell that has replaced itself with this process leaves npm as the parent, whose own parent may go.
-  const npmPid = existsSync(comm) && /sh\n$/.test(readFileSync(comm, 'utf8')) ? parentOf(parent) : null
+  const npmPid = existsSync(comm) && /^[a-z]*sh\n$/.test(readFileSync(comm, 'utf8')) ? parentOf(parent) : null
   // On Windows an orphan keeps the id of its parent.
   return () => process.ppid !== parent || !isAlive(parent) || (npmPid !== null && parentOf(parent) !== npmPid)
 }
