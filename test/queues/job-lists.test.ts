@@ -356,6 +356,29 @@ describe('the list of all jobs', () => {
     assert.deepEqual(listed.sort(), ['plain dead', 'tracked dead'])
   })
 
+  test('a dead job that is removed while a redrive holds its dead letter is found no more', async t => {
+    const { add, list, post } = await newQueue('held')
+    await add({ id: 'a' })
+    await shared.scene.kill('held', 1)
+    const { judge } = LetterStatuses.prototype
+    const [isHeld, goesOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    t.mock.method(LetterStatuses.prototype, 'judge', async function (this: LetterStatuses, all: never) {
+      isHeld.resolve()
+      await goesOn.promise
+      return judge.call(this, all)
+    })
+    const redriven = post('redrive', {})
+    await isHeld.promise
+    try {
+      await post('remove', { id: 'a' })
+      assert.deepEqual(await list({}), [])
+      assert.equal((await post('retry', { id: 'a' })).isChanged, false)
+    } finally {
+      goesOn.resolve()
+    }
+    assert.equal((await redriven).reopened, 0)
+  })
+
   test('a failed job whose dead letter is deleted is still counted, listed and redriven', async () => {
     const { add, get, list, post, phases } = await newQueue('expired')
     for (const id of ['old', 'new']) {

@@ -4,7 +4,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
-import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { isRedriveGroup, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { DyingJobs, GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
@@ -22,7 +22,7 @@ import type { GroupCoordinator } from '../../coordinators/groups/group-coordinat
 import type { ShareGroups } from '../../coordinators/groups/share/share-groups.ts'
 import { Census } from '../../queues/census.ts'
 import type { Job } from '../../queues/job.ts'
-import { failureText, NEW_JOB, timeOf } from '../../queues/job.ts'
+import { failureText, isFinal, NEW_JOB, timeOf } from '../../queues/job.ts'
 import { JobTally, type Moment } from '../../queues/job-tally.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { JOB_BYTES, NO_PROGRESS, ShareState } from '../../queues/share-state.ts'
@@ -282,10 +282,12 @@ export class CoordinatorSide {
 
   async #unfinished(subject: Subject): Promise<ResponseIn<typeof messages.listUnfinished>> {
     const groups = await this.#groupsWith(subject.group)
-    const partitions = this.#sharesOf(groups, subject).map(({ state }) => ({
-      next: state.progress.nextOffset,
-      removed: [...state.progress.removed],
-      ranges: rangesIn(state.jobs.keys()),
+    // A dead letter that was dropped under the lock of a redrive must not be found, and bring its job back.
+    const isOfLetters = isRedriveGroup(subject.group)
+    const partitions = this.#sharesOf(groups, subject).map(({ state: { progress, jobs } }) => ({
+      next: progress.nextOffset,
+      removed: [...progress.removed],
+      ranges: rangesIn(isOfLetters ? jobs.keys().filter(at => !isFinal(jobs.get(at)!.cause)) : jobs.keys()),
     }))
     check(subject.group, await groups.committed())
     return partitions
