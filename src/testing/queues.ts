@@ -7,6 +7,7 @@ import { asFailure, RequestFailed } from '../shared/protocol/rest/request-failed
 import type { AnswerOf, Route } from '../shared/protocol/rest/route.ts'
 import type { ScheduleView } from '../shared/protocol/rest/routes/schedules.ts'
 import * as routes from '../shared/protocol/rest/routes.ts'
+import { WAITING_CHILDREN } from '../shared/protocol/rest/tracked-limits.ts'
 import { deadLetterOf, scheduledJobOf, trackedJobOf, unfinishedJobOf, whyUnfinished } from './job-views.ts'
 import { claimsFor } from './secure.ts'
 import type { DeadLetter, QueueOptions, RecordsQuery, StoredRecord, UnfinishedJob, Within } from './types.ts'
@@ -89,7 +90,13 @@ export class Queues {
     const all = new Map<string, UnfinishedJob>()
     for (const state of tracked === undefined
       ? []
-      : (['delayed', 'prioritized', 'waiting', 'active'] as const))
+      : ([
+          ...(tracked.waitingChildren ? ([WAITING_CHILDREN] as const) : []),
+          'delayed',
+          'prioritized',
+          'waiting',
+          'active',
+        ] as const))
       for (let from = 0, count = 1; count > 0; from += count) {
         const body = { page: { state, from, limit: LISTED_MAX }, withData: true }
         const { jobs } = await this.#ask(routes.readTrackedJobsAtStorage, { params: { groupId }, body })

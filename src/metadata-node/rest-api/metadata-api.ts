@@ -91,6 +91,7 @@ import {
   handleStopRepeat,
 } from './queues/schedule.ts'
 import {
+  handleCancelFlow,
   handleCountReasons,
   handleDescribeQueue,
   handleFindJob,
@@ -99,6 +100,7 @@ import {
   handleListQueues,
   handleReadTrackedJobs,
   handleSearchJobs,
+  handleShowFlow,
   handleShowOutcomes,
 } from './queues/views.ts'
 import { handleAppend } from './raft/append.ts'
@@ -180,6 +182,8 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleListLetters,
   handleShowOutcomes,
   handleCountReasons,
+  handleShowFlow,
+  handleCancelFlow,
   handleFindJob,
   handleReadTrackedJobs,
   handleRetryJob,

@@ -11,6 +11,7 @@ import { DeletedLogs } from '../../storage-node/broker/restores/deleted-logs.ts'
 import { RollbackNote } from '../../storage-node/broker/restores/rollback-note.ts'
 import { type Coordinators, startCoordinators } from '../../storage-node/coordinators/coordinators.ts'
 import { Jobs } from '../../storage-node/delivery/jobs.ts'
+import { dropLeftLetters } from '../../storage-node/jobs/queue-jobs.ts'
 import { MetadataNodes } from '../../storage-node/node/metadata-nodes.ts'
 import { RecentVersions } from '../../storage-node/node/recent-versions.ts'
 import { StorageNode } from '../../storage-node/node/storage-node.ts'
@@ -137,6 +138,7 @@ export class AssembledNode {
       createLetterTopic: name => createLetterTopic(name, node),
       onLetterFault: events.onLetterFault,
       onEviction: events.onEviction,
+      dropLetters: (queue, all) => dropLeftLetters(this.context, queue, all),
       send: (topic, partition, batch) => send({ client: this.kafka.client, topic, partition }, batch),
       newProducerId: () => this.coordinators.producerIds.next(),
     })

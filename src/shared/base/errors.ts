@@ -174,6 +174,7 @@ export const ERRORS = {
     false,
     'The request has the header Prefer: direct, and its jobs are to be added to the direct queue.',
   ),
+  LOCK_LOST: row(409, -1, false, 'The attempt that the request names has ended, or another has begun.'),
   JOB_ID_TAKEN: row(409, -1, false, 'A dead unique job is not retried while another job has its id.'),
   SEARCH_INCOMPLETE: row(
     409,

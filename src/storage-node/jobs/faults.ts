@@ -2,6 +2,7 @@
 
 import { DmqError } from '../../shared/base/errors.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
+import type { ChangeError } from '../../shared/protocol/rest/tracked-schemas.ts'
 
 export function scheduleNotServed(
   { name }: Topic,
@@ -34,5 +35,13 @@ export function unknownOutcome(queue: string): DmqError {
   return new DmqError(
     'COMMIT_TIMEOUT',
     `it is not known whether that is done: a leader or the coordinator of ${queue} is missing, a disk is full, or the partition has as many unfinished jobs as it may. Try again`,
+  )
+}
+
+/** For a change of a status that its leader has refused. */
+export function errorOf({ code, message }: ChangeError): DmqError {
+  return new DmqError(
+    code === 'TOPIC_AUTHORIZATION_FAILED' || code === 'UNKNOWN_JOB' ? code : 'INVALID_REQUEST',
+    message,
   )
 }

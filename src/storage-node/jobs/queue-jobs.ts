@@ -36,7 +36,7 @@ import { mergedList } from './merged-list.ts'
 import { onlyJobOf } from './only-job.ts'
 import { queueViewOf } from './queue-view.ts'
 import type { JobAccess } from './record-access.ts'
-import type { Found, FoundWithLookup, JobSource, Lookup, PageRequest, QueueTopics } from './source.ts'
+import type { Found, FoundWithLookup, JobSource, Lookup, PageRequest, QueueTopics, Reach } from './source.ts'
 import { newLookup, onlyTopicOf } from './source.ts'
 import { LetterSource } from './sources/letter-source.ts'
 import { ScheduleSource } from './sources/schedule-source.ts'
@@ -193,6 +193,7 @@ export class QueueJobs {
     which: WhichJob,
     action: JobAction,
     allow: (found: Found) => void,
+    reachOf?: () => Reach,
   ): Promise<{ readonly found: Found; readonly isChanged: boolean }> {
     const { peers, broker } = this.#access
     const { queue } = this.topics
@@ -207,7 +208,7 @@ export class QueueJobs {
       // It has a status in a moment, and then runs whatever becomes of its record.
       if (found.job.worker === INTAKE_WORKER) return UNKNOWN
       const whole = found.owner === this.#topic ? await this.#letters.addedTo(found) : found
-      const acted = await found.owner.act(whole, action)
+      const acted = await found.owner.act(whole, action, found.job.status?.children && reachOf?.())
       if (action === 'remove' && found.owner === this.#topic) await this.#statuses.removeIfTakenIn(found)
       return acted === 'moved' ? UNKNOWN : { found, isChanged: acted === 'changed' }
     })
@@ -268,4 +269,17 @@ export class QueueJobs {
 
 function lastChangeOf({ status, record, runningSince }: FoundJob): number {
   return Math.max(status?.startedAt ?? 0, runningSince ?? 0, record?.timestamp ?? 0)
+}
+
+/** For jobs that were retried or removed at their statuses. That is committed, and not every caller can repeat it safely. So if this fails, the letters stay. */
+export async function dropLeftLetters(
+  access: JobAccess,
+  queue: string,
+  all: readonly LeftLetter[],
+): Promise<void> {
+  try {
+    await (await QueueJobs.open(access, queue)).dropLeftLetters(all)
+  } catch (error) {
+    if (!(error instanceof DmqError)) throw error
+  }
 }

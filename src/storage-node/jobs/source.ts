@@ -72,12 +72,16 @@ export const NO_JOBS: SourcePage = { jobs: [], next: null }
 /** `moved`: the job has left the state in which it was found, and has to be looked for again. */
 export type Acted = 'changed' | 'unchanged' | 'moved'
 
+/** The queues in which a caller may remove the descendants of a job. */
+export type Reach = string[] | 'all'
+
 /** No job is counted or listed by two sources, unless it is on its way from one to the other. */
 export type JobSource<Facts = unknown> = {
   count(): Promise<Facts>
   list(request: PageRequest): Promise<SourcePage>
   find(which: FindJobQuery, lookup: Lookup): Promise<Found[]>
-  act(found: Found, action: JobAction): Promise<Acted>
+  /** `reach` left out: the children of a job that is removed go on without it. */
+  act(found: Found, action: JobAction, reach?: Reach): Promise<Acted>
 }
 
 /** A list shows so much of each value, and a single job so much. */

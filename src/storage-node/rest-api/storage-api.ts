@@ -29,6 +29,7 @@ import { handleCopyGroups, handleCopyRecords } from './endpoints/copies.ts'
 import { handleGiveUpDamage, handleShowDamage } from './endpoints/damage.ts'
 import { handleStorageFeatures } from './endpoints/features.ts'
 import { handleCoordinatedGroups, handleLedTopics, handleVersionTimes } from './endpoints/figures.ts'
+import { handleCancelFlow, handleReadChildren, handleShowFlow } from './endpoints/flows.ts'
 import { handleInSync } from './endpoints/in-sync.ts'
 import { handleChangeJobs, handleSearchJobs } from './endpoints/job-lists.ts'
 import { handleAcknowledgeJobs, handleReceiveInOrder, handleReceiveJobs } from './endpoints/jobs.ts'
@@ -75,6 +76,7 @@ import {
   handleChangeTrackedJobs,
   handleReadJobEvents,
   handleReadTrackedJobs,
+  handleTellPresence,
 } from './endpoints/tracked-jobs.ts'
 import {
   handleAbortCoordinatedTransaction,
@@ -132,6 +134,10 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleSearchJobs,
   handleChangeJobs,
   handleFindJob,
+  handleShowFlow,
+  handleCancelFlow,
+  handleReadChildren,
+  handleTellPresence,
   handleShowOutcomes,
   handleRetryJob,
   handleRemoveJob,

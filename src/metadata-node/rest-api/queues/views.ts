@@ -82,6 +82,25 @@ export const handleFindJob = metadataEndpoint(routes.findJob, (context, { params
   )
 })
 
+export const handleShowFlow = metadataEndpoint(routes.showFlow, (context, { params, query, caller }) => {
+  const groupId = nameIn(params.groupId, query)
+  const request = requestOf(routes.showFlowAtStorage, { params: { groupId }, query: { id: query.id } })
+  return askAbout(context, groupId, request, caller)
+})
+
+export const handleCancelFlow = metadataEndpoint(
+  routes.cancelFlow,
+  (context, { params, query, body, caller }) => {
+    const groupId = nameIn(params.groupId, query)
+    return askAbout(
+      context,
+      groupId,
+      requestOf(routes.cancelFlowAtStorage, { params: { groupId }, body }),
+      caller,
+    )
+  },
+)
+
 export const handleReadTrackedJobs = metadataEndpoint(
   routes.readTrackedJobs,
   (context, { params, body, caller }) =>

@@ -25,7 +25,8 @@ export function totalsOf(
     'topics' | 'isComplete' | 'letterFault' | 'limitedBy' | 'heldUntil' | 'finished' | 'failed' | Age
   > {
   const { unsent = 0, limitedUntil = null } = tracked ?? {}
-  const { retrying = 0, oldestAvailableMs = 0, direct } = ofStatuses ?? {}
+  const { retrying = 0, oldestAvailableMs = 0, direct, flows } = ofStatuses ?? {}
+  const { parents = 0 } = flows ?? {}
   const { running = 0, dying = 0, finished = 0, failed = 0 } = direct ?? {}
   const sum = (name: keyof JobCounts | 'finished' | 'failed'): number =>
     partitions.reduce((all, one) => all + (one[name] ?? 0), 0)
@@ -38,9 +39,9 @@ export function totalsOf(
     available: sum('available') + unsent,
     running: sum('running') + running,
     waiting: sum('waiting') + retrying,
-    blocked: sum('blocked'),
+    blocked: sum('blocked') + parents,
     dying: sum('dying') + dying,
-    lag: sum('lag') + unsent + retrying + running + dying,
+    lag: sum('lag') + unsent + retrying + running + dying + parents,
     deleted: sum('deleted'),
     finished: sum('finished') + finished,
     failed: sum('failed') + failed,

@@ -192,7 +192,7 @@ const counts = {
   available: count('jobs that a worker can get now'),
   running: count('jobs that a worker holds'),
   waiting: count('jobs in a backoff'),
-  blocked: count('jobs that wait for an earlier one with their key'),
+  blocked: count('jobs that wait for their key, or for their children'),
   dying: count('dead jobs whose letters are not written yet'),
   lag: count('all of these'),
   deleted: count('jobs that retention, compaction or DeleteRecords removed unfinished, since the last purge'),
@@ -250,7 +250,7 @@ export const PhaseCounts = Type.Object(
     available: count('jobs that wait only for a worker'),
     running: count('jobs that a worker holds'),
     retrying: count('jobs in a backoff'),
-    blocked: count('jobs that wait for an earlier one with their key'),
+    blocked: count('jobs that wait for their key, or for their children'),
     completed: Nullable(count('tracked jobs that have succeeded, and are still kept; null: not known now')),
     dead: Nullable(count('jobs whose last attempt has failed; null: not known now')),
   },
@@ -280,6 +280,23 @@ export const DirectCounts = Type.Object(
 )
 export type DirectCounts = Static<typeof DirectCounts>
 
+export const FlowCounts = Type.Object(
+  {
+    parents: count('jobs that wait for their children. They are among the blocked ones'),
+    oldestParentMs: count('how long the first of them has waited'),
+    unsent: Type.Array(
+      Type.Object({
+        queue: Type.String({ description: 'the other queue' }),
+        count: count('children for it, and ends of children whose parents are there'),
+        reason: Type.String({ description: 'why it does not take them' }),
+      }),
+      { description: 'up to 10 queues that hold up flows of this one' },
+    ),
+  },
+  { description: 'left out: no job has children or owes its parent a report' },
+)
+export type FlowCounts = Static<typeof FlowCounts>
+
 export const StatusCounts = Type.Object(
   {
     retrying: count('in a backoff'),
@@ -295,6 +312,7 @@ export const StatusCounts = Type.Object(
       { description: 'the next jobs of job schedulers of BullMQ, which a purge leaves' },
     ),
     direct: Type.Optional(DirectCounts),
+    flows: Type.Optional(FlowCounts),
   },
   { description: 'tracked jobs that only their statuses know of. The other counts include them' },
 )

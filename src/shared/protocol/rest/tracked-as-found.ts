@@ -13,7 +13,7 @@ const STATES = {
 /** Tells of a tracked job in the words that fit all jobs. */
 export function foundJobOf({ data, ...status }: JobStatus, now: number): FoundJob {
   const isInBackoff = status.starts > 0 && (status.state === 'delayed' || (status.dueAt ?? 0) > now)
-  const state = isInBackoff ? 'waiting' : STATES[status.state]
+  const state = status.children?.isWaiting ? 'blocked' : isInBackoff ? 'waiting' : STATES[status.state]
   return {
     id: status.id,
     state,

@@ -21,10 +21,13 @@ export function kindOfChange(name: string, given: Given): Kind {
       return onlySends(given) ? 'send' : 'manage'
     case 'take':
       return 'work'
+    case 'attach':
     case 'end':
     case 'update':
     case 'log':
       return typeof given.lock === 'number' ? 'work' : 'manage'
+    case 'cancel':
+    case 'detach':
     case 'move':
     case 'moveAll':
     case 'remove':
@@ -41,10 +44,12 @@ export function kindOfChange(name: string, given: Given): Kind {
 }
 
 /** A job with a `past` can be failed from the start, and then its `keepFailed` removes the other failed jobs at once. */
-function onlySends({ id = '', replaces = [], unless, past, fields }: Given): boolean {
+function onlySends({ id = '', replaces = [], unless, past, fields, adopts }: Given): boolean {
   const { note } = fieldsOf(unless)
   return (
     past === undefined &&
+    // Its parent would get the result of another sender's job.
+    adopts === undefined &&
     Array.isArray(replaces) &&
     replaces.every(state => REPLACED_BY_SENDERS.includes(state)) &&
     // `unless` returns the text of its note, or sets it. Other notes hold job schedulers, rate limits and the data of jobs.
@@ -56,4 +61,15 @@ function onlySends({ id = '', replaces = [], unless, past, fields }: Given): boo
 
 export function fieldsOf(value: unknown): Given {
   return typeof value === 'object' && value !== null ? (value as Given) : {}
+}
+
+/** Returns the kinds of the descendants of a change, each with its queue. */
+export function kindsOfDescendants({ descendants }: Given): (readonly [queue: string, Kind])[] {
+  const all = new Map<string, readonly [string, Kind]>()
+  for (const one of Array.isArray(descendants) ? descendants : []) {
+    const { queue } = fieldsOf(one)
+    const own = [typeof queue === 'string' ? queue : '', kindOfChange('add', fieldsOf(one))] as const
+    all.set(own.join(' '), own)
+  }
+  return [...all.values()]
 }

@@ -5,6 +5,18 @@ import { FAILURE_LIMITS } from '../../base/failure-limits.ts'
 export const TRACKED_STATES = ['delayed', 'prioritized', 'waiting', 'active', 'completed', 'failed'] as const
 export type TrackedState = (typeof TRACKED_STATES)[number]
 
+/** Release 0.6 does not know this state. So a status shows it as `delayed`, with a flag. */
+export const WAITING_CHILDREN = 'waiting-children'
+export const ALL_STATES = [...TRACKED_STATES, WAITING_CHILDREN] as const
+export type AnyState = (typeof ALL_STATES)[number]
+
+export function anyStateOf(status: {
+  readonly state: TrackedState
+  readonly children?: { readonly isWaiting: boolean } | undefined
+}): AnyState {
+  return status.children?.isWaiting ? WAITING_CHILDREN : status.state
+}
+
 /** Lengths are in characters. */
 export const TRACKED_LIMITS = {
   changes: 1_000,
@@ -25,6 +37,8 @@ export const TRACKED_LIMITS = {
   ...FAILURE_LIMITS,
   logLines: 1_000,
   logLength: 256 * 1024,
+  /** Minutes, which is over two months. */
+  dataPoints: 100_000,
 } as const
 
 /** Of a request with one result or job of the largest size, in which each character may be escaped. */
@@ -33,6 +47,8 @@ export const TRACKED_BODY_BYTES_MAX = 20 * 1024 * 1024
 /** The record of a tracked job has its run in this header, and its name in the other. */
 export const RUN_HEADER = 'dmq-tracked'
 export const NAME_HEADER = 'dmq-job-name'
+/** The dead letter of a parent or a child has it. Without its status such a job cannot run again: it would lack its flow. */
+export const FLOW_HEADER = 'dmq-flow'
 
 /** The field of the job that a job scheduler of BullMQ waits for. Without that job it would never run again, so nothing cleans it away. */
 export const NEXT_RUN = 'isNextRun'

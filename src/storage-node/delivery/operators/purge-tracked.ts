@@ -1,5 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { JOBS_HAVE_CHILDREN, supports } from '../../../shared/metadata/features.ts'
+import { NEXT_RUN, WAITING_CHILDREN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
@@ -8,13 +9,23 @@ import { statusesOf } from '../tracked/statuses-of.ts'
 
 /** In the order in which jobs move, so that none slips through. */
 const PURGED = {
-  all: [{ state: 'delayed' }, { state: 'prioritized' }, { state: 'waiting' }, { state: 'active' }],
+  all: [
+    { state: WAITING_CHILDREN },
+    { state: 'delayed' },
+    { state: 'prioritized' },
+    { state: 'waiting' },
+    { state: 'active' },
+  ],
   scheduled: [{ state: 'delayed', isInBackoff: false }],
   waiting: [
     { state: 'delayed', isInBackoff: true },
     { state: 'waiting', isInBackoff: true },
   ],
-  available: [{ state: 'prioritized' }, { state: 'waiting', isInBackoff: false }],
+  available: [
+    { state: WAITING_CHILDREN },
+    { state: 'prioritized' },
+    { state: 'waiting', isInBackoff: false },
+  ],
   dead: [{ state: 'failed' }],
   completed: [{ state: 'completed' }],
 } as const satisfies Record<string, readonly ChangeOf<'removeAll'>[]>
@@ -29,10 +40,13 @@ export async function purgeTracked(
   const schedule = statusesOf(clusterView.image, queue)
   if (schedule === null) return
   const spared = which === 'dead' || which === 'completed' ? {} : { unlessField: NEXT_RUN }
-  const steps = PURGED[which].map(
-    filter =>
-      (from: number): Change => ({ removeAll: { ...filter, ...spared, before, from } }),
-  )
+  const hasFlows = supports(clusterView.image.cluster, JOBS_HAVE_CHILDREN)
+  const steps = PURGED[which]
+    .filter(({ state }) => hasFlows || state !== WAITING_CHILDREN)
+    .map(
+      filter =>
+        (from: number): Change => ({ removeAll: { ...filter, ...spared, before, from } }),
+    )
   if (which === 'all') steps.push(from => ({ freeIds: { before, from } }))
   for (const pageAt of steps)
     for (let from = 0, left = 1; left > 0; ) {

@@ -4,7 +4,12 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
-import { NAME_HEADER, RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import {
+  FLOW_HEADER,
+  NAME_HEADER,
+  RUN_HEADER,
+  TRACKED_LIMITS,
+} from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 
@@ -46,6 +51,9 @@ export function runRecord(status: Status, data: KeyAndValue): KeyAndValue {
   const own = [
     { name: RUN_HEADER, value: `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}` },
     ...jobHeadersOf(status),
+    ...(status.list === 'failed' && (status.parent ?? status.children)
+      ? [{ name: FLOW_HEADER, value: 'true' }]
+      : []),
     { name: SCHEDULE_HEADERS.id, value: status.formerId ?? id },
   ]
   return {

@@ -19,7 +19,7 @@ const MAKE_ROOM_MS = 2_000
 const QUICK_SEARCH_IDS = 1_000
 
 export type SchedulesParts = TargetParts &
-  Pick<TrackedParts, 'followUp' | 'times'> & {
+  Pick<TrackedParts, 'followUp' | 'times' | 'flows'> & {
     readonly broker: Broker
     readonly direct: Omit<TrackedParts['direct'], 'makeRoom'>
     /** Called when finished jobs of a queue were dropped to make room. */
@@ -42,6 +42,7 @@ export class Schedules {
   readonly #recordsPerIndex: number | undefined
   readonly #target: TargetParts
   readonly #followUp: TrackedParts['followUp']
+  readonly #flows: TrackedParts['flows']
   readonly #times: TrackedParts['times']
   readonly #onEviction: SchedulesParts['onEviction']
   /** By the id of the topic. */
@@ -51,7 +52,8 @@ export class Schedules {
   #freeing: Promise<boolean> | null = null
   #searchesAgainAt = Number.NEGATIVE_INFINITY
 
-  constructor({ broker, budgets, followUp, times, onEviction, direct, ...target }: SchedulesParts) {
+  constructor({ broker, budgets, followUp, times, onEviction, direct, flows, ...target }: SchedulesParts) {
+    this.#flows = flows
     this.#onEviction = onEviction
     this.#followUp = followUp
     this.#times = times
@@ -127,6 +129,7 @@ export class Schedules {
       room: () => this.roomOf(schedule),
       followUp: this.#followUp,
       times: this.#times,
+      flows: this.#flows,
       recent: this.#recent,
       direct: {
         ...this.#direct,

@@ -4,6 +4,7 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
+import { anyStateOf } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import { unlessNotNow } from '../schedule/not-now.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
@@ -104,7 +105,7 @@ async function trackedJobs(
   const which = id === null ? { phase: 'scheduled' as const, after: null, limit } : { ids: [id.toString()] }
   const { jobs } = await tracked.list({ which, valueBytes: Number.MAX_SAFE_INTEGER })
   return jobs
-    .filter(({ status }) => status.state === 'delayed' && status.starts === 0)
+    .filter(({ status }) => anyStateOf(status) === 'delayed' && status.starts === 0)
     .map(({ status, record: { key, value, headers } }) => ({
       id: Buffer.from(status.id),
       dueAt: status.dueAt!,

@@ -3,6 +3,8 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { ChildrenBody } from '../../../shared/protocol/rest/flow-schemas.ts'
+import type { Presence, PresenceBody } from '../../../shared/protocol/rest/presence-schemas.ts'
 import type {
   ChangesBody,
   EventsAnswer,
@@ -11,6 +13,7 @@ import type {
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import type { Carry } from '../flows/outbox.ts'
 import { NotNow } from '../schedule/not-now.ts'
 import { type Acknowledgement, GIVE_BACK_TIMEOUT_MS, type Leaders } from '../workers/leaders.ts'
 import { WaitingLine } from '../workers/waiting-line.ts'
@@ -46,6 +49,10 @@ export class TrackedClient {
   readonly #take
   readonly #giveBack
   readonly #hold
+  readonly #carryFlows
+  readonly #flushFlows
+  readonly #children
+  readonly #presence
   #calls = 0
 
   constructor(broker: Broker, schedules: Schedules, leaders: Leaders) {
@@ -53,7 +60,11 @@ export class TrackedClient {
     this.#schedules = schedules
     this.#leaders = leaders
     this.#change = this.#call(messages.changeTracked, async (tracked, request) => {
-      const adds = request.body.changes.reduce((sum, { add }) => sum + Number(add !== undefined), 0)
+      const adds = request.body.changes.reduce(
+        (sum, { add, attach, end }) =>
+          sum + Number(add !== undefined) + ((add ?? attach ?? end)?.descendants?.length ?? 0),
+        0,
+      )
       const { schedule } = tracked.store
       if (adds > 0 && schedules.roomOf(schedule) < adds) await schedules.makeRoom(schedule, adds)
       return tracked.change(request.body, request)
@@ -66,6 +77,19 @@ export class TrackedClient {
     )
     this.#hold = this.#call(messages.holdDirect, ({ direct }, { holdMs }) =>
       direct.hold(holdMs).then(() => true),
+    )
+    this.#carryFlows = this.#call(messages.carryFlows, async ({ flows, store }, request) => {
+      const adds = request.items.reduce(
+        (sum, item) => sum + (item.type === 'add' ? (item.jobs?.length ?? 0) : 0),
+        0,
+      )
+      if (adds > 0) await schedules.makeRoom(store.schedule, adds)
+      return flows.inbox.take(request)
+    })
+    this.#flushFlows = this.#call(messages.flushFlows, ({ flows }) => flows.delivered().then(() => true))
+    this.#children = this.#call(messages.readChildren, (tracked, { body }) => tracked.children(body))
+    this.#presence = this.#call(messages.tellPresence, async ({ present }, { body }) =>
+      present.tell(body, broker.clock.monotonic()),
     )
     this.#begin = this.#call(messages.beginRuns, (tracked, request) => tracked.begin(request))
     this.#flush = this.#call(messages.flushRuns, tracked => tracked.flush())
@@ -125,7 +149,7 @@ export class TrackedClient {
     queue: string,
     body: ChangesBody,
     mayRepeat = body.client !== undefined,
-    more: Pick<RequestIn<typeof messages.changeTracked>, 'call' | 'faults'> = {},
+    more: Pick<RequestIn<typeof messages.changeTracked>, 'call' | 'faults' | 'reach'> = {},
   ): Promise<Changed | Unknown> {
     const changed = await this.#change({ topicId, body, ...more }, mayRepeat ? undefined : 0)
     if (changed === UNKNOWN || changed.followUps.length === 0) return changed
@@ -164,6 +188,24 @@ export class TrackedClient {
   /** `holdMs` -1 ends the hold of a direct queue. */
   hold({ id: topicId }: Topic, holdMs: number): Promise<boolean | Unknown> {
     return this.#hold({ topicId, holdMs })
+  }
+
+  /** It asks once. */
+  readonly carryFlows: Carry = ({ id: topicId }, request) => this.#carryFlows({ topicId, ...request }, 0)
+
+  flushFlows({ id: topicId }: Topic): Promise<boolean | Unknown> {
+    return this.#flushFlows({ topicId }, 0)
+  }
+
+  children(
+    { id: topicId }: Topic,
+    body: ChildrenBody,
+  ): Promise<NonNullable<ResponseIn<typeof messages.readChildren>> | Unknown> {
+    return this.#children({ topicId, body })
+  }
+
+  presence({ id: topicId }: Topic, body: PresenceBody): Promise<Presence | Unknown> {
+    return this.#presence({ topicId, body })
   }
 
   /** Resolves with whether a job is known to wait in the queue. */

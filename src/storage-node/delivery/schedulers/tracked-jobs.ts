@@ -9,10 +9,13 @@ import type {
   DirectFacts,
   Ending,
   FollowUp,
+  LeftLetter,
 } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { ChildrenBody } from '../../../shared/protocol/rest/flow-schemas.ts'
 import type { StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { NEXT_RUN, unstoredResultReason } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type {
+  Change,
   ChangeResult,
   ChangesBody,
   EventsAnswer,
@@ -24,10 +27,15 @@ import type {
 import type { Broker } from '../../broker/broker.ts'
 import type { TimesByQueue } from '../../queues/job-times.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
+import type { Family } from '../../queues/tracked/family.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
 import { isScheduled, type Status } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import { type DirectParts, DirectQueue } from '../direct/direct-queue.ts'
+import type { FlowsParts } from '../flows/flows.ts'
+import { Flows } from '../flows/flows.ts'
+import { readChildren } from '../flows/read-children.ts'
+import { withStagedLinks } from '../flows/staging.ts'
 import { begin } from '../runs/attempts.ts'
 import { Dispatcher } from '../runs/dispatcher.ts'
 import { Reconciler } from '../runs/reconciler.ts'
@@ -42,9 +50,11 @@ import { end, renew } from '../tracked/end-attempt.ts'
 import { JobSchedulers } from '../tracked/job-schedulers.ts'
 import { listStatuses, statusCountsOf } from '../tracked/phases.ts'
 import { IdsChanged, judgeMarkers, type MarkerVerdicts, NO_VERDICTS } from '../tracked/plain-ids.ts'
+import { PresentClients } from '../tracked/presence.ts'
 import { fullUntil } from '../tracked/rate-window.ts'
 import type { RecentRecords } from '../tracked/recent-records.ts'
-import { applyRequest, mayJoin, mayTouchFailed, type Request, tooLarge } from '../tracked/requests.ts'
+import type { Request } from '../tracked/requests.ts'
+import { applyRequest, mayJoin, mayTouchFailed, tooLarge } from '../tracked/requests.ts'
 import { freeId } from '../tracked/reservations.ts'
 import { carryOut, dueAtOf, type RoomCheck, refusal } from '../tracked/steps.ts'
 import { ALONE, Store } from '../tracked/store.ts'
@@ -75,6 +85,9 @@ export type TrackedParts = {
   readonly times: TimesByQueue
   readonly recent: RecentRecords
   readonly direct: Omit<DirectParts, 'times'>
+  readonly flows: Pick<FlowsParts, 'carry' | 'flush'> & {
+    readonly dropLetters: (queue: string, all: readonly LeftLetter[]) => Promise<void>
+  }
   /** For how many more rows the node has room. */
   readonly room: () => number
   /** Tells the queue what no request waits for. */
@@ -95,6 +108,8 @@ type ChangeRequest = Omit<RequestIn<typeof messages.changeTracked>, 'topicId'>
 export class TrackedJobs {
   readonly store: Store
   readonly direct: DirectQueue
+  readonly flows: Flows
+  readonly present = new PresentClients()
   readonly dispatcher: Dispatcher
   readonly reconciler: Reconciler
   readonly jobSchedulers: JobSchedulers
@@ -120,6 +135,14 @@ export class TrackedJobs {
       ...parts.direct,
       times: () => parts.times.of(this.store.queue),
     })
+    this.flows = new Flows(this.store, {
+      ...parts.flows,
+      room: parts.room,
+      roomCheck: (transaction, spareRows) => this.#roomCheck(transaction, spareRows),
+      judgeMarkers: async changes => this.#verdictsFor(changes),
+      betweenLetters: work => this.direct.letters.between(work),
+      dropLetters: all => parts.flows.dropLetters(this.store.queue, all),
+    })
     this.jobSchedulers = new JobSchedulers(this.store)
     this.reconciler = new Reconciler(this.store)
     this.dispatcher = new Dispatcher(this.store, parts.writer, this.reconciler)
@@ -135,6 +158,7 @@ export class TrackedJobs {
   stop(): void {
     for (const routine of this.#routines) routine.stop()
     this.direct.stop()
+    this.flows.stop()
     this.#wakeReaders()
   }
 
@@ -147,20 +171,21 @@ export class TrackedJobs {
 
   async change(
     body: ChangesBody,
-    { call, faults }: Pick<ChangeRequest, 'call' | 'faults'> = {},
+    { call, faults, reach }: Pick<ChangeRequest, 'call' | 'faults' | 'reach'> = {},
   ): Promise<Changed> {
-    const request = { body, call, faults }
-    const { schedule } = this.store
+    const request = { body, call, faults, reach }
     for (let tries = 1; ; tries++)
       try {
-        const verdicts =
-          schedule.markers === 0
-            ? NO_VERDICTS
-            : await judgeMarkers(schedule, this.#parts.markers, body.changes)
-        return await this.#change(request, verdicts)
+        const judging = this.#verdictsFor(body.changes)
+        return await this.#change(request, judging instanceof Promise ? await judging : judging)
       } catch (error) {
         if (!(error instanceof IdsChanged) || tries === TRIES) throw error
       }
+  }
+
+  #verdictsFor(changes: readonly Change[]): Soon<MarkerVerdicts> {
+    const { schedule } = this.store
+    return schedule.markers === 0 ? NO_VERDICTS : judgeMarkers(schedule, this.#parts.markers, changes)
   }
 
   async #change(
@@ -172,22 +197,33 @@ export class TrackedJobs {
     const since = store.schedule.held.end
     const takeAt = body.changes.findIndex(({ take }) => take !== undefined)
     let taking: Promise<Taken> | undefined
-    const work = async (transaction: Transaction): Promise<Changed | typeof ALONE> => {
+    let families: Family[] | undefined
+    const work = async (transaction: Transaction, part: Request): Promise<Changed | typeof ALONE> => {
       if (verdicts !== NO_VERDICTS) transaction.markerVerdicts = verdicts
-      const changed = await applyRequest(transaction, request, this.#roomCheck(transaction))
+      const { length: outgoing } = transaction.outgoing
+      const changed = await applyRequest(transaction, part, this.#roomCheck(transaction))
       if (changed === ALONE) return ALONE
+      if (transaction.outgoing.length > outgoing || transaction.families.length > 0)
+        families = transaction.families.splice(0)
       const result = changed.results[takeAt]
       if (result !== undefined && result.error === undefined && store.rules.isDirect)
         taking = direct.takeWith(transaction, body.changes[takeAt]!.take!, call)
       return changed
     }
-    const write = (): Promise<Changed> => store.write(work, verdicts === NO_VERDICTS && mayJoin(body))
+    const write = (): Promise<Changed> =>
+      withStagedLinks(this.flows.staging, request, part =>
+        store.write(
+          transaction => work(transaction, part),
+          verdicts === NO_VERDICTS && part.staged === undefined && mayJoin(body),
+        ),
+      )
     const changed = await (mayTouchFailed(body) ? direct.letters.between(write) : write())
     for (const [i, { error }] of changed.results.entries())
       if (error?.code === 'UNKNOWN_JOB') direct.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
     const taken = taking && (await taking)
     if (this.#trims.size > 0) await this.#afterRequest()
     await store.confirmed(since)
+    if (families !== undefined) await this.flows.delivered(families)
     return taken === undefined ? changed : { ...changed, results: changed.results.with(takeAt, { taken }) }
   }
 
@@ -199,12 +235,12 @@ export class TrackedJobs {
     return table.count('waiting') + table.count('offered') > 0
   }
 
-  #roomCheck(transaction: Transaction): RoomCheck {
+  #roomCheck(transaction: Transaction, spareRows = 0): RoomCheck {
     const { broker } = this.#parts
     let room: number | undefined
     return isNew => {
       if (broker.writeFault !== null) return refusal('KAFKA_STORAGE_ERROR', broker.writeFault)
-      room ??= this.#parts.room()
+      room ??= this.#parts.room() + spareRows
       if (!isNew) return null
       if (transaction.newRows < room) {
         transaction.newRows += 1
@@ -307,6 +343,14 @@ export class TrackedJobs {
     return answer
   }
 
+  async children(body: ChildrenBody): ReturnType<typeof readChildren> {
+    const { store } = this
+    const since = store.schedule.held.end
+    const page = await readChildren(store, body)
+    await store.confirmed(since)
+    return page
+  }
+
   /** For those who watch a queue. Unlike {@link read} it writes nothing, so a deposed leader may still answer. */
   async list(request: Parameters<typeof listStatuses>[1]): ReturnType<typeof listStatuses> {
     const { store } = this
@@ -370,7 +414,8 @@ export class TrackedJobs {
     const ofStatuses = await unlessNotNow(statusCountsOf(this.store), undefined)
     const limitedUntil = await unlessNotNow(fullUntil(this.store), null)
     const direct = await unlessNotNow(this.direct.facts(), null)
-    if (direct === null) return undefined
+    const flows = await unlessNotNow(this.flows.counts(), null)
+    if (direct === null || flows === null) return undefined
     const nextDueAt = table.first('delayed')?.sortKey ?? null
     const droppedEarly = this.#recentlyEvicted
     const unsent = table.count('ready') + table.count('prioritized')
@@ -378,7 +423,7 @@ export class TrackedJobs {
     return (
       counts &&
       ofStatuses && {
-        ofStatuses: direct === undefined ? ofStatuses : { ...ofStatuses, direct: direct.counts },
+        ofStatuses: { ...ofStatuses, ...(direct && { direct: direct.counts }), ...(flows && { flows }) },
         direct,
         counts: { ...counts, unsent, nextDueAt, limitedUntil, ...(droppedEarly && { droppedEarly }) },
         lateMs,
@@ -448,6 +493,7 @@ export class TrackedJobs {
         }),
       )
     this.direct.written(transaction)
+    this.flows.written(transaction)
     this.dispatcher.written(transaction)
     this.#upkeep.runWithin(needsSnapshot(store) ? 0 : UPKEEP_MS)
     this.#reconciling.runWithin(RECONCILE_MS.max)

@@ -24,6 +24,7 @@ const LISTS_OF = {
   retrying: ['retrying'],
   available: ['ready', 'prioritized'],
   running: ['active'],
+  blocked: ['blocked'],
   completed: ['completed'],
   dead: ['failed'],
 } as const

@@ -8,7 +8,7 @@ import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { CoordinatedRedriveBody, Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
-import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { FLOW_HEADER, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { asRedriven } from '../../delivery/runs/run-record.ts'
@@ -198,7 +198,9 @@ export class Redrive {
 
   /** Resolves with those that are added. */
   async #addAgain(all: readonly Taken[]): Promise<Taken[]> {
-    const whole = all.filter(({ letter }) => letter.omitted === null)
+    const whole = all.filter(
+      job => job.letter.omitted === null && !headersOf(job).some(({ name }) => name === FLOW_HEADER),
+    )
     this.#done.unusable += all.length - whole.length
     const results = await addAgain(this.#records, this.#queue, whole)
     return whole.filter((_, i) => {

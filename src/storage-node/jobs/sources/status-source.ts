@@ -1,4 +1,3 @@
-import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -9,7 +8,12 @@ import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
-import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import {
+  anyStateOf,
+  RUN_HEADER,
+  TRACKED_LIMITS,
+  WAITING_CHILDREN,
+} from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
@@ -19,9 +23,18 @@ import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import { type ExpiredLetters, LetterExpiry } from '../dead/expired-letters.ts'
-import { statusesNotServed } from '../faults.ts'
+import { errorOf, statusesNotServed } from '../faults.ts'
 import type { JobAccess } from '../record-access.ts'
-import type { Acted, Found, JobSource, Lookup, PageRequest, QueueTopics, SourcePage } from '../source.ts'
+import type {
+  Acted,
+  Found,
+  JobSource,
+  Lookup,
+  PageRequest,
+  QueueTopics,
+  Reach,
+  SourcePage,
+} from '../source.ts'
 import { NO_JOBS, newLookup, onlyTopicOf, VALUE_BYTES, valueBytesFor } from '../source.ts'
 import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { LetterSource } from './letter-source.ts'
@@ -72,8 +85,11 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   async list(request: PageRequest): Promise<SourcePage> {
     const { phase, after, limit } = request
     const schedule = this.#topics.schedule && this.#schedule
-    if (schedule === null || phase === 'blocked') return NO_JOBS
-    if (phase === 'running' && !supports(this.#access.node.image.cluster, QUEUES_CAN_BE_DIRECT))
+    if (schedule === null) return NO_JOBS
+    if (
+      (phase === 'running' || phase === 'blocked') &&
+      !supports(this.#access.node.image.cluster, QUEUES_CAN_BE_DIRECT)
+    )
       return NO_JOBS
     const expired = phase === 'dead' ? await this.#expiredLetters(schedule) : null
     const listed = await this.#access.jobs.tracked.list(schedule, {
@@ -201,11 +217,11 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     return tracked?.job.partition === partition && tracked.job.offset === offset ? [tracked] : all
   }
 
-  async act(found: Found, action: JobAction): Promise<Acted> {
+  async act(found: Found, action: JobAction, reach?: Reach): Promise<Acted> {
     const { job } = found
     const { id } = job.status!
     const { topic, letters } = this.#others
-    const change = changeFor(job, action)
+    const change = changeFor(job, action, reach !== undefined)
     // Where keys matter, a job waits for its retry in the queue.
     if (change === null) return job.state === 'waiting' ? topic.act(found, 'retry') : 'unchanged'
     const schedule = this.#schedule!
@@ -219,12 +235,13 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     if (action === 'remove' && job.status!.failures.length > job.status!.attempts)
       await letters.dropEarlier(job.status!)
     // A job that has failed since it was found may have a dead letter by now, which must go first.
-    const ifJobs = action === 'retry' ? {} : { ifJobs: [{ id, state: job.status!.state }] }
+    const ifJobs = action === 'retry' ? {} : { ifJobs: [{ id, state: anyStateOf(job.status!) }] }
     const changed = await this.#access.jobs.tracked.change(
       schedule,
       this.#topics.queue,
       { changes: [change], ...ifJobs },
       true,
+      Array.isArray(reach) ? { reach } : {},
     )
     if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
     await ids?.confirm()
@@ -236,7 +253,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     const { error } = changed.results[0]!
     if (error?.code === 'UNKNOWN_JOB' && action === 'remove') return 'changed'
     if (error?.code === 'UNKNOWN_JOB' || error?.code === 'WRONG_JOB_STATE') return 'moved'
-    if (error !== undefined) throw new DmqError('INVALID_REQUEST', error.message)
+    if (error !== undefined) throw errorOf(error)
     return 'changed'
   }
 
@@ -262,11 +279,16 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   }
 }
 
-function changeFor({ status }: FoundJob, action: 'retry' | 'remove'): Change | null {
-  const { id, state: from } = status!
-  if (action === 'remove') return { remove: { id, evenIfActive: true } }
+function changeFor(
+  { status }: FoundJob,
+  action: 'retry' | 'remove',
+  withDescendants: boolean,
+): Change | null {
+  const { id, children } = status!
+  const from = anyStateOf(status!)
+  if (action === 'remove') return { remove: { id, evenIfActive: true, ...(children && { withDescendants }) } }
   if (from === 'failed') return { move: { id, from: [from], resets: ['attempts'] } }
-  return from === 'delayed' ? { move: { id, from: [from] } } : null
+  return from === 'delayed' || from === WAITING_CHILDREN ? { move: { id, from: [from] } } : null
 }
 
 function runHeaderOf({ record }: FoundJob): string | undefined {

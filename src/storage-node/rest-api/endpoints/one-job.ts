@@ -9,6 +9,7 @@ import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { lettersKnownSince, outcomesOf } from '../../jobs/job-outcomes.ts'
 import { onlyTopicOf } from '../../jobs/source.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
+import { reachOf } from '../queues/flow-checks.ts'
 import { openToChange, openToHandle, visibleJob } from '../queues/job-rights.ts'
 
 export const handleFindJob = storageEndpoint(
@@ -49,9 +50,14 @@ async function act(
 ): Promise<ChangedJob> {
   const queue = await openToChange(context, nameIn(params.groupId, query), caller, action)
   const access = context.security.accessOf(caller)
-  const { found, isChanged } = await queue.act(body, action, ({ job: { state, status } }) => {
-    if (state === 'scheduled' || (status !== undefined && state === 'done'))
-      requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(onlyTopicOf(queue.topics).name))])
-  })
+  const { found, isChanged } = await queue.act(
+    body,
+    action,
+    ({ job: { state, status } }) => {
+      if (state === 'scheduled' || (status !== undefined && state === 'done'))
+        requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(onlyTopicOf(queue.topics).name))])
+    },
+    () => reachOf(context, caller),
+  )
   return { job: visibleJob(context, caller, queue.topics, found), isChanged }
 }

@@ -6,7 +6,7 @@ import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { batchWith } from '../../../shared/protocol/kafka/records.ts'
 import { PREFER_DIRECT } from '../../../shared/protocol/rest/job-limits.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
-import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change, ChangeError } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { directScheduleOf } from '../../delivery/tracked/statuses-of.ts'
@@ -34,7 +34,7 @@ export function schemaFaultsOf(
   context: StorageContext,
   queue: string,
   changes: readonly Change[],
-): Promise<Record<string, string>> | null {
+): Promise<Record<string, ChangeError>> | null {
   const { image } = context.node
   const topic = image.topic(queue)
   if (topic === undefined || !validatesSchemas(topic.config) || directScheduleOf(image, queue) === null)
@@ -49,9 +49,13 @@ export function schemaFaultsOf(
     if (!('errorCode' in result)) return {}
     if (result.errorCode === KAFKA_ERRORS.NOT_ENOUGH_REPLICAS)
       throw new DmqError('COORDINATOR_NOT_AVAILABLE', result.message)
+    const faultOf = (message: string | null): ChangeError => ({
+      code: 'INVALID_RECORD',
+      message: message ?? result.message,
+    })
     return Object.fromEntries(
-      result.recordErrors?.map(one => [one.batchIndex, one.batchIndexErrorMessage ?? result.message]) ??
-        changes.map((_, i) => [i, result.message]),
+      result.recordErrors?.map(one => [one.batchIndex, faultOf(one.batchIndexErrorMessage)]) ??
+        changes.map((_, i) => [i, faultOf(null)]),
     )
   })
 }

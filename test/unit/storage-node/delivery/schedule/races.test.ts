@@ -62,7 +62,7 @@ function addTracked(
   meanwhile: () => Promise<unknown>,
 ): Promise<unknown> {
   const add = { id: job('').record.key.toString(), value: '1', reserves }
-  return store.write(transaction => apply(transaction, { add }, () => null).then(meanwhile))
+  return store.write(transaction => apply(transaction, { add }, { noRoom: () => null }).then(meanwhile))
 }
 
 test('a tracked unique job is not stored if a plain one has taken its id during its transaction', async t => {
@@ -85,7 +85,9 @@ test('a tracked job replaces a delayed plain one that was stored during its tran
 test('a plain unique job is not stored if a tracked one has taken its id while it was judged', async t => {
   const { brokers, schedule, store } = await start(t)
   const markers = new Markers(brokers.broker(1), schedule, () => false)
-  await store.write(transaction => apply(transaction, { add: { id: 'other', value: '1' } }, () => null))
+  await store.write(transaction =>
+    apply(transaction, { add: { id: 'other', value: '1' } }, { noRoom: () => null }),
+  )
   const unique = new UniqueJobs(schedule, markers, async row => {
     await addTracked(store, 'untilDone', async () => {})
     return store.statusAt(row)
@@ -154,6 +156,7 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     times: new TimesByQueue(),
     recent: new RecentRecords(2 ** 20),
     direct: null as never,
+    flows: null as never,
   })
   using _ = { [Symbol.dispose]: () => scheduler.stop() }
   const recordAt = schedule.recordAt.bind(schedule)

@@ -1,0 +1,89 @@
+// Between the leaders of the schedules that have the jobs of a flow.
+
+import Type, { type Static } from 'typebox'
+import { JOBS_HAVE_CHILDREN } from '../../metadata/features.ts'
+import { Nullable } from '../rest/fields.ts'
+import { ChildrenBody, ChildrenPage } from '../rest/flow-schemas.ts'
+import { Descendant } from '../rest/tracked-schemas.ts'
+import { Reach, toSchedule } from './to-schedule.ts'
+
+const { Optional: optional } = Type
+const number = Type.Number()
+const text = Type.String()
+
+/** What a child knows of its parent, which is in the queue of the sender. */
+const parent = Type.Object({
+  id: text,
+  family: number,
+  token: text,
+  round: number,
+  awaitsRetry: Type.Boolean(),
+  resultBytesMax: number,
+  bullmqQueue: optional(text),
+})
+
+/** `jobs`: the child, and then its descendants. Left out: it is thought to be there. */
+const Add = Type.Object({
+  type: Type.Literal('add'),
+  id: text,
+  parent,
+  jobs: optional(Type.Array(Descendant)),
+})
+const Order = Type.Object({
+  type: Type.Enum(['remove', 'cancel', 'removeWaiting']),
+  id: text,
+  token: text,
+  reach: optional(Reach),
+})
+/** `id`: of the child. */
+const Report = Type.Object({
+  type: Type.Literal('report'),
+  id: text,
+  family: number,
+  token: text,
+  round: number,
+  outcome: Type.Enum(['open', 'completed', 'failed', 'removed', 'lost', 'detached']),
+  reason: optional(text),
+  result: optional(text),
+  takesParent: optional(Type.Boolean()),
+  /** With it the report says nothing of its child, and is only passed up. */
+  probe: optional(Type.Object({ queue: text, id: text, token: text, hops: number })),
+})
+const FlowItem = Type.Union([Add, Order, Report])
+export type FlowItem = Static<typeof FlowItem>
+
+/** `missing`: there is no such child. `later`: it is to be sent again; `full` says why, if that may take long. `refused`: for good. */
+const FlowResult = Type.Union([
+  Type.Enum(['done', 'missing', 'later']),
+  Type.Object({ full: text }),
+  Type.Object({ refused: text }),
+])
+export type FlowResult = Static<typeof FlowResult>
+
+/**
+ * Each request is sent once. It is refused, with `results` null, unless the receiver has its `session` with no higher `sequence`, or
+ * has the session that it `replaces`. The messages `about` links and about reports each have a session. The response has the one that the receiver has; empty: none.
+ */
+export const carryFlows = toSchedule(
+  'flow-carry',
+  {
+    from: text,
+    about: Type.Enum(['links', 'reports']),
+    session: text,
+    replaces: optional(text),
+    sequence: number,
+    items: Type.Array(FlowItem),
+  },
+  Type.Object({ session: text, results: Nullable(Type.Array(FlowResult)) }),
+  JOBS_HAVE_CHILDREN,
+)
+
+/** Waits a moment for what the leader has to tell other queues. */
+export const flushFlows = toSchedule('flow-flush', {}, Type.Boolean(), JOBS_HAVE_CHILDREN)
+
+export const readChildren = toSchedule(
+  'flow-children',
+  { body: ChildrenBody },
+  Type.Union([ChildrenPage, Type.Enum(['unknownJob', 'lockLost'])]),
+  JOBS_HAVE_CHILDREN,
+)

@@ -1,0 +1,27 @@
+// What the messages to the leader of a schedule share.
+
+import Type, { type TProperties, type TSchema } from 'typebox'
+import { JOBS_ARE_TRACKED } from '../../metadata/features.ts'
+import { Nullable } from '../rest/fields.ts'
+import { jsonMessage } from './message.ts'
+
+/** The response is null if the schedule is not led there, is being loaded, or cannot commit. */
+export function toSchedule<Request extends TProperties, Response extends TSchema>(
+  name: string,
+  request: Request,
+  response: Response,
+  since = JOBS_ARE_TRACKED,
+) {
+  const asked = Type.Object({ topicId: Type.String(), ...request })
+  return jsonMessage({
+    name,
+    version: 0,
+    since,
+    isIdempotent: true,
+    request: asked,
+    response: Nullable(response),
+  })
+}
+
+/** The queues in which a caller may remove the descendants of a job. Left out: all. */
+export const Reach = Type.Array(Type.String())

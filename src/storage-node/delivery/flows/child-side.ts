@@ -1,0 +1,159 @@
+// What the leader of a child does for its parent.
+
+import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
+import type { ChangeError, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChildOrder, Link, Parent, Probe } from '../../queues/tracked/family.ts'
+import { mayAdopt, PROBE_HOPS_MAX } from '../../queues/tracked/family.ts'
+import type { Status } from '../../queues/tracked/status.ts'
+import { isFinished } from '../../queues/tracked/status.ts'
+import { add } from '../tracked/add.ts'
+import type { Means } from '../tracked/children.ts'
+import { attach, cancel, reachFor } from '../tracked/children.ts'
+import type { StoredReport } from '../tracked/flow-rows.ts'
+import { dropReport, giveOrder, putReport, report, reportName } from '../tracked/flow-rows.ts'
+import { carryOut, leaveLetter } from '../tracked/steps.ts'
+import { reportState } from '../tracked/tell-parent.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+
+type Add = Extract<FlowItem, { readonly type: 'add' }>
+type Order = Extract<FlowItem, { readonly type: ChildOrder }>
+
+export function isChildOf(
+  status: Status | undefined,
+  queue: string,
+  token: string,
+): status is Status & { readonly parent: Parent } {
+  return status?.parent?.token === token && status.parent.queue === queue
+}
+
+export async function takeChild(
+  transaction: Transaction,
+  from: string,
+  item: Add,
+  means: Means,
+): Promise<FlowResult> {
+  const { id, jobs } = item
+  const parent: Parent = { ...item.parent, queue: from }
+  const known = await transaction.status(id)
+  if (isChildOf(known, from, parent.token)) return meetAgain(transaction, known, parent)
+
+  // A report counts as its job, which need not be kept.
+  const reported = await transaction.row<StoredReport>('report', reportName({ parent, id }))
+  if (reported !== undefined && reported.parent.round >= parent.round) return 'done'
+  if (reported?.outcome === 'completed') {
+    putReport(transaction, { ...reported, parent })
+    return 'done'
+  }
+  if (jobs === undefined) return 'missing'
+
+  const [{ adopts, ...job }, ...descendants] = jobs as [Descendant, ...Descendant[]]
+  const other: Status | undefined = known
+  if (other !== undefined && adopts !== undefined && mayAdopt(other, adopts.link))
+    return adopt(transaction, { ...other, parent }, job.bullmqQueue, descendants, means)
+  const { error, duplicateOf } = await add(transaction, { ...job, descendants }, means, parent)
+  if (error === undefined && duplicateOf === undefined) {
+    if (reported !== undefined && (await transaction.status(id))?.list !== 'failed')
+      dropReport(transaction, reported)
+    return 'done'
+  }
+  return error === undefined
+    ? { refused: `another job of ${transaction.store.queue} has its id` }
+    : resultFor(error)
+}
+
+/** The job keeps its data and its state, and gets the children that it has been given now too. */
+async function adopt(
+  transaction: Transaction,
+  job: Status & { readonly parent: Parent },
+  bullmqQueue: string | undefined,
+  descendants: Descendant[],
+  means: Means,
+): Promise<FlowResult> {
+  const { id, parent } = job
+  const attached =
+    descendants.length === 0
+      ? {}
+      : await attach(
+          transaction,
+          job,
+          { id, descendants, ...(bullmqQueue !== undefined && { bullmqQueue }) },
+          means,
+        )
+  if (attached.error !== undefined) return resultFor(attached.error)
+  const status = { ...(await transaction.status(id))!, parent }
+  transaction.put(status)
+  transaction.emit({ event: 'duplicated', id })
+  const probe = { queue: transaction.store.queue, id, token: parent.token, hops: 0 }
+  if (status.children !== undefined) await report(transaction, { id, parent, outcome: 'open', probe })
+  return meetAgain(transaction, status, parent)
+}
+
+function resultFor({ code, message }: ChangeError): FlowResult {
+  return code === 'SCHEDULE_FULL' || code === 'KAFKA_STORAGE_ERROR' ? { full: message } : { refused: message }
+}
+
+/** Takes a probe that has come up this link. */
+export async function passUp(transaction: Transaction, link: Link, probe: Probe): Promise<'done'> {
+  const status = await transaction.status(link.parentId)
+  if (status?.parent === undefined || status.children?.number !== link.family) return 'done'
+  const { id, parent } = status
+  if (probe.queue === transaction.store.queue && probe.id === id && probe.token === parent.token) {
+    transaction.put({ ...status, parent: undefined })
+    await report(transaction, {
+      id,
+      parent,
+      outcome: 'lost',
+      reason: 'it is above its parent, and would wait for itself',
+    })
+  } else if (probe.hops < PROBE_HOPS_MAX)
+    await report(transaction, { id, parent, outcome: 'open', probe: { ...probe, hops: probe.hops + 1 } })
+  return 'done'
+}
+
+/** For a child that is there. Its parent may be retrying it, or may have been restored to a time before its report. */
+async function meetAgain(
+  transaction: Transaction,
+  before: Status & { readonly parent: Parent },
+  parent: Parent,
+): Promise<'done'> {
+  const isRetry = parent.round > before.parent.round
+  const status = isRetry ? { ...before, parent } : before
+  if (isRetry && (status.list === 'failed' || status.list === 'blocked')) {
+    leaveLetter(transaction, status)
+    const attempts = status.list === 'failed' ? 0 : status.attempts
+    await carryOut(transaction, { ...status, attempts }, { type: 'move', dueAt: undefined })
+    return 'done'
+  }
+  if (isRetry) transaction.put(status)
+  if (isFinished(status)) await reportState(transaction, status, await resultOfJob(transaction, status))
+  return 'done'
+}
+
+async function resultOfJob(
+  transaction: Transaction,
+  { result, resultAt }: Status,
+): Promise<string | undefined> {
+  return resultAt === undefined ? result : (await transaction.record(resultAt))?.value?.toString()
+}
+
+export async function takeOrder(
+  transaction: Transaction,
+  from: string,
+  { type, id, token, reach }: Order,
+): Promise<FlowResult> {
+  const status = await transaction.status(id)
+  if (!isChildOf(status, from, token)) {
+    const name = reportName({ parent: { queue: from, token }, id })
+    return (await transaction.row('report', name)) === undefined ? 'missing' : 'done'
+  }
+  if (type === 'cancel' && status.children !== undefined) await cancel(transaction, status, reach)
+  else if (type === 'remove' || (!isFinished(status) && (type === 'cancel' || status.list !== 'active'))) {
+    const hasOrder = status.children !== undefined
+    if (hasOrder) giveOrder(transaction, status, type, reachFor(status, reach))
+    leaveLetter(transaction, status)
+    // A parent that is gone needs no report.
+    const job = type === 'remove' ? { ...status, parent: undefined, children: undefined } : status
+    await carryOut(transaction, job, { type: 'remove', isSilent: false })
+  }
+  return 'done'
+}

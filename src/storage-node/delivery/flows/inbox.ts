@@ -1,0 +1,150 @@
+import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Link } from '../../queues/tracked/family.ts'
+import type { Means, NewParent, Staged } from '../tracked/children.ts'
+import type { StoredLink } from '../tracked/flow-rows.ts'
+import { isUnborn, linkName } from '../tracked/flow-rows.ts'
+import type { MarkerVerdicts } from '../tracked/plain-ids.ts'
+import { NO_VERDICTS } from '../tracked/plain-ids.ts'
+import { tooLarge } from '../tracked/requests.ts'
+import type { RoomCheck } from '../tracked/steps.ts'
+import type { Store } from '../tracked/store.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+import { isChildOf, passUp, takeChild, takeOrder } from './child-side.ts'
+import { settleLink } from './settle-link.ts'
+import type { Staging } from './staging.ts'
+
+/** The session of a queue that has been silent for so long is forgotten. No request is on its way for that long. */
+const SESSION_MS = 7 * 86_400_000
+/** The children of a flow may pass the node's limit by so many rows, or links could fill the node and wait for ever. */
+const SPARE_ROWS = 1_000
+
+type Carried = Omit<RequestIn<typeof messages.carryFlows>, 'topicId'>
+type Session = { readonly session: string; readonly sequence: number }
+type Item<Type> = Extract<FlowItem, { readonly type: Type }>
+
+export type InboxParts = {
+  readonly store: Store
+  readonly staging: Staging
+  readonly isConfirmed: (link: Link, transaction: Transaction) => boolean
+  readonly roomCheck: (transaction: Transaction, spareRows: number) => RoomCheck
+  readonly judgeMarkers: (changes: readonly Change[]) => Promise<MarkerVerdicts>
+  /** Runs what may retry or remove a failed job. */
+  readonly betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
+  readonly dropLetters: (all: readonly LeftLetter[]) => Promise<void>
+}
+
+/** Takes what the leaders of other queues, and this one, say about flows. */
+export class Inbox {
+  readonly #parts: InboxParts
+
+  constructor(parts: InboxParts) {
+    this.#parts = parts
+  }
+
+  async take(request: Carried): Promise<NonNullable<ResponseIn<typeof messages.carryFlows>>> {
+    const { store, betweenLetters, dropLetters } = this.#parts
+    const since = store.schedule.held.end
+    const results = new Map<FlowItem, FlowResult>()
+    const left: LeftLetter[] = []
+    const work = (): Promise<void> => this.#takeAll(request, results, left)
+    const mayTouchFailed = request.items.some(
+      item => item.type !== 'report' && (item.type !== 'add' || item.parent.round > 0),
+    )
+    await (mayTouchFailed ? betweenLetters(work) : work())
+    const known = await store.valueAt<Session>(store.rowOf('session', sessionName(request)))
+    await store.confirmed(since)
+    if (left.length > 0) await dropLetters(left)
+    const isTaken = request.items.length > 0 && results.size === request.items.length
+    return { session: known?.session ?? '', results: isTaken ? [...results.values()] : null }
+  }
+
+  async #takeAll(request: Carried, results: Map<FlowItem, FlowResult>, left: LeftLetter[]): Promise<void> {
+    const { store, staging, judgeMarkers, roomCheck } = this.#parts
+    const { items, from } = request
+    const verdicts = await judgeMarkers(
+      items.flatMap(item => (item.type === 'add' && item.jobs ? { add: item.jobs[0]! } : [])),
+    )
+    let isFenced = false
+    const takeEach = async (some: readonly FlowItem[], staged?: Staged): Promise<void> => {
+      const taken = new Map<FlowItem, FlowResult | null>()
+      await store.writeEach(
+        some,
+        async (transaction, item) => {
+          if (verdicts !== NO_VERDICTS) transaction.markerVerdicts = verdicts
+          if (!(await enter(transaction, request))) return { result: null, letters: [] }
+          const before = transaction.leftLetters.length
+          const means = { noRoom: roomCheck(transaction, SPARE_ROWS), staged }
+          const result = await this.#takeOne(transaction, from, item, means)
+          return { result, letters: transaction.leftLetters.splice(before) }
+        },
+        (item, { result, letters }) => {
+          taken.set(item, result)
+          left.push(...letters)
+        },
+        staged === undefined && verdicts === NO_VERDICTS,
+      )
+      isFenced ||= [...taken.values()].includes(null)
+      // An item that fits into no write has not raised the fence.
+      if (taken.size < some.length)
+        isFenced ||= !(await store.write(transaction => enter(transaction, request)))
+      for (const item of isFenced ? [] : some)
+        results.set(item, taken.get(item) ?? { refused: tooLarge(store).error!.message })
+    }
+
+    let small: FlowItem[] = []
+    for (const item of items) {
+      const [job, ...descendants] = (item.type === 'add' && item.jobs) || []
+      if (!staging.isNeeded(descendants, job?.value)) {
+        small.push(item)
+        continue
+      }
+      await takeEach(small)
+      small = []
+      const parent = async (transaction: Transaction): Promise<NewParent | undefined> =>
+        isChildOf(await transaction.status(item.id), from, (item as Item<'add'>).parent.token)
+          ? undefined
+          : { id: item.id, key: job!.key, bullmqQueue: job!.bullmqQueue, children: undefined }
+      await staging.with({ descendants, parent }, staged => takeEach([item], staged))
+    }
+    await takeEach(small)
+  }
+
+  #takeOne(transaction: Transaction, from: string, item: FlowItem, means: Means): Promise<FlowResult> {
+    if (item.type === 'report') return this.#takeReport(transaction, from, item)
+    return item.type === 'add'
+      ? takeChild(transaction, from, item, means)
+      : takeOrder(transaction, from, item)
+  }
+
+  async #takeReport(transaction: Transaction, queue: string, report: Item<'report'>): Promise<FlowResult> {
+    const { family, id, token, round } = report
+    const link = await transaction.row<StoredLink>('link', linkName({ family, queue, id }))
+    if (link?.token !== token || isUnborn(transaction.store.table, family, link.index)) return 'done'
+    if (report.probe !== undefined) return passUp(transaction, link, report.probe)
+    // Its child forgets a report that is taken. An add that is still on its way would then bring it back.
+    if (!this.#parts.isConfirmed(link, transaction)) return 'later'
+    if (round >= link.round) await settleLink(transaction, { ...link, round }, report)
+    return 'done'
+  }
+}
+
+function sessionName({ about, from }: Carried): string {
+  return `${about} ${from}`
+}
+
+/** Resolves with false if a later request has come first. No request is sent twice, so one with the same number is this one. */
+async function enter(transaction: Transaction, request: Carried): Promise<boolean> {
+  const { session, sequence, replaces } = request
+  const known = await transaction.row<Session>('session', sessionName(request))
+  if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))
+    return false
+  if (known?.session !== session || known.sequence !== sequence) {
+    const placing = { list: 'notes', sortKey: transaction.now + SESSION_MS, turn: 0 } as const
+    transaction.setRow('session', sessionName(request), { session, sequence } satisfies Session, placing)
+  }
+  return true
+}

@@ -1,0 +1,84 @@
+// What an outbox says of a row, and what the response does to a link.
+
+import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
+import type { Row } from '../../queues/tracked/status-table.ts'
+import type { StoredLink, StoredReport } from '../tracked/flow-rows.ts'
+import { dropLink, isLive, jobsOf, putLink, reportName, resultOf, sendLink } from '../tracked/flow-rows.ts'
+import type { Store } from '../tracked/store.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+import { settleLink } from './settle-link.ts'
+
+/** Undefined: its child has nothing to hear. */
+export async function itemOfLink(
+  store: Store,
+  row: Row,
+  { withJobs }: { readonly withJobs: boolean },
+): Promise<FlowItem | undefined> {
+  const link = isLive(row) ? await store.valueAt<StoredLink>(row) : undefined
+  if (link === undefined) return undefined
+  const { id, token, order, reach, parentId, parentBullmqQueue, family, round, ifFailed } = link
+  if (order !== undefined) return { type: order, id, token, ...(reach && { reach: [...reach] }) }
+  const parent = {
+    id: parentId,
+    family,
+    token,
+    round,
+    awaitsRetry: ifFailed === 'wait',
+    resultBytesMax: store.jobBytesMax,
+    ...(parentBullmqQueue !== undefined && { bullmqQueue: parentBullmqQueue }),
+  }
+  const jobs = withJobs ? await jobsOf(store, link) : undefined
+  return { type: 'add', id, parent, ...(jobs && { jobs: [...jobs] }) }
+}
+
+export async function itemOfReport(store: Store, row: Row): Promise<FlowItem | undefined> {
+  const stored = await store.valueAt<StoredReport>(row)
+  if (stored === undefined) return undefined
+  const { id, parent, outcome, reason, takesParent, probe } = stored
+  const result = await resultOf(store, reportName(stored), stored)
+  const report = {
+    type: 'report',
+    id,
+    family: parent.family,
+    token: parent.token,
+    round: parent.round,
+  } as const
+  // A report without the result that it had would tell of a handler that has returned nothing.
+  if (stored.isResultApart && result === undefined)
+    return { ...report, outcome: 'lost', reason: 'its result was deleted from the schedule' }
+  return {
+    ...report,
+    outcome,
+    ...(reason !== undefined && { reason }),
+    ...(result !== undefined && { result }),
+    ...(takesParent && { takesParent }),
+    ...(probe && { probe }),
+  }
+}
+
+/** `needsJobs`: the add is to be sent again, with its child. */
+export async function afterResponse(
+  transaction: Transaction,
+  link: StoredLink,
+  item: FlowItem,
+  result: FlowResult,
+): Promise<'needsJobs' | undefined> {
+  const isMissing = result === 'missing' && link.state !== 'completed' && !link.isGone
+  if (isMissing && item.type === 'add' && (await jobsOf(transaction.store, link)) !== undefined)
+    return 'needsJobs'
+  if (link.state === 'leaving') return void dropLink(transaction, link)
+  const plain = { ...link, order: undefined, reach: undefined }
+  if (typeof result === 'object' && 'refused' in result)
+    await settleLink(transaction, plain, { outcome: 'lost', reason: result.refused })
+  else if (isMissing && link.state === 'open')
+    await settleLink(
+      transaction,
+      plain,
+      item.type === 'add'
+        ? { outcome: 'lost', reason: 'its queue has it no longer' }
+        : { outcome: 'removed', reason: 'it was removed' },
+    )
+  // Only the response to an add tells whether its child has finished meanwhile.
+  else if (link.order !== undefined) (link.state === 'open' ? sendLink : putLink)(transaction, plain)
+  return undefined
+}

@@ -1,0 +1,82 @@
+// Carries out what is to be done with all links of a parent. That may take many commits, so it is stored, and no request waits for it.
+
+import type { Link } from '../../queues/tracked/family.ts'
+import { CHILD_STATES, familyAfter, retriedLink } from '../../queues/tracked/family.ts'
+import { NotNow } from '../schedule/not-now.ts'
+import type { StoredLink, StoredOrder } from '../tracked/flow-rows.ts'
+import { dropLink, isUnborn, linkRowsOf, orderName, sendLink, withoutJobs } from '../tracked/flow-rows.ts'
+import { carryOut } from '../tracked/steps.ts'
+import type { Store } from '../tracked/store.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+
+const LINKS_AT_ONCE = 500
+const ORDERS_AT_ONCE = 200
+
+/** `isConfirmed`: whether the child of a link is known to be there, and nothing about it is on its way. */
+export async function carryOutOrders(store: Store, isConfirmed: (link: Link) => boolean): Promise<void> {
+  const { table } = store
+  while (table.count('orders') > 0) {
+    await store.write(async transaction => {
+      const families = new Set<number>()
+      for (const row of table.slice('orders', 0, ORDERS_AT_ONCE)) {
+        const order = await store.valueAt<StoredOrder>(row)
+        if (order === undefined) continue
+        // The lists of the table lack what an order has just done.
+        if (families.has(order.family) || transaction.isHalfFull) return
+        families.add(order.family)
+        const from = await goOn(transaction, order, isConfirmed)
+        if (from === null) transaction.deleteRow('order', orderName(order))
+        else return transaction.setRow('order', orderName(order), { ...order, from }, row)
+      }
+    })
+    if (table.count('orders') > 0 && !(await store.schedule.committed())) throw new NotNow()
+  }
+}
+
+/** Resolves with the index at which it is to go on; null: it is done. */
+async function goOn(
+  transaction: Transaction,
+  order: StoredOrder,
+  isConfirmed: (link: Link) => boolean,
+): Promise<number | null> {
+  const { store } = transaction
+  const rows = linkRowsOf(store.table, order.family, CHILD_STATES, order.from, LINKS_AT_ONCE)
+  const found = order.type === 'retry' ? await transaction.status(order.parentId) : undefined
+  const parent = found?.children?.number === order.family ? found : undefined
+  let family = parent?.children
+  let from = rows.length < LINKS_AT_ONCE ? null : Math.floor(rows.at(-1)!.turn) + 1
+  for (const [i, row] of rows.entries()) {
+    if (i > 0 && transaction.isHalfFull) {
+      from = Math.floor(row.turn)
+      break
+    }
+    const link = await store.valueAt<StoredLink>(row)
+    if (link === undefined || isUnborn(store.table, link.family, link.index)) continue
+    if (order.type !== 'retry') passOn(transaction, order, link, isConfirmed(link))
+    const retried = family && retriedLink(link)
+    if (retried == null) continue
+    sendLink(transaction, retried)
+    family = familyAfter(family!, link, retried)
+  }
+  if (parent === undefined) return from
+  if (from === null) await carryOut(transaction, { ...parent, children: family }, { type: 'reopened' })
+  else transaction.put({ ...parent, children: family })
+  return from
+}
+
+function passOn(
+  transaction: Transaction,
+  { type, reach }: StoredOrder,
+  link: StoredLink,
+  isConfirmed: boolean,
+): void {
+  const isReached = reach?.includes(link.queue) ?? true
+  if (type === 'cancel' || type === 'removeWaiting') {
+    if (isReached && (type === 'cancel' || link.state === 'open'))
+      sendLink(transaction, { ...link, order: type, reach })
+  } else if (type === 'remove' && isReached)
+    sendLink(transaction, { ...withoutJobs(transaction, link), state: 'leaving', order: type, reach })
+  // Without the link, an add that is still on its way could bring back a child that has finished.
+  else if (!isConfirmed) sendLink(transaction, { ...link, state: 'leaving' })
+  else dropLink(transaction, link)
+}

@@ -1,0 +1,194 @@
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { Unknown } from '../../broker/peer-client.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { NotNow } from '../schedule/not-now.ts'
+import { Routine } from '../schedule/routine.ts'
+import { eraOf } from '../tracked/counters.ts'
+import type { StoredLink, StoredReport } from '../tracked/flow-rows.ts'
+import { dropReport } from '../tracked/flow-rows.ts'
+import { areStatusesCopied, statusesOf } from '../tracked/statuses-of.ts'
+import type { Store } from '../tracked/store.ts'
+import type { Outgoing } from '../tracked/transaction.ts'
+import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
+
+const ITEMS_MAX = 500
+const BYTES_USUAL = 512 * 1024
+const RETRY_MS = { soon: 5, usual: 200 }
+
+export type Carry = (
+  schedule: Topic,
+  request: Omit<RequestIn<typeof messages.carryFlows>, 'topicId'>,
+) => Promise<NonNullable<ResponseIn<typeof messages.carryFlows>> | Unknown>
+
+/** A row as it was when its item was made. */
+type Sent = { readonly high: number; readonly entry: Entry; readonly offset: number; readonly item: FlowItem }
+/** `withJobs`: its child is thought to be missing. */
+type Entry = { readonly number: number; readonly withJobs: boolean }
+
+/**
+ * Tells one queue of the links, or of the reports, that are meant for it. One request is under way, and only about committed rows.
+ * Its receiver refuses all earlier ones from then on, also those of an earlier leader. So when a row is due no longer, nothing
+ * about it can arrive any more.
+ */
+export class Outbox {
+  readonly routine: Routine
+  /** Why its queue does not take what is due; null: it does. */
+  fault: string | null = null
+  readonly #store: Store
+  readonly #carry: Carry
+  readonly #about: Outgoing['about']
+  readonly #queue: string
+  /** By the first halves of the ids of their rows, in the order of their numbers. */
+  readonly #due = new Map<number, Entry>()
+  #entries = 0
+  #waiters: { readonly number: number; readonly resolve: () => void }[] = []
+  #sequence = 0
+  /** The session that the receiver had when this node was proved to lead. Undefined: that is still to be asked. */
+  #replaces: string | undefined
+
+  constructor(store: Store, carry: Carry, about: Outgoing['about'], queue: string) {
+    this.#store = store
+    this.#carry = carry
+    this.#about = about
+    this.#queue = queue
+    this.routine = new Routine(store.broker.clock, () => this.#sendAll())
+  }
+
+  get size(): number {
+    return this.#due.size
+  }
+
+  has(high: number): boolean {
+    return this.#due.has(high)
+  }
+
+  add(high: number, withJobs: boolean): void {
+    this.#due.delete(high)
+    this.#due.set(high, { number: ++this.#entries, withJobs })
+  }
+
+  /** Resolves when all that is due now has had a response, or cannot be sent. */
+  flushed(): Promise<void> | undefined {
+    if (this.#due.size === 0 || this.fault !== null) return undefined
+    return new Promise(resolve => this.#waiters.push({ number: this.#entries, resolve }))
+  }
+
+  stop(): void {
+    this.routine.stop()
+    this.#due.clear()
+    this.#tellWaiters()
+  }
+
+  #tellWaiters(): void {
+    const first = this.fault === null ? this.#due.values().next().value?.number : undefined
+    const isDone = ({ number }: { readonly number: number }): boolean => first === undefined || number < first
+    for (const waiter of this.#waiters) if (isDone(waiter)) waiter.resolve()
+    this.#waiters = this.#waiters.filter(waiter => !isDone(waiter))
+  }
+
+  async #sendAll(): Promise<number> {
+    while (this.#due.size > 0 && this.#store.schedule.isOurs) {
+      const pauseMs = await this.#sendSome()
+      this.#tellWaiters()
+      if (pauseMs > 0) return pauseMs
+    }
+    return Number.POSITIVE_INFINITY
+  }
+
+  /** Resolves with the milliseconds until the next request. */
+  async #sendSome(): Promise<number> {
+    const store = this.#store
+    const { image } = store.broker.clusterView
+    const schedule = statusesOf(image, this.#queue)
+    if (schedule === null)
+      return this.#failed(
+        areStatusesCopied(image, this.#queue)
+          ? 'it is a copy, and not promoted yet'
+          : 'there is no such queue',
+      )
+    const all = this.#replaces === undefined ? [] : await this.#next()
+    if (all.length === 0 && this.#replaces !== undefined) return 0
+    if (!(await store.schedule.committed())) throw new NotNow()
+    const response = await this.#carry(schedule, {
+      from: store.queue,
+      about: this.#about,
+      session: eraOf(await store.counters()),
+      replaces: this.#replaces,
+      sequence: ++this.#sequence,
+      items: all.map(({ item }) => item),
+    })
+    if (response === UNKNOWN) return this.#failed(`${schedule.name} has no leader that is ready`)
+    const { session, results } = response
+    if (results === null) {
+      // A deposed leader cannot prove this, and so never takes the session back from its successor.
+      await store.confirmed(store.schedule.held.end)
+      this.#replaces = session
+      return 0
+    }
+    await this.#settle(all, results)
+    const full = results.find(result => typeof result === 'object' && 'full' in result)
+    this.fault = full?.full ?? null
+    if (results.some(result => result !== 'later' && !(typeof result === 'object' && 'full' in result)))
+      return 0
+    return full === undefined ? RETRY_MS.soon : RETRY_MS.usual
+  }
+
+  #failed(fault: string): number {
+    this.fault = fault
+    return RETRY_MS.usual
+  }
+
+  /** A large item goes alone. */
+  async #next(): Promise<Sent[]> {
+    const store = this.#store
+    const all: Sent[] = []
+    let bytes = 0
+    for (const [high, entry] of [...this.#due.entries().take(ITEMS_MAX)]) {
+      if (bytes >= BYTES_USUAL) break
+      const row = store.table.withHighHalf(high)
+      const item =
+        row && (await (this.#about === 'links' ? itemOfLink(store, row, entry) : itemOfReport(store, row)))
+      // Its large texts are read apart, and may be those of a later version.
+      if (store.table.withHighHalf(high)?.offset !== row?.offset) break
+      if (item === undefined) {
+        if (this.#due.get(high) === entry) this.#due.delete(high)
+        continue
+      }
+      const own = JSON.stringify(item).length
+      if (own >= BYTES_USUAL && all.length > 0) break
+      all.push({ high, entry, offset: row!.offset, item })
+      bytes += own
+    }
+    return all
+  }
+
+  async #settle(all: readonly Sent[], results: readonly FlowResult[]): Promise<void> {
+    const store = this.#store
+    const isLatest = ({ high, entry }: Sent): boolean => this.#due.get(high) === entry
+    const again = new Map<Sent, boolean>()
+    const answered: (readonly [Sent, FlowResult])[] = []
+    for (const [i, sent] of all.entries()) {
+      const result = results[i]!
+      if (result === 'later' || (typeof result === 'object' && 'full' in result))
+        again.set(sent, sent.entry.withJobs)
+      else answered.push([sent, result])
+    }
+    // It joins no other work, so the table has every change of its rows.
+    await store.writeEach(answered, async (transaction, [sent, result]) => {
+      const row = store.table.withHighHalf(sent.high)
+      // A later version has yet to be sent.
+      if (row?.offset !== sent.offset) return
+      const stored = await store.valueAt<StoredLink | StoredReport>(row)
+      if (stored === undefined) return
+      if ('outcome' in stored) dropReport(transaction, stored)
+      else if ((await afterResponse(transaction, stored, sent.item, result)) === 'needsJobs')
+        again.set(sent, true)
+    })
+    for (const sent of all)
+      if (isLatest(sent) && again.has(sent)) this.add(sent.high, again.get(sent)!)
+      else if (isLatest(sent)) this.#due.delete(sent.high)
+  }
+}

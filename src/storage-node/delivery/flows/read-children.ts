@@ -1,0 +1,63 @@
+import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
+import type { ChildState, Family } from '../../queues/tracked/family.ts'
+import { CHILD_STATES, childCount } from '../../queues/tracked/family.ts'
+import { endRule } from '../../queues/tracked/status.ts'
+import type { StatusTable } from '../../queues/tracked/status-table.ts'
+import { NotNow } from '../schedule/not-now.ts'
+import type { StoredLink } from '../tracked/flow-rows.ts'
+import { isUnborn, linkName, linkRowsOf, linkSortKey, resultOf } from '../tracked/flow-rows.ts'
+import type { Store } from '../tracked/store.ts'
+import { childNameOf } from '../tracked/views.ts'
+
+const PAGE = 100
+const LISTED_BYTES = 4 * 1024 * 1024
+
+export async function readChildren(
+  store: Store,
+  { id, lock, state, after, skip, limit = PAGE }: ChildrenBody,
+): Promise<ChildrenPage | 'unknownJob' | 'lockLost'> {
+  const { table } = store
+  const status = await store.statusAt(store.rowOf('status', id))
+  if (status === undefined) return 'unknownJob'
+  if (lock !== undefined && endRule(status, { token: lock }) !== 'end') return 'lockLost'
+  const family = status.children
+  if (family === undefined) return { children: [], next: null, total: 0 }
+
+  const states = state === undefined ? CHILD_STATES : [state]
+  const from =
+    state !== undefined && skip !== undefined ? indexAtRank(table, family, state, skip) : (after ?? -1) + 1
+  const rows = linkRowsOf(table, family.number, states, from, limit + 1)
+  const page: ChildrenPage = {
+    children: [],
+    next: null,
+    total: state === undefined ? childCount(family) : family[state],
+  }
+  let bytes = 0
+  for (const [i, row] of rows.entries()) {
+    if (i === limit || bytes >= LISTED_BYTES) return { ...page, next: Math.floor(rows[i - 1]!.turn) }
+    // Compaction may remove a record that has been replaced during this read.
+    const link = await store.valueAt<StoredLink>(table.get(row.id))
+    if (link === undefined || link.state === 'leaving' || isUnborn(table, link.family, link.index)) continue
+    const result = await resultOf(store, linkName(link), link)
+    // Without its result it would tell of a handler that has returned nothing.
+    if (link.isResultApart && result === undefined) throw new NotNow()
+    const { ifFailed, reason = null } = link
+    page.children.push({
+      ...childNameOf(link),
+      state: link.state,
+      ifFailed,
+      hasFailed: reason !== null,
+      reason,
+      result: result ?? null,
+    })
+    bytes += (result?.length ?? 0) + (reason?.length ?? 0)
+  }
+  return page
+}
+
+function indexAtRank(table: StatusTable, { number, next }: Family, state: ChildState, rank: number): number {
+  const sortKey = linkSortKey(number, state)
+  const at = table.countUpTo('links', sortKey - 1) + rank
+  const [row] = table.slice('links', at, at + 1)
+  return row?.sortKey === sortKey ? Math.floor(row.turn) : next
+}

@@ -1,0 +1,45 @@
+// What a parent makes of the word about a child.
+
+import { tooLargeFor } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Report } from '../../queues/tracked/family.ts'
+import { isOfBullmq, linkAfter } from '../../queues/tracked/family.ts'
+import type { StoredLink } from '../tracked/flow-rows.ts'
+import { dropLink, linkName, putLink, withoutJobs, withResult } from '../tracked/flow-rows.ts'
+import { carryOut } from '../tracked/steps.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+
+export type Word = Report & {
+  readonly result?: string | undefined
+  readonly takesParent?: boolean | undefined
+}
+
+/** The link must be confirmed. It is changed also if its parent is gone, or a later leader would add its child again. */
+export async function settleLink(transaction: Transaction, before: StoredLink, given: Word): Promise<void> {
+  const { store } = transaction
+  // The limit may have been lowered since the child was added.
+  const bytes =
+    given.result === undefined || 3 * given.result.length <= store.jobBytesMax
+      ? 0
+      : Buffer.byteLength(given.result)
+  const word: Word =
+    bytes > store.jobBytesMax
+      ? {
+          outcome: 'failed',
+          reason: tooLargeFor(store.queue, 'the result for its parent', bytes, store.jobBytesMax),
+        }
+      : given
+  const after = linkAfter(before, word)
+  if (after === null) dropLink(transaction, before)
+  else
+    putLink(transaction, {
+      ...(after.state === 'completed' ? withoutJobs(transaction, after) : after),
+      ...withResult(transaction, linkName(after), before, word.result),
+    })
+
+  const parent = await transaction.status(before.parentId)
+  if (parent?.children?.number !== before.family) return
+  const wasLast = after === null && before.state === 'open' && parent.children.open === 1
+  if (word.takesParent && wasLast && parent.list === 'blocked' && isOfBullmq(before))
+    await carryOut(transaction, parent, { type: 'remove', isSilent: true, takesParent: true })
+  else await carryOut(transaction, parent, { type: 'linkChange', before, after })
+}

@@ -1,0 +1,186 @@
+import { Semaphore } from '../../../shared/base/semaphore.ts'
+import type { Soon } from '../../../shared/base/soon.ts'
+import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
+import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Status } from '../../queues/tracked/status.ts'
+import { endRule } from '../../queues/tracked/status.ts'
+import { unlessNotNow } from '../schedule/not-now.ts'
+import type { NewParent, Staged } from '../tracked/children.ts'
+import { asParent, familyFor, linksTo, makeWayFor } from '../tracked/children.ts'
+import type { StoredLink } from '../tracked/flow-rows.ts'
+import {
+  dropLink,
+  INLINE_LENGTH_MAX,
+  jobPartName,
+  linkName,
+  linkRowsOf,
+  putLink,
+  putPart,
+} from '../tracked/flow-rows.ts'
+import type { Request } from '../tracked/requests.ts'
+import type { Store } from '../tracked/store.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+
+/** Descendants that take more share no transaction with their parent. */
+const INLINE_BYTES_MAX = 200_000
+/** What a link takes beside its jobs. */
+const LINK_BYTES = 600
+const PART_LENGTH_MAX = 128 * 1024
+const DISCARDS_AT_ONCE = 500
+
+/** `parent` resolves with undefined if nothing is to be stored. */
+export type Brood = {
+  readonly descendants: readonly Descendant[]
+  readonly bullmqQueue?: string | undefined
+  readonly parent: (transaction: Transaction) => Soon<NewParent | Status | undefined>
+}
+
+/**
+ * Stores links that are too many or too large for one write, ahead of the commit that gives them to their parent. A row marks them
+ * as unborn until then. So a crash leaves nothing of them, or all.
+ */
+export class Staging {
+  readonly #store: Store
+  readonly #room: () => number
+  /** Two at a time might store the same child, and each count on the other's link. */
+  readonly #turns = new Semaphore(1)
+
+  constructor(store: Store, room: () => number) {
+    this.#store = store
+    this.#room = room
+  }
+
+  /** `value`: of their parent, if that is added with them. */
+  isNeeded(descendants: readonly Descendant[] | undefined, value: Content = null): boolean {
+    if (descendants === undefined || descendants.length === 0) return false
+    const bytesMax = Math.min(INLINE_BYTES_MAX, this.#store.batchBytesMax / 4)
+    const ofLinks = LINK_BYTES * descendants.length
+    return ofLinks > bytesMax || ofLinks + Buffer.byteLength(JSON.stringify([descendants, value])) > bytesMax
+  }
+
+  /** `write` is to make the transaction that takes the links. Those that it leaves are deleted. */
+  with<T>(brood: Brood, write: (staged: Staged | undefined) => Promise<T>): Promise<T> {
+    return this.#turns.run(async () => {
+      const result = await write(await this.#stage(brood))
+      await unlessNotNow(this.#discardAll(), undefined)
+      return result
+    })
+  }
+
+  /** Deletes what an earlier leader or a failed request has left. */
+  discard(): Promise<void> {
+    return this.#turns.run(() => this.#discardAll())
+  }
+
+  async #stage({ descendants, bullmqQueue, parent: parentOf }: Brood): Promise<Staged | undefined> {
+    const store = this.#store
+    const begun = await store.write(async transaction => {
+      const found = await parentOf(transaction)
+      if (found === undefined || store.broker.writeFault !== null || this.#room() <= descendants.length)
+        return undefined
+      const parent = 'list' in found ? await asParent(transaction, found, bullmqQueue) : found
+      const before = familyFor(transaction, parent)
+      const links = linksTo(transaction, parent, before, descendants)
+      const staged = {
+        family: { ...before, next: before.next + links.length },
+        from: before.next,
+        end: before.next + links.length,
+      }
+      if ('list' in found) transaction.put({ ...found, children: staged.family })
+      const placing = {
+        list: 'unborn',
+        sortKey: before.number,
+        turn: staged.from,
+        keyHash: staged.end,
+      } as const
+      transaction.setRow('unborn', `${before.number} ${staged.from}`, {}, placing)
+      return { links, staged }
+    })
+    if (begun === undefined) return undefined
+    const known = new Set<StoredLink>()
+    const steps = begun.links.flatMap(link => this.#stepsFor(link, known))
+    let done = 0
+    await store.writeEach(
+      steps,
+      (transaction, step) => step(transaction),
+      () => (done += 1),
+    )
+    return done === steps.length ? begun.staged : undefined
+  }
+
+  /** The link comes first, since its parts are found by it. `known` gets it if its parent has that child already. */
+  #stepsFor(whole: StoredLink, known: Set<StoredLink>): ((transaction: Transaction) => Soon<void>)[] {
+    const json = JSON.stringify(whole.jobs)
+    const lengthMax = Math.floor(Math.min(PART_LENGTH_MAX, this.#store.batchBytesMax / 8))
+    const parts = json.length <= Math.min(INLINE_LENGTH_MAX, lengthMax) ? [] : partsOf(json, lengthMax)
+    const link = parts.length === 0 ? whole : { ...whole, jobs: undefined, jobParts: parts.length }
+    return [
+      async transaction => {
+        if (await makeWayFor(transaction, link)) putLink(transaction, link)
+        else known.add(link)
+      },
+      ...parts.map((part, i) => async (transaction: Transaction) => {
+        // A small change may have given the parent this child meanwhile.
+        const own = known.has(link) ? undefined : await transaction.row<StoredLink>('link', linkName(link))
+        if (own?.token === link.token) putPart(transaction, jobPartName(link, i), part)
+      }),
+    ]
+  }
+
+  async #discardAll(): Promise<void> {
+    const store = this.#store
+    while (store.table.count('unborn') > 0)
+      await store.write(async transaction => {
+        const { sortKey: family, turn: from, keyHash: end } = store.table.first('unborn')!
+        const rows = linkRowsOf(store.table, family, ['open'], from, DISCARDS_AT_ONCE).filter(
+          ({ turn }) => turn < end!,
+        )
+        if (rows.length === 0) transaction.deleteRow('unborn', `${family} ${from}`)
+        for (const row of rows) {
+          const link = await store.valueAt<StoredLink>(row)
+          if (link !== undefined) dropLink(transaction, link)
+          if (transaction.isHalfFull) return
+        }
+      })
+  }
+}
+
+/** No part ends within a character. */
+function partsOf(text: string, lengthMax: number): string[] {
+  const parts: string[] = []
+  for (let from = 0; from < text.length; from += parts.at(-1)!.length) {
+    const part = text.slice(from, from + lengthMax)
+    parts.push(part.isWellFormed() ? part : part.slice(0, -1))
+  }
+  return parts
+}
+
+/** Has `write` make the first changes of a request. One with many descendants goes alone, and its sender repeats those behind it. */
+export function withStagedLinks<T>(
+  staging: Staging,
+  request: Request,
+  write: (part: Request) => Promise<T>,
+): Promise<T> {
+  const { body } = request
+  const at = body.changes.findIndex(({ add, attach, end }) =>
+    staging.isNeeded((add ?? attach ?? end)?.descendants, add?.value),
+  )
+  if (at < 0) return write(request)
+  const isWhole = (body.ifNotes ?? body.ifJobs) !== undefined
+  const part = isWhole
+    ? request
+    : { ...request, body: { ...body, changes: body.changes.slice(0, Math.max(1, at)) } }
+  if (at > 0 || request.faults?.[0] !== undefined) return write(part)
+  const { add, attach, end } = body.changes[0]!
+  const { id = '', descendants } = (add ?? attach ?? end)!
+  const parent = async (transaction: Transaction): Promise<NewParent | Status | undefined> => {
+    if (add !== undefined)
+      return { id: id.toWellFormed(), key: add.key, bullmqQueue: add.bullmqQueue, children: undefined }
+    const status = await transaction.status(id.toWellFormed())
+    const { lock } = (attach ?? end)!
+    return status && (lock === undefined || endRule(status, { token: lock }) === 'end') ? status : undefined
+  }
+  return staging.with({ descendants: descendants!, bullmqQueue: attach?.bullmqQueue, parent }, staged =>
+    write({ ...part, staged }),
+  )
+}

@@ -1,0 +1,80 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { JOBS_HAVE_CHILDREN, supports } from '../../../shared/metadata/features.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
+import { onTopic } from '../../../shared/security/acl.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { unknownJob } from '../../delivery/tracked/steps.ts'
+import { errorOf, statusesNotServed } from '../../jobs/faults.ts'
+import { flowTreeOf } from '../../jobs/flow-tree.ts'
+import type { StorageContext } from '../context.ts'
+import { storageEndpoint } from '../context.ts'
+import { reachOf } from '../queues/flow-checks.ts'
+import { requireLevel } from '../queues/level.ts'
+import { requireStatuses } from '../queues/tracked-queue.ts'
+import { nameLeader } from './leader-hint.ts'
+
+function scheduleOfFlows(context: StorageContext, queue: string): Topic {
+  const schedule = requireStatuses(context, queue)
+  requireLevel(context, messages.carryFlows, 'flows need')
+  return schedule
+}
+
+export const handleReadChildren = storageEndpoint(routes.readChildren, async (context, call) => {
+  const { params, body, caller } = call
+  if (body.skip !== undefined && (body.state === undefined || body.after !== undefined))
+    throw new DmqError('INVALID_REQUEST', 'give skip with a state, and without after')
+  const schedule = requireStatuses(context, params.groupId)
+  if (!supports(context.node.image.cluster, JOBS_HAVE_CHILDREN)) return { children: [], next: null, total: 0 }
+  const page = await context.jobs.tracked.children(schedule, body)
+  if (page === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+  if (page === 'unknownJob') throw errorOf(unknownJob(body.id).error!)
+  if (page === 'lockLost')
+    throw new DmqError(
+      'LOCK_LOST',
+      `the attempt at the job ${JSON.stringify(body.id)} that has this lock counts no more`,
+    )
+  nameLeader(context, call, schedule)
+  if (body.lock !== undefined || context.security.accessOf(caller).sees(onTopic('READ', schedule.name)))
+    return page
+  return { ...page, children: page.children.map(child => ({ ...child, result: null, reason: null })) }
+})
+
+export const handleShowFlow = storageEndpoint(
+  routes.showFlowAtStorage,
+  async (context, { params, query, caller }) => {
+    const queue = nameIn(params.groupId, query)
+    const access = context.security.accessOf(caller)
+    scheduleOfFlows(context, queue)
+    const jobs = await flowTreeOf(context, queue, query.id, {
+      seesStatuses: other => access.sees(onStatuses(access, 'READ', other)),
+      seesContent: other => access.sees(onTopic('READ', scheduleNameOf(other))),
+    })
+    return { jobs }
+  },
+)
+
+export const handleCancelFlow = storageEndpoint(
+  routes.cancelFlowAtStorage,
+  async (context, { params, query, body, caller }) => {
+    const queue = nameIn(params.groupId, query)
+    const schedule = scheduleOfFlows(context, queue)
+    const reach = reachOf(context, caller)
+    const changes = [{ cancel: { id: body.id } }]
+    const changed = await context.jobs.tracked.change(
+      schedule,
+      queue,
+      { changes },
+      true,
+      Array.isArray(reach) ? { reach } : {},
+    )
+    if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+    const { error, count } = changed.results[0]!
+    if (error !== undefined) throw errorOf(error)
+    return { isChanged: count! > 0 }
+  },
+)

@@ -1,0 +1,96 @@
+// What the asked node checks of a flow, since it knows all queues. Nothing of a flow that fails here is stored.
+
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { flowFault, needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
+import { needsOfKind } from '../../../shared/protocol/rest/tracked-needs.ts'
+import type { Change, ChangeError, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Need } from '../../../shared/security/acl.ts'
+import { onCluster } from '../../../shared/security/acl.ts'
+import type { Caller } from '../../../shared/security/caller.ts'
+import { newJobFault } from '../../delivery/tracked/add.ts'
+import { jobBytesMaxOf } from '../../delivery/tracked/job-size.ts'
+import { directScheduleOf, statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import type { Reach } from '../../jobs/source.ts'
+import { statusesOfRuns } from '../../jobs/tracked-attempts.ts'
+import type { StorageContext } from '../context.ts'
+import { schemaFaultsOf } from './direct-sends.ts'
+
+/** Resolves with why changes are refused, by their indexes. Null: none has descendants. */
+export function flowFaultsOf(
+  context: StorageContext,
+  queue: string,
+  changes: readonly Change[],
+): Promise<Record<string, ChangeError>> | null {
+  const flows = changes.flatMap(({ add, attach, end }, index) => {
+    const { id, descendants } = add ?? attach ?? end ?? {}
+    return descendants === undefined || descendants.length === 0 ? [] : { index, id, descendants }
+  })
+  if (flows.length === 0) return null
+  return (async () => {
+    const faults: Record<string, ChangeError> = {}
+    for (const { index, id, descendants } of flows) {
+      const fault = await faultOf(context, { queue, id }, descendants)
+      if (fault !== null) faults[index] = fault
+    }
+    return faults
+  })()
+}
+
+async function faultOf(
+  context: StorageContext,
+  job: { readonly queue: string; readonly id: string | undefined },
+  all: readonly Descendant[],
+): Promise<ChangeError | null> {
+  const { node, broker } = context
+  const message = flowFault(job, all)
+  if (message !== null) return { code: 'INVALID_REQUEST', message }
+  const byQueue = Map.groupBy(all, ({ queue }) => queue)
+  for (const queue of new Set([job.queue, ...byQueue.keys()])) {
+    // It may have been created a moment ago.
+    if (statusesOf(node.image, queue) === null) await statusesOfRuns(context, queue)
+    if (statusesOf(node.image, queue) === null)
+      return {
+        code: 'UNKNOWN_GROUP',
+        message: `a job of the flow is for ${queue}, and there is no such queue, or it is a copy that is not promoted. Create it with: dmq queue create ${queue} --direct`,
+      }
+    if (directScheduleOf(node.image, queue) === null)
+      return { code: 'QUEUE_IS_NOT_DIRECT', message: needsDirect(queue, 'a flow needs') }
+  }
+  for (const [queue, own] of byQueue) {
+    const limits = {
+      queue,
+      jobBytesMax: jobBytesMaxOf(node, queue),
+      rules: shareRulesOf(node.image.cluster, queue),
+    }
+    const now = broker.expiryClock.epoch()
+    const ofSchema = await schemaFaultsOf(
+      context,
+      queue,
+      own.map(add => ({ add })),
+    )
+    for (const [i, one] of own.entries()) {
+      const fault = newJobFault(limits, one, now)?.error ?? ofSchema?.[i]
+      if (fault)
+        return {
+          ...fault,
+          message: `nothing of the flow is added, because of the job ${JSON.stringify(one.id)} for ${queue}: ${fault.message}`,
+        }
+    }
+  }
+  return null
+}
+
+/** Returns the queues in which a caller may remove the descendants of a job. */
+export function reachOf({ security, node }: StorageContext, caller: Caller): Reach {
+  const access = security.accessOf(caller)
+  const sees = (need: Need): boolean => access.sees(need)
+  if (
+    sees(onCluster('ALTER')) ||
+    [...access.needsOnAll('READ', 'TOPIC'), ...access.needsOnAll('WRITE', 'TOPIC')].every(sees)
+  )
+    return 'all'
+  return node.image.topicNames
+    .flatMap(name => scheduleTargetOf(node.image.topic(name)!) ?? [])
+    .filter(queue => needsOfKind(access, queue, 'operate').every(sees))
+}
