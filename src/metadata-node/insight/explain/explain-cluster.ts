@@ -11,6 +11,7 @@ import { storageHealthIn } from '../../../shared/protocol/rest/storage-health.ts
 import type { History } from '../../history/history.ts'
 import type { Round } from '../figures/round.ts'
 import { awayFinding } from './away.ts'
+import { PARENT_LATE_MS, unsentFlows, waitingParent } from './explain-flow.ts'
 import { explainPartition } from './explain-partition.ts'
 import {
   blockedForLong,
@@ -309,6 +310,8 @@ function queueFindings({ round, image }: ClusterFacts): Ranked[] {
       ...hung,
       ...(queue.isPaused || hung.length > 0 ? [] : blockedForLong(queue, QUEUE_LAG_MS)),
       ...(queue.isPaused ? [] : lagging(queue, QUEUE_LAG_MS)),
+      ...unsentFlows(queue),
+      ...waitingParent(queue, PARENT_LATE_MS),
       ...unwrittenLetters(queue, queue.letterFault),
       ...lateSchedule(queue),
       ...fullSchedule(queue),

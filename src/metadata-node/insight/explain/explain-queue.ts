@@ -33,6 +33,7 @@ export type KnownQueue = {
   readonly refused: readonly { readonly id: Content; readonly reason: string }[]
   /** Why some of these jobs could not be read. */
   readonly unread?: string | undefined
+  readonly ofFlows?: readonly Finding[]
   readonly now: number
 }
 
@@ -61,6 +62,7 @@ export function explainQueue(
     ...(holds.length === 0 ? lagging(queue) : []),
     ...isolatedJobs(queue),
     ...blockingKeys(known),
+    ...(known.ofFlows ?? []),
     ...letters(known),
     ...lateSchedule(queue),
     ...refusedJobs(known),
@@ -87,7 +89,7 @@ export function explainQueue(
 }
 
 /** Only the commands for an existing queue know it by the name that its application gave it. */
-function command(words: string, queue: QueueRow, rest = ''): string {
+export function command(words: string, queue: QueueRow, rest = ''): string {
   return `dmq ${words} ${shellWord(words === 'queue create' ? queue.name : shownName(queue))}${rest}`
 }
 
@@ -326,7 +328,7 @@ function isolatedJobs(queue: QueueView): Finding[] {
   ]
 }
 
-function contentText(content: Content): string {
+export function contentText(content: Content): string {
   const text = typeof content === 'string' ? content : `base64:${content?.base64}`
   return JSON.stringify(text.length > KEY_LENGTH ? `${text.slice(0, KEY_LENGTH)}…` : text)
 }

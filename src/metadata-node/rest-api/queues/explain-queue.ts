@@ -1,14 +1,16 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
-import type { JobView, QueuePartition } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { JobView, QueuePartition, QueueView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { TRACKED_LIMITS, WAITING_CHILDREN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { onGroup } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
+import type { KnownFlow } from '../../insight/explain/explain-flow.ts'
+import { awaitedIn, unsentFlows, waitingParent } from '../../insight/explain/explain-flow.ts'
 import { explainPartition } from '../../insight/explain/explain-partition.ts'
-import { BLOCKED_MIN, explainQueue, withOtherReaders } from '../../insight/explain/explain-queue.ts'
+import { BLOCKED_MIN, explainQueue, LATE_MS, withOtherReaders } from '../../insight/explain/explain-queue.ts'
 import type { Finding } from '../../insight/explain/finding.ts'
 import type { Context, LookoutContext } from '../context.ts'
 import { knownPartition } from '../topics/known-partition.ts'
@@ -57,8 +59,12 @@ export async function findingsOfQueue(
   const refused = schedule === null ? [] : (await askAbout(context, groupId, schedule, caller)).refused
 
   const { image, history } = context.metadata
+  const ofFlows = [
+    ...unsentFlows(queue),
+    ...waitingParent(queue, LATE_MS, await oldestFlowOf(context, queue, caller)),
+  ]
   const findings = explainQueue(
-    { queue, image, firstJobs, lineHeads, refused, unread, now: context.clock.epoch() },
+    { queue, image, firstJobs, lineHeads, refused, unread, ofFlows, now: context.clock.epoch() },
     (topic, id) =>
       image.topic(topic)?.rows[id] === undefined
         ? []
@@ -81,6 +87,31 @@ export async function findingsOfQueue(
       [...new Set(readers)].filter(name => access.sees(onGroup('DESCRIBE', name))),
     )
   return silent.length > 0 ? findings : withOtherReaders(findings, queue, readers)
+}
+
+/** Undefined: no parent has waited for long, or the caller may not see it. */
+async function oldestFlowOf(
+  context: Context,
+  queue: QueueView,
+  caller: Caller,
+): Promise<KnownFlow | undefined> {
+  if ((queue.ofStatuses?.flows?.oldestParentMs ?? 0) <= LATE_MS) return undefined
+  const params = { groupId: queue.name }
+  const unlessRefused = <T>(asking: Promise<T>): Promise<T | null> =>
+    asking.catch(error => (error instanceof DmqError ? null : Promise.reject(error)))
+  const first = requestOf(routes.readTrackedJobsAtStorage, {
+    params,
+    body: { page: { state: WAITING_CHILDREN, limit: 1 } },
+  })
+  const id = (await unlessRefused(askAbout(context, queue.name, first, caller)))?.jobs[0]?.id
+  if (id === undefined) return undefined
+  const tree = requestOf(routes.showFlowAtStorage, { params, query: { id } })
+  const { jobs = [] } = (await unlessRefused(askAbout(context, queue.name, tree, caller))) ?? {}
+  const child = awaitedIn(jobs)
+  return {
+    jobs,
+    queue: child === undefined ? null : await unlessRefused(queueOf(context, child.queue, caller)),
+  }
 }
 
 /** Each attempt at a tracked job has a record of its own, which knows of no other. A caller who may not read statuses is told of that record. */

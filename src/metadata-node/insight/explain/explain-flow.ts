@@ -1,0 +1,83 @@
+// Why a parent has long waited for its children.
+
+import { counted } from '../../../shared/base/counted.ts'
+import { durationText } from '../../../shared/base/duration.ts'
+import { shellWord } from '../../../shared/base/shell-word.ts'
+import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
+import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { command, contentText, shownName } from './explain-queue.ts'
+import type { Finding } from './finding.ts'
+import { finding } from './finding.ts'
+
+/** Many flows take minutes, so the whole cluster tells only of a parent that has waited for this long. */
+export const PARENT_LATE_MS = 3_600_000
+
+/** `jobs`: the tree of the parent that has waited longest. `queue`: that of {@link awaitedIn}; null: it is missing, or may not be seen. */
+export type KnownFlow = { readonly jobs: readonly FlowJob[]; readonly queue: QueueRow | null }
+
+/** Returns the descendant at the end of what the first job waits for. One that has failed or is missing goes before one that moves. */
+export function awaitedIn(jobs: readonly FlowJob[]): FlowJob | undefined {
+  const path: FlowJob[] = []
+  const awaited = jobs.filter(job => {
+    path.length = job.level
+    const isBelowWaiting = path.length > 0 && path.every(({ phase }) => phase === 'blocked')
+    path.push(job)
+    return (
+      isBelowWaiting &&
+      job.isAwaited &&
+      !(job.phase === 'blocked' && job.shownChildren > 0 && job.openChildren > 0)
+    )
+  })
+  return awaited.find(({ phase }) => ['dead', 'removed', 'unsent'].includes(phase)) ?? awaited[0]
+}
+
+export function waitingParent(queue: QueueRow, lateMs: number, known?: KnownFlow): Finding[] {
+  const { parents = 0, oldestParentMs = 0 } = queue.ofStatuses?.flows ?? {}
+  if (oldestParentMs <= lateMs) return []
+  const what = `a job has waited for its children for ${durationText(oldestParentMs)}: ${shownName(queue)} has ${counted(parents, 'such job')}`
+  const [parent] = known?.jobs ?? []
+  const child = known && awaitedIn(known.jobs)
+  if (parent === undefined || child === undefined)
+    return [finding('FLOW_WAITS', what, { remedy: `${command('explain queue', queue)} names the child` })]
+  const id = shellWord(parent.id)
+  const hasFailed = child.phase === 'dead' || child.phase === 'removed'
+  const why = `${jobText(parent)} waits for ${jobText(child)} in ${child.displayName}, ${whyNotDone(child, known!.queue)}`
+  const remedy = hasFailed
+    ? `when that is fixed: ${command('job retry', queue, ` ${id}`)}. To give up: ${command('job cancel-flow', queue, ` ${id}`)}`
+    : `dmq explain queue ${shellWord(child.displayName)} says more, and ${command('job show', queue, ` ${id}`)} shows the flow`
+  return [finding('FLOW_WAITS', what, { because: [finding('CHILD_WAITS', why)], remedy })]
+}
+
+function jobText({ id, name }: FlowJob): string {
+  return `${name ? `${contentText(name)} with ` : 'the job with '}the id ${contentText(id)}`
+}
+
+function whyNotDone({ phase, reason }: FlowJob, queue: QueueRow | null): string {
+  const failure = reason ? `: ${reason.split('\n', 1)[0]}` : ''
+  if (phase === 'dead') return `which is dead${failure}`
+  if (phase === 'removed') return `which has failed and is gone${failure}`
+  if (phase === 'unsent')
+    return `which that queue has not taken${queue === null ? ': there is no such queue' : ' yet'}`
+  if (phase === 'unknown') return 'whose queue does not answer, or may not be read'
+  if (phase === 'retrying') return `which is in a backoff${failure}`
+  if (phase === 'blocked') return 'which is blocked by its key, or by children of its own'
+  if (phase !== 'available' || queue === null) return `which is ${phase}`
+  if (queue.isPaused) return 'which is available in a queue that is paused'
+  if (queue.limitedBy) return 'which is available in a queue that is at a limit'
+  return queue.running === 0
+    ? 'which is available, and no worker takes a job there'
+    : `which is one of ${counted(queue.available, 'available job')} there`
+}
+
+export function unsentFlows(queue: QueueRow): Finding[] {
+  return (queue.ofStatuses?.flows?.unsent ?? []).map(({ queue: other, count, reason }) =>
+    finding(
+      'FLOW_WAITS',
+      `flows wait for the queue ${other}: ${shownName(queue)} cannot tell it of ${counted(count, 'job')}`,
+      {
+        because: [finding('CHILD_WAITS', reason)],
+        remedy: `they go on when it is served: dmq explain queue ${shellWord(other)}. If it was deleted: dmq queue create ${shellWord(other)} --direct`,
+      },
+    ),
+  )
+}
