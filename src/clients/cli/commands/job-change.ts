@@ -15,7 +15,7 @@ import type { DeadFilter } from '../../../shared/protocol/rest/queue-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { type Action, changeMatches, countMatches, type Matches } from '../queues/change-matches.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
-import { onQueue } from '../queues/queue-access.ts'
+import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { stayingDeadLines, UNCHANGED } from '../queues/queue-texts.ts'
 import type { Session } from '../session.ts'
 import { jobCommand, whichOf } from './job-show.ts'
@@ -23,7 +23,8 @@ import { jobCommand, whichOf } from './job-show.ts'
 type Flags = DeadFilter & { readonly state?: StateFilter; readonly dryRun?: boolean; readonly yes?: boolean }
 
 export function retryCommand(group: Command): void {
-  const description = 'run a job now that is dead, retrying or scheduled; or all such jobs that match'
+  const description =
+    'run a job now that is dead, retrying or scheduled, or the failed descendants of a parent; or all such jobs that match'
   const examples = ['emails --state retrying', "emails --state dead --reason 'timed out' --dry-run"]
   matchOptions(jobCommand(group, 'retry', description, '[job]', ...examples))
     .option('--dry-run', 'count the jobs that match, and change nothing')
@@ -33,7 +34,8 @@ export function retryCommand(group: Command): void {
 }
 
 export function removeCommand(group: Command): void {
-  const description = 'delete a job, whatever its state; or all jobs that match, with --yes'
+  const description =
+    'delete a job with its descendants, whatever its state; or all jobs that match, with --yes'
   matchOptions(
     jobCommand(group, 'remove', description, '[job]', 'emails --state scheduled --name reminder --yes'),
   )
@@ -42,6 +44,23 @@ export function removeCommand(group: Command): void {
       onQueue<Flags>((session, groupId, flags, command) =>
         change('remove', session, groupId, flags, command),
       ),
+    )
+}
+
+export function cancelFlowCommand(group: Command): void {
+  const description =
+    'remove the unfinished descendants of a job, also running ones; the job fails, and can be retried'
+  queueCommand(group, 'cancel-flow', description, 'reports month-5')
+    .argument('<id>', 'the id of the job')
+    .action(
+      onQueue(async ({ client, print }, groupId, _flags, command) => {
+        const id = command.args[1]!
+        const cancelled = await client.call(routes.cancelFlow, { params: { groupId }, body: { id } })
+        const what = cancelled.isChanged
+          ? `the flow below job ${printable(id)} is cancelled`
+          : `job ${printable(id)} has no children, so there is nothing to cancel`
+        print(cancelled, () => what)
+      }),
     )
 }
 
@@ -108,7 +127,10 @@ async function changeOne(
   print(changed, () => `job ${printable(command.args[1]!)} ${what}`)
 }
 
-function retriedText({ state }: FoundJob): string {
+function retriedText({ state, status }: FoundJob): string {
+  const { open = 0, ignored = 0, failed = 0 } = status?.children ?? {}
+  if (state === 'blocked' || (state === 'dead' && open + ignored + failed > 0))
+    return 'waits for its children, and its failed descendants run again'
   if (state === 'dead') return 'was dead, and is available again with all its attempts'
   return state === 'scheduled'
     ? 'was scheduled, and is due now'
@@ -119,5 +141,5 @@ function removedText(job: FoundJob): string {
   if (job.state === 'done') return 'had completed, and is removed with its result'
   return job.state === 'running'
     ? 'is removed. It is running: its signal aborts at the next renewal of its lock, and it gets no further attempt'
-    : `was ${phaseOf(job)}, and is removed`
+    : `was ${phaseOf(job)}, and is removed${job.status?.children ? ' with its descendants' : ''}`
 }

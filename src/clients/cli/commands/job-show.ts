@@ -4,7 +4,7 @@ import type { FoundJobs, WhichJob } from '../../../shared/protocol/rest/one-job-
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName } from '../arguments.ts'
-import { foundText } from '../queues/job-texts.ts'
+import { flowText, foundText } from '../queues/job-texts.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'
 
@@ -37,10 +37,21 @@ export function whichOf(command: Command): WhichJob {
 }
 
 export function showCommand(group: Command, name: string): void {
-  jobCommand(group, name, 'find a job, and show its state, attempts, failures and result', '<job>').action(
+  jobCommand(
+    group,
+    name,
+    'find a job, and show its state, attempts, failures, result and flow',
+    '<job>',
+  ).action(
     onQueue(async (session, groupId, _flags, command) => {
       const found = await findJobs(session, groupId, whichOf(command), command)
-      session.print(found, () => foundText(found, Date.now()))
+      const parent = found.jobs.find(({ status }) => status?.children)?.status
+      const flow =
+        parent &&
+        (await session.client.call(routes.showFlow, { params: { groupId }, query: { id: parent.id } })).jobs
+      session.print({ ...found, ...(flow && { flow }) }, () =>
+        [foundText(found, Date.now()), ...(flow ? [flowText(flow)] : [])].join('\n\n'),
+      )
     }),
   )
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { removeCommand, retryCommand } from './job-change.ts'
+import { cancelFlowCommand, removeCommand, retryCommand } from './job-change.ts'
 import { listCommand } from './job-list.ts'
 import { eventsCommand, logCommand } from './job-reports.ts'
 import { rescheduleCommand } from './job-reschedule.ts'
@@ -14,6 +14,7 @@ export function job(program: Command): void {
   showCommand(group, 'show')
   retryCommand(group)
   removeCommand(group)
+  cancelFlowCommand(group)
   rescheduleCommand(group)
   waitCommand(group)
   logCommand(group)

@@ -1,5 +1,7 @@
 import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
+import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
+import { flowLinesOf, flowStateText } from '../../../shared/protocol/rest/flow-text.ts'
 import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
 import type { FoundJob, FoundJobs, Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../shared/protocol/rest/queue-counts.ts'
@@ -51,7 +53,15 @@ function jobText(
   const rows: [string, string | number | null][] = [
     ['id', id],
     ['name', name ?? status?.name ?? null],
-    ['state', status?.state === 'completed' ? 'completed' : (STATES[state] ?? state)],
+    [
+      'state',
+      status?.children?.isWaiting
+        ? 'blocked by its children'
+        : status?.state === 'completed'
+          ? 'completed'
+          : (STATES[state] ?? state),
+    ],
+    ['parent', status?.parent ? `${status.parent.id} in ${status.parent.queue}` : null],
     ['priority', status?.priority || null],
     ['at', offset === null ? null : `${partition}:${offset}`],
     ['sent', timeText(sentAt ?? null)],
@@ -73,6 +83,19 @@ function jobText(
     ['value', cell(record?.value, VALUE_LENGTH)],
   ]
   return sheet(rows.filter(([, text]) => text !== null))
+}
+
+export function flowText(jobs: readonly FlowJob[]): string {
+  return table(
+    ['FLOW', 'QUEUE', 'NAME', 'STATE', 'LAST FAILURE'],
+    flowLinesOf(jobs).map(({ branch, job, hidden }) => [
+      `${branch}${cell(job.id, ID_LENGTH)}`,
+      cell(job.displayName),
+      cell(job.name, 30),
+      `${flowStateText(job)}${hidden > 0 ? ` (${hidden} of its children not shown)` : ''}`,
+      cell(job.reason, 200),
+    ]),
+  )
 }
 
 /** A column that no job has a value for is left out. */

@@ -33,7 +33,7 @@ function age(ms: number): string | null {
 }
 
 export const STATES_MEAN =
-  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones behind an earlier job with their key. Only tracked jobs are COMPLETED.'
+  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones wait for an earlier job with their key, or for their children. Only tracked jobs are COMPLETED.'
 
 /** A node of 0.6 tells no `displayName`. */
 function shownNameOf({ name, displayName = name }: QueueRow): string {

@@ -21,7 +21,8 @@ export const ACTIONS: readonly Action[] = [
     label: jobs => `Retry ${jobs}`,
     name: 'retry',
     phases: ['dead'],
-    effect: 'A dead job becomes available again, with all its attempts.',
+    effect:
+      'A dead job becomes available again, with all its attempts. A parent first runs its failed descendants again.',
     done: 'retried',
   },
   {

@@ -19,6 +19,7 @@ import { ACTIONS, type Action, canTake, type Rights } from './actions.ts'
 import { ChangeChosen } from './change-chosen.tsx'
 import { EditData, RunAgain } from './change-status.tsx'
 import { Failures } from './failures.tsx'
+import { Flow, JobLink } from './flow.tsx'
 import { addressOf, commandOf, type JobAddress, keyOf, titleOf, whichOf } from './job-address.ts'
 import { Progress } from './progress.tsx'
 
@@ -134,6 +135,9 @@ function OneJob({
       </div>
       <Facts of={timesOf(job)} />
       <Failures job={job} />
+      {status?.children && (
+        <Flow queue={queue.name} status={status} mayChange={Boolean(ofStatus)} onDone={onDone} />
+      )}
       <Text title="Data" content={record?.value} />
       <Text title="Result" content={status?.result} />
       {status !== undefined && status.logLines > 0 && <Log queue={queue.name} status={status} />}
@@ -153,7 +157,15 @@ function factsOf(
   const worker = job.worker ?? status?.worker
   const attemptsMax = status?.attemptsMax ?? (isBullmq ? undefined : settings?.attempts)
   return {
-    State: phase === 'dead' ? <Mark look="AT_RISK">dead</Mark> : phase,
+    State:
+      phase === 'dead' ? (
+        <Mark look="AT_RISK">dead</Mark>
+      ) : status?.children?.isWaiting ? (
+        'blocked by its children'
+      ) : (
+        phase
+      ),
+    ...(status?.parent && { Parent: <JobLink job={status.parent} /> }),
     ...(name && { Name: printable(name) }),
     ...(attempts !== null && {
       Attempts: `${count(attempts)}${attemptsMax ? ` of ${count(attemptsMax)}` : ''}`,

@@ -1,0 +1,106 @@
+// The tree of a job that has children.
+
+import type { VNode } from 'preact'
+import { printable } from '../../../../../shared/base/printable.ts'
+import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/flow-text.ts'
+import * as routes from '../../../../../shared/protocol/rest/routes.ts'
+import type { JobStatus } from '../../../../../shared/protocol/rest/tracked-schemas.ts'
+import { ofGroup, typedRequest, write } from '../../../api/client.ts'
+import { useRead } from '../../../api/use-read.ts'
+import { Mark, Problem } from '../../../parts/basics.tsx'
+import { ActionForm, type Closable, Dialog, Opener } from '../../../parts/dialog.tsx'
+import { href } from '../../../state/route.ts'
+import { count } from '../../../text/numbers.ts'
+
+type Props = { readonly queue: string; readonly status: JobStatus; readonly onDone: () => void }
+
+/** `mayChange`: the user may retry and remove its jobs. */
+export function Flow({ mayChange, ...props }: Props & { readonly mayChange: boolean }): VNode {
+  const { id, children } = props.status
+  const { params, query } = ofGroup(props.queue)
+  const { data, error } = useRead(typedRequest(routes.showFlow, { params, query: { ...query, id } }), 'pulse')
+  const jobs = data?.jobs ?? []
+  const hasFailed = jobs.some(({ level, phase }) => level > 0 && (phase === 'dead' || phase === 'removed'))
+  const isUnfinished = jobs.some(({ openChildren }) => openChildren > 0)
+  return (
+    <>
+      <div class="title">
+        <h2>Flow</h2>
+        <div class="tools">
+          {mayChange && children!.isWaiting && hasFailed && (
+            <Opener label="Retry failed descendants">
+              {close => <ChangeFlow {...props} close={close} change="retry" />}
+            </Opener>
+          )}
+          {mayChange && isUnfinished && (
+            <Opener label="Cancel flow">
+              {close => <ChangeFlow {...props} close={close} change="cancel" />}
+            </Opener>
+          )}
+        </div>
+      </div>
+      <Problem error={error} />
+      <ul class="flow" aria-label="Flow">
+        {flowLinesOf(jobs).map(({ branch, job, hidden }) => (
+          <li key={`${job.queue} ${job.id}`}>
+            <span class="branch" aria-hidden="true">
+              {branch}
+            </span>
+            <JobLink job={job} /> {job.name && printable(job.name)}{' '}
+            <span class="faint">in {printable(job.displayName)}</span>{' '}
+            {job.phase === 'dead' ? <Mark look="AT_RISK">dead</Mark> : flowStateText(job)}
+            {hidden > 0 && <span class="faint"> ({count(hidden)} of its children not shown)</span>}
+            {job.reason && <span class="faint"> {printable(job.reason.split('\n', 1)[0]!)}</span>}
+          </li>
+        ))}
+      </ul>
+    </>
+  )
+}
+
+export function JobLink({
+  job: { queue, id },
+}: {
+  readonly job: { readonly queue: string; readonly id: string }
+}): VNode {
+  return <a href={href(['queues', queue], { job: id, by: 'id' })}>{printable(id)}</a>
+}
+
+const CHANGES = {
+  retry: {
+    verb: 'Retry',
+    title: 'Retry the failed descendants of job',
+    route: routes.retryJob,
+    effect:
+      'Its dead and removed descendants run again, with all their attempts. Those that have completed do not.',
+  },
+  cancel: {
+    verb: 'Cancel flow',
+    title: 'Cancel the flow of job',
+    route: routes.cancelFlow,
+    effect:
+      'Its unfinished descendants are removed, also running ones. The job is dead then, and a retry runs them again.',
+  },
+} as const
+
+function ChangeFlow({
+  queue,
+  status: { id },
+  change,
+  close,
+  onDone,
+}: Props & Closable & { readonly change: keyof typeof CHANGES }): VNode {
+  const { verb, title, route, effect } = CHANGES[change]
+  const run = async (): Promise<void> => {
+    await write(route, { ...ofGroup(queue), body: { id } })
+    close()
+    onDone()
+  }
+  return (
+    <Dialog title={`${title} ${id}`} close={close}>
+      <ActionForm verb={verb} run={run}>
+        <p>{effect}</p>
+      </ActionForm>
+    </Dialog>
+  )
+}
