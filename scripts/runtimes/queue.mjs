@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import process from 'node:process'
 import { setTimeout as pause } from 'node:timers/promises'
-import { connect, QueueError, Reject, Retry } from 'dmq-queue'
+import { connect, QueueError, Reject, Retry, WaitFor } from 'dmq-queue'
 
 const required = createRequire(import.meta.url)('dmq-queue')
 assert.ok(new required.Reject('a') instanceof Reject)
@@ -87,7 +87,24 @@ async function runTrackedJobs(name, settings) {
   assert.equal(await jobs.purge({ state: 'completed' }), 2)
 }
 
+async function runFlows() {
+  const jobs = await connection.createQueue('flows', { direct: true })
+  await jobs.send('root', { id: 'cancelled', children: [{ value: 1, delay: '1h' }] })
+  assert.equal((await jobs.flow('cancelled')).length, 2)
+  assert.equal(await jobs.cancelFlow('cancelled'), true)
+  await jobs.send('root', { id: 'root', children: [{ value: 1 }] })
+  jobs.work(async job => {
+    if (job.value !== 'root') return job.value
+    if (job.waits > 0) return (await job.children()).map(({ result }) => result)
+    await job.addChildren([{ value: 2 }])
+    throw new WaitFor([{ value: 3 }])
+  }, QUIET)
+  assert.deepEqual(await jobs.result('root'), [1, 2, 3])
+  assert.equal((await jobs.children('root')).length, 3)
+}
+
 await runPlainJobs()
+await runFlows()
 await runTrackedJobs('tracked', { track: true })
 await runTrackedJobs('direct', { direct: true })
 await connection

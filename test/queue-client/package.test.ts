@@ -22,7 +22,7 @@ test('dmq/queue: its bundle has no dependency and nothing of the server, and ano
   assert.doesNotMatch(readFileSync(file, 'utf8'), /require\("(?!node:)/)
 
   const { Reject, ...others } = createRequire(import.meta.url)(file)
-  assert.deepEqual(Object.keys(others), ['QueueError', 'Retry', 'connect'])
+  assert.deepEqual(Object.keys(others), ['QueueError', 'Retry', 'WaitFor', 'connect'])
   assert.deepEqual(chosenVerdict(new Reject('no address')), { type: 'reject', reason: 'no address' })
 
   assert.ok(new Reject('a') instanceof here.Reject && new here.Reject('a') instanceof Reject)

@@ -8,10 +8,11 @@ import { QueueError, textOf } from './errors.ts'
 import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
+import { OwnChildren } from './tracked/children.ts'
 import { type Reporting, Reports, refusedReports, verdictOf } from './tracked/reports.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { Handler, Job, QueueOptions } from './types.ts'
-import { chosenVerdict, type Verdict } from './verdicts.ts'
+import { chosenVerdict, type Verdict, WaitFor } from './verdicts.ts'
 
 const OWN_HEADERS: readonly string[] = [
   SCHEDULE_HEADERS.id,
@@ -26,6 +27,7 @@ export type AttemptParts<Value> = {
   readonly queue: string
   readonly handler: Handler<Value>
   readonly parse: QueueOptions<Value>['parse']
+  readonly isLossy: boolean
   readonly timeoutMs: number | undefined
   readonly locks: Locks
   readonly calls: TrackedCalls
@@ -70,7 +72,12 @@ export class Attempt<Value> {
     const { status } = this.record
     const reportOwn = (error: unknown): void => report(error, this.#job)
     const reports = status && new Reports(this.#parts.calls, status, reportOwn)
-    this.#job = jobOf(queue, this.record, value, this.#abort, reports ?? refusedReports(reportOwn))
+    const children = new OwnChildren(
+      this.#parts.calls,
+      { queue, status, isLossy: this.#parts.isLossy },
+      this.#abort,
+    )
+    this.#job = jobOf(queue, this.record, value, this.#abort, reports ?? refusedReports(reportOwn), children)
     try {
       const running = traceAttempt(this.#job, handler)
       // Progress that the handler has not awaited must arrive before the end of its attempt.
@@ -80,7 +87,18 @@ export class Attempt<Value> {
         await running
         this.#end({ type: 'accept' })
       }
-    } catch (error) {
+    } catch (thrown) {
+      const waiting = thrown instanceof WaitFor && !this.#isOver ? children.waitFor(thrown.children) : null
+      const failure =
+        waiting === null
+          ? { error: thrown }
+          : await waiting.then(
+              () => null,
+              error => ({ error }),
+            )
+      // Its status has taken the end of the attempt, and passes over this one.
+      if (failure === null) return void this.#end(GIVE_BACK)
+      const { error } = failure
       // A handler that obeys its signal has not failed. If the lock has expired, the cluster has counted that.
       const usual: Verdict = this.#isLost ? GIVE_BACK : { type: 'release', reason: reasonOf(error) }
       const chosen = chosenVerdict(error)
@@ -151,12 +169,14 @@ function jobOf<Value>(
   value: Value,
   abort: AbortController,
   { progress, log, update }: Reporting,
+  children: OwnChildren,
 ): Job<Value> {
   const { partition, offset, timestamp, deliveryCount } = record
   const own = (name: string): string | null =>
     textIn(record.headers.findLast(header => header.name === name)?.value ?? null)
   const others = record.headers.filter(({ name }) => !OWN_HEADERS.includes(name))
   const id = record.status?.id ?? own(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`
+  const parent = record.status?.parent
   const dueAt = Number(own(SCHEDULE_HEADERS.dueAt) ?? timestamp)
   return {
     value,
@@ -172,6 +192,10 @@ function jobOf<Value>(
     progress,
     log,
     update,
+    parent: parent === undefined ? null : { queue: parent.queue, id: parent.id },
+    children: () => children.list(),
+    addChildren: given => children.add(given),
+    waits: record.status?.children?.waits ?? 0,
     partition,
     offset,
     timestamp,

@@ -10,6 +10,7 @@ import type {
   DeadFilter,
   EventOptions,
   JobFilter,
+  NewChild,
   PurgeOptions,
   QueueOptions,
   QueueSettings,
@@ -91,6 +92,11 @@ const KEEP: Rule = {
     ),
 }
 
+export const CHILDREN: Rule = {
+  expected: 'a list of { queue, value, ... }',
+  fits: value => typeof value === 'object' && Symbol.iterator in (value ?? {}),
+}
+
 const CONNECT = {
   urls: {
     expected: "one or more addresses, such as 'http://127.0.0.1:9091'",
@@ -107,6 +113,26 @@ const CONNECT = {
   timeoutMs: whole(1, TIMER_MS_MAX),
   stream: BOOLEAN,
 } satisfies Shape<ConnectOptions>
+
+const OF_JOB = {
+  key: TEXT,
+  id: NAME,
+  unique: { expected: "a time such as '24h', or 'untilDone'", fits: isText },
+  headers: HEADERS,
+  ...WHEN,
+  name: {
+    expected: 'a text of up to 1,000 characters',
+    fits: value => isText(value) && value.length <= 1_000,
+  },
+  priority: whole(0, TRACKED_LIMITS.priority),
+  attempts: whole(1, TRACKED_LIMITS.attempts),
+  backoff: { ...BACKOFF, expected: `${BACKOFF.expected}; give its time as backoffMs` },
+  backoffMs: whole(0, DELAY_MS_MAX),
+  backoffMaxMs: whole(0, DELAY_MS_MAX),
+  keepCompleted: KEEP,
+  keepFailed: KEEP,
+  children: CHILDREN,
+} satisfies Record<string, Rule>
 
 const SHAPES = {
   connect: CONNECT,
@@ -184,27 +210,16 @@ const SHAPES = {
     },
     signal: SIGNAL,
   } satisfies Shape<EventOptions>,
-  send: {
-    key: TEXT,
-    id: NAME,
-    unique: { expected: "a time such as '24h', or 'untilDone'", fits: isText },
-    onDuplicate: FUNCTION,
-    headers: HEADERS,
-    ...WHEN,
-    signal: SIGNAL,
-    track: BOOLEAN,
-    name: {
-      expected: 'a text of up to 1,000 characters',
-      fits: value => isText(value) && value.length <= 1_000,
+  send: { ...OF_JOB, onDuplicate: FUNCTION, signal: SIGNAL, track: BOOLEAN } satisfies Shape<SendOptions>,
+  'a child': {
+    queue: {
+      expected: 'a queue, or its name',
+      fits: value => NAME.fits(isObject(value) ? (value as { name?: unknown }).name : value),
     },
-    priority: whole(0, TRACKED_LIMITS.priority),
-    attempts: whole(1, TRACKED_LIMITS.attempts),
-    backoff: { ...BACKOFF, expected: `${BACKOFF.expected}; give its time as backoffMs` },
-    backoffMs: whole(0, DELAY_MS_MAX),
-    backoffMaxMs: whole(0, DELAY_MS_MAX),
-    keepCompleted: KEEP,
-    keepFailed: KEEP,
-  } satisfies Shape<SendOptions>,
+    value: ANY,
+    ifFailed: oneOf('failParent', 'wait', 'ignore', 'runParent'),
+    ...OF_JOB,
+  } satisfies Shape<NewChild>,
   sendMany: { signal: SIGNAL },
   reschedule: WHEN satisfies Shape<When>,
   work: {

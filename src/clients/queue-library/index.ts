@@ -3,7 +3,7 @@ import type { Connection, ConnectOptions } from './types.ts'
 
 export { QueueError } from './errors.ts'
 export type * from './types.ts'
-export { Reject, Retry } from './verdicts.ts'
+export { Reject, Retry, WaitFor } from './verdicts.ts'
 
 /**
  * Returns a connection to a cluster. Sockets are opened when they are needed, and idle ones keep no process alive.

@@ -35,6 +35,8 @@ export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
     progress: parsed(status?.progress ?? null) ?? null,
     result: parsed(status?.result ?? null) ?? null,
     failures: status?.failures ?? null,
+    ...(job.state === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
+    ...(status?.parent && { parent: { queue: status.parent.queue, id: status.parent.id } }),
   }
 }
 

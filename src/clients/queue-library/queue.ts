@@ -14,11 +14,14 @@ import { Repeats } from './repeats.ts'
 import { Sender, type SendResult } from './sender.ts'
 import { SingleJobs } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
+import { childListOf, descendantsOf } from './tracked/children.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { TrackedJobs } from './tracked/tracked-jobs.ts'
 import type {
+  ChildList,
   DeadFilter,
   EventOptions,
+  FlowJob,
   Handler,
   JobCounts,
   JobEvent,
@@ -57,7 +60,7 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly topic: string | undefined
   readonly parse: QueueOptions<Value>['parse']
   readonly shared: Shared
-  readonly #isLossy: boolean
+  readonly isLossy: boolean
   readonly #tracks: boolean
   readonly #senders: Readonly<Record<Way, Sender>>
   readonly #calls: TrackedCalls
@@ -74,7 +77,7 @@ export class JobQueue<Value> implements Queue<Value> {
     this.topic = topic
     this.shared = shared
     this.parse = parse
-    this.#isLossy = lossyJson
+    this.isLossy = lossyJson
     this.#tracks = track
     const remedy = `Look for it with dmq queue list, or create it with: dmq queue create ${name}${topic === undefined ? '' : ` --topic ${topic}`}`
     const own = topic ?? name
@@ -107,7 +110,9 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async send(value: Value, options: SendOptions = {}): Promise<string> {
-    const job = checkedJob(value, options, this.#isLossy, this.#tracks)
+    const job = this.#checkedJob(value, options)
+    const asking = job.descendants && this.#calls.requireFlows()
+    if (asking) await asking
     await traceSend(this.name, [job], async ([traced]) => {
       const own = this.#calls.isDirect ? asTracked(traced!) : traced!
       const line = jobLine(own)
@@ -115,6 +120,13 @@ export class JobQueue<Value> implements Queue<Value> {
       if (outcomeOf(await this.#send(own, line, job.signal)) === 'duplicate') job.onDuplicate?.(job.id)
     })
     return job.id
+  }
+
+  #checkedJob(value: Value, options: SendOptions): CheckedJob {
+    const job = checkedJob(value, options, this.isLossy, this.#tracks)
+    const descendants =
+      options.children && descendantsOf({ queue: this.name, id: job.id }, options.children, this.isLossy)
+    return descendants?.length ? { ...job, descendants } : job
   }
 
   async cancel(id: string): Promise<void> {
@@ -163,8 +175,9 @@ export class JobQueue<Value> implements Queue<Value> {
       if (typeof job !== 'object' || job === null || !('value' in job))
         throw invalid(`it is ${shown(job)}; expected { value }, with any options of send beside it`)
       const { value, ...own } = job
-      return checkedJob(value, own, this.#isLossy, this.#tracks)
+      return this.#checkedJob(value, own)
     })
+    if (jobs.some(({ descendants }) => descendants)) await this.#calls.requireFlows()
     return traceSend(this.name, jobs, traced => this.#writeAll(traced, signal))
   }
 
@@ -214,7 +227,7 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async repeat(name: string, value: Value, options: RepeatOptions): Promise<RepeatingJob> {
-    return this.#repeats.define(name, jsonOf(value, this.#isLossy), options)
+    return this.#repeats.define(name, jsonOf(value, this.isLossy), options)
   }
 
   repeats(): Promise<RepeatingJob[]> {
@@ -239,6 +252,18 @@ export class JobQueue<Value> implements Queue<Value> {
 
   remove(which: WhichJob): Promise<boolean> {
     return this.#jobs.remove(which)
+  }
+
+  children<Result>(id: string): ChildList<Result> {
+    return childListOf(page => this.#tracked.calls.children({ id: checkedName('the id', id), ...page }))
+  }
+
+  flow(id: string): Promise<FlowJob[]> {
+    return this.#jobs.flow(id)
+  }
+
+  cancelFlow(id: string): Promise<boolean> {
+    return this.#jobs.cancelFlow(id)
   }
 
   deadJobs(filter: DeadFilter = {}): AsyncIterable<JobInfo<Value>> {

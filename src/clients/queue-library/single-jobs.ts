@@ -7,7 +7,7 @@ import { checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { askAboutJobs, infoOf } from './job-info.ts'
 import type { Shared } from './queue.ts'
-import type { JobCounts, JobInfo, TrackedCounts, WhichJob } from './types.ts'
+import type { FlowJob, JobCounts, JobInfo, TrackedCounts, WhichJob } from './types.ts'
 
 /** Looks into one queue, and retries and removes its jobs. */
 export class SingleJobs<Value> {
@@ -53,6 +53,17 @@ export class SingleJobs<Value> {
       if ((error as QueueError).code === 'UNKNOWN_JOB') return false
       throw error
     }
+  }
+
+  async flow(id: string): Promise<FlowJob[]> {
+    const query = { id: checkedName('the id', id) }
+    const { jobs } = await this.#call(requestOf(routes.showFlowAtStorage, { params: this.#params, query }))
+    return jobs.map(({ displayName: _, isAwaited: __, ...job }) => job)
+  }
+
+  async cancelFlow(id: string): Promise<boolean> {
+    const body = { id: checkedName('the id', id) }
+    return (await this.#call(requestOf(routes.cancelFlowAtStorage, { params: this.#params, body }))).isChanged
   }
 
   async counts(): Promise<JobCounts> {

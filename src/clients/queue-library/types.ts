@@ -110,12 +110,18 @@ export interface Queue<Value> {
   runNow(name: string): Promise<void>
   /** Finds a job. Of several with one id, a scheduled one comes first, then the newest unfinished one, then a dead one. Null: there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
   job(which: WhichJob): Promise<JobInfo<Value> | null>
-  /** Runs a job now that is dead, in a backoff, or scheduled. Resolves with false if it is in another state. */
+  /** Runs a job now that is dead, in a backoff, or scheduled. A parent first runs its failed descendants again. Resolves with false if it is in another state. */
   retry(which: WhichJob): Promise<boolean>
-  /** Finishes a job without running it; the signal of a running one aborts. Resolves with false if it is done, or there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
+  /** Finishes a job without running it; the signal of a running one aborts. Its descendants go too. Resolves with false if it is done, or there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
   remove(which: WhichJob): Promise<boolean>
   /** Lists jobs, whether they are tracked or not. Await it for one page, or go through all with `for await`. A value of over 1 KiB is left out; `job` has it. */
   jobs(filter?: JobFilter): JobList<Value>
+  /** Lists the children of a job, with their results. */
+  children<Result = unknown>(id: string): ChildList<Result>
+  /** Resolves with a job and up to 200 of its descendants, each behind its parent. Empty: there is no such job. */
+  flow(id: string): Promise<FlowJob[]>
+  /** Removes the unfinished descendants of a job, also running ones. The job fails unless it has finished. Resolves with false if it has no children. */
+  cancelFlow(id: string): Promise<boolean>
   /** Stops all workers of the queue from getting jobs, until `resume`. Running jobs go on, and sends are still taken. */
   pause(): Promise<void>
   resume(): Promise<void>
@@ -189,9 +195,51 @@ export type SendOptions = When &
     readonly headers?: Readonly<Record<string, string>> | undefined
     /** Ends the send at once, with `ABORTED`. The error's `mayBeStored` says whether the job can still run. */
     readonly signal?: AbortSignal | undefined
+    /** The job runs when these have finished, and its delay begins then. All queues must be direct. */
+    readonly children?: Iterable<NewChild> | undefined
   }
 
 export type NewJob<Value> = SendOptions & { readonly value: Value }
+
+/** One without a `key` gets that of its parent. */
+export type NewChild = Omit<SendOptions, 'signal' | 'onDuplicate' | 'track'> & {
+  /** Default: that of its parent. */
+  readonly queue?: string | { readonly name: string } | undefined
+  readonly value: unknown
+  /**
+   * What becomes of the parent if this job is dead or removed. `failParent`, the default: it is dead too. `wait`: for a retry.
+   * `ignore`: it runs when the others have finished. `runParent`: it runs at once.
+   */
+  readonly ifFailed?: 'failParent' | 'wait' | 'ignore' | 'runParent' | undefined
+}
+
+export type Child<Result = unknown> = {
+  readonly queue: string
+  readonly id: string
+  /** `failed`: also if it was removed. */
+  readonly state: 'unfinished' | 'completed' | 'failed'
+  /** Undefined unless it has completed. */
+  readonly result: Result | undefined
+  readonly reason: string | null
+}
+
+/** In the order in which they were added. Await it for all, or read them by pages with `for await`. */
+export type ChildList<Result> = PromiseLike<Child<Result>[]> & AsyncIterable<Child<Result>>
+
+export type FlowJob = {
+  readonly queue: string
+  readonly id: string
+  readonly name: string | null
+  /** 0 for the job that was asked for, 1 for its children, and so on. */
+  readonly level: number
+  /** `unsent`: its queue has not taken it yet. `unknown`: its queue does not answer, or may not be read. */
+  readonly phase: JobPhase | 'removed' | 'unsent' | 'unknown'
+  readonly reason: string | null
+  /** How many it has, how many of those it waits for, and how many are in the list. */
+  readonly children: number
+  readonly openChildren: number
+  readonly shownChildren: number
+}
 
 /** Either `cron` or one of the intervals. */
 export type RepeatOptions = Pick<SendOptions, 'key' | 'headers'> & {
@@ -226,7 +274,7 @@ export type WhichJob =
   | string
   | { readonly partition: number | null; readonly offset: number | null; readonly id?: string | null }
 
-/** The state of a job. `retrying`: in a backoff. `blocked`: behind earlier jobs with its key. Only a tracked job is `completed`. */
+/** The state of a job. `retrying`: in a backoff. `blocked`: by its key, or by its children. Only a tracked job is `completed`. */
 export type JobPhase = 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked' | 'completed' | 'dead'
 
 /** The older words for a `JobPhase`. `waiting`: retrying. `dying`: its dead letter is being written. `done`: accepted, removed or purged. */
@@ -272,6 +320,10 @@ export type JobInfo<Value> = {
   readonly result: unknown
   /** The last ten, the oldest first. */
   readonly failures: JobStatus<Value>['failures'] | null
+  /** Only a blocked job has it. */
+  readonly blockedBy?: 'key' | 'children'
+  /** Only a child has it. */
+  readonly parent?: { readonly queue: string; readonly id: string }
 }
 
 /** A job must match all that is given. */
@@ -346,7 +398,7 @@ export type JobCounts = {
   readonly retrying: number
   /** @deprecated Use `retrying`, which is the same. */
   readonly waiting: number
-  /** Behind earlier jobs with their keys. */
+  /** By their keys, or by their children. */
   readonly blocked: number
   readonly scheduled: number | null
   /** Tracked jobs that have succeeded, and are still kept. */
@@ -366,6 +418,8 @@ export type TrackedState = 'delayed' | 'prioritized' | 'waiting' | 'active' | 'c
 export type TrackedCounts = Readonly<Record<TrackedState | 'completedTotal' | 'failedTotal', number>> & {
   /** Until when the rate limit of BullMQ keeps jobs back, in epoch milliseconds. Null: it does not. */
   readonly limitedUntil: number | null
+  /** Left out: no job waits for its children. */
+  readonly waitingChildren?: number
 }
 
 /** Times are epoch milliseconds. */
@@ -433,7 +487,7 @@ export type JobEvent = {
   /** Of a job that is added. */
   readonly name?: string
   /** The state that the job has left. */
-  readonly from?: TrackedState
+  readonly from?: TrackedState | 'waiting-children'
   readonly dueAt?: number
   readonly progress?: unknown
   readonly result?: unknown
@@ -444,6 +498,7 @@ export type JobEvent = {
 
 export type TrackedEvent =
   | Exclude<TrackedState, 'prioritized'>
+  | 'waiting-children'
   | 'added'
   | 'duplicated'
   | 'progress'
@@ -477,6 +532,14 @@ export type Job<Value> = {
   log(line: string): Promise<void>
   /** Replaces the value of a tracked job. Its next attempt gets the new one. */
   update(value: Value): Promise<void>
+  /** Null: it is no child. */
+  readonly parent: { readonly queue: string; readonly id: string } | null
+  /** Lists its children, with their results. */
+  children<Result = unknown>(): ChildList<Result>
+  /** Gives it more children, which begin at once. Those with ids that it has already are passed over. Resolves with how many are new. */
+  addChildren(children: Iterable<NewChild>): Promise<number>
+  /** How often its handler has thrown `WaitFor`. */
+  readonly waits: number
   readonly partition: number
   readonly offset: number
   /** Of the record, in epoch milliseconds. */

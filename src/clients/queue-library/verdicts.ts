@@ -2,7 +2,7 @@ import { checked } from './checks.ts'
 import { invalid } from './errors.ts'
 import { messageOf } from './reasons.ts'
 import { shareAcrossCopies } from './shared-class.ts'
-import type { RetryOptions } from './types.ts'
+import type { NewChild, RetryOptions } from './types.ts'
 import { delayOf } from './when.ts'
 
 /** The longest backoff of a queue. */
@@ -55,6 +55,18 @@ export class Retry extends Error {
   }
 }
 
+/** Thrown by a handler: these children are added, and the job runs again when all its children have finished. It uses no attempt. */
+export class WaitFor extends Error {
+  override name = 'WaitFor'
+  readonly children: Iterable<NewChild>
+
+  constructor(children: Iterable<NewChild> = []) {
+    super('the job waits for its children. Let this error leave the handler')
+    this.children = children
+  }
+}
+
+shareAcrossCopies(WaitFor, 'WaitFor')
 shareAcrossCopies(Reject, 'Reject')
 shareAcrossCopies(Retry, 'Retry')
 

@@ -28,6 +28,7 @@ type Source<Value> = {
   readonly name: string
   readonly topic: string | undefined
   readonly parse: QueueOptions<Value>['parse']
+  readonly isLossy: boolean
 }
 
 type Parts<Value> = {
@@ -39,7 +40,7 @@ type Parts<Value> = {
 }
 
 /** What a worker has for each of its queues. `prefetched`: jobs that wait for a slot, in the order in which they came. */
-type Lane<Value> = Omit<Source<Value>, 'parse'> & {
+type Lane<Value> = Omit<Source<Value>, 'parse' | 'isLossy'> & {
   readonly acknowledger: Acknowledger
   readonly attemptParts: AttemptParts<Value>
   readonly prefetched: Set<Attempt<Value>>
@@ -88,7 +89,7 @@ export class QueueWorker<Value> implements Worker {
     setMaxListeners(0, signal)
     const report = (error: unknown, job?: Job<Value>): void => this.#report(error, job)
     const common = { nodes, signal, report, changed: () => this.#changed() }
-    this.#lanes = queues.map(({ name: queue, topic, parse }) => {
+    this.#lanes = queues.map(({ name: queue, topic, parse, isLossy }) => {
       const ended = (attempt: Attempt<Value>, verdict: Verdict): void => this.#ended(lane, attempt, verdict)
       const lane: Lane<Value> = {
         name: queue,
@@ -98,6 +99,7 @@ export class QueueWorker<Value> implements Worker {
           queue,
           handler,
           parse,
+          isLossy,
           timeoutMs,
           locks: new Locks({ ...common, queue }),
           calls: callsOf(queue),

@@ -1,11 +1,11 @@
 import { idRuleOf } from '../../../shared/protocol/rest/tracked-id-rule.ts'
 import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { invalid } from '../errors.ts'
-import type { SendOptions, TrackOptions } from '../types.ts'
+import type { SendOptions } from '../types.ts'
 
 /** Those of a queue that was given no others. */
 const BACKOFF = { firstMs: 2_000, maxMs: 60_000 }
-const ASKING: readonly (keyof TrackOptions)[] = [
+const ASKING: readonly (keyof SendOptions)[] = [
   'name',
   'priority',
   'attempts',
@@ -14,6 +14,7 @@ const ASKING: readonly (keyof TrackOptions)[] = [
   'backoffMaxMs',
   'keepCompleted',
   'keepFailed',
+  'children',
 ]
 
 export type Tracking = Omit<ChangeOf<'add'>, 'value'>

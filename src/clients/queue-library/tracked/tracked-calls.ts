@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { ChangeWriter } from '../../../shared/protocol/rest/change-writer.ts'
+import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type {
@@ -33,6 +34,7 @@ export class TrackedCalls {
   readonly #clients: { readonly id: string; request: number }[] = []
   readonly #params: { readonly groupId: string }
   #directUntil = 0
+  #knowsFlows = false
 
   constructor(nodes: Nodes, queue: string) {
     this.#nodes = nodes
@@ -110,6 +112,20 @@ export class TrackedCalls {
     return (await this.#nodes.retry(ask => ask(request))).body
   }
 
+  async children(body: ChildrenBody): Promise<ChildrenPage> {
+    const request = requestOf(routes.readChildren, { params: this.#params, body })
+    return (await this.#nodes.retry(ask => ask(request))).body
+  }
+
+  /** Returns a promise, which rejects unless the cluster knows flows; or null once that is known. A node of 0.6 would refuse all jobs of a request for one flow. */
+  requireFlows(): Promise<void> | null {
+    if (this.#knowsFlows) return null
+    return this.jobBytesMax().then(bytes => {
+      if (bytes === null) throw noFlowsYet('flows need')
+      this.#knowsFlows = true
+    })
+  }
+
   /** Without `after` it resolves at once, with the cursor of now. */
   async events(after: string | undefined, signal?: AbortSignal, waitMsMax = WAIT_MS): Promise<EventsAnswer> {
     const nodes = this.#nodes
@@ -120,6 +136,13 @@ export class TrackedCalls {
     })
     return (await nodes.retry(ask => ask(request), waitMs + nodes.answerMs, signal)).body
   }
+}
+
+export function noFlowsYet(what: string): QueueError {
+  return new QueueError(
+    'UNSUPPORTED',
+    `${what} metadata.version 20, and a direct queue. Upgrade the nodes, and run: dmq features upgrade`,
+  )
 }
 
 /** True if a call has failed only because the cluster, or a part of it, is away. */

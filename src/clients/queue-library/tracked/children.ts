@@ -1,0 +1,146 @@
+// The children of a job: as they are sent, and as they are read.
+
+import { FLOW_LIMITS, flowFault, needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
+import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
+import type {
+  Change,
+  ChangeResult,
+  Descendant,
+  JobStatus,
+} from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { CHILDREN, checked, shown } from '../checks.ts'
+import { invalid, QueueError } from '../errors.ts'
+import { addOf, checkedJob } from '../job-lines.ts'
+import type { Child, ChildList, NewChild } from '../types.ts'
+import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
+import { parsed } from './tracked-jobs.ts'
+
+const PAGE = 500
+
+/** Returns the descendants of a job in the form of the REST API. Throws if one is wrong, or all are too many. */
+export function descendantsOf(
+  parent: { readonly queue: string; readonly id: string },
+  children: Iterable<NewChild>,
+  isLossy: boolean,
+): Descendant[] {
+  if (!CHILDREN.fits(children))
+    throw invalid(`the children are ${shown(children)}; expected ${CHILDREN.expected}`)
+  const all: Descendant[] = []
+  // Level by level, so a flow that contains itself ends at a limit, and not at the end of the stack.
+  const families: { readonly children: Iterable<NewChild>; readonly under?: number }[] = [{ children }]
+  for (const { children, under } of families)
+    for (const child of children) {
+      if (all.length > FLOW_LIMITS.jobs) break
+      const one = descendantOf(child, under === undefined ? parent.queue : all[under]!.queue, isLossy)
+      if (child.children !== undefined) families.push({ children: child.children, under: all.length })
+      all.push(under === undefined ? one : { ...one, under })
+    }
+  const fault = flowFault(parent, all)
+  if (fault !== null) throw invalid(fault)
+  return all
+}
+
+function descendantOf(child: NewChild, usualQueue: string, isLossy: boolean): Descendant {
+  if (typeof child !== 'object' || child === null || !('value' in child))
+    throw invalid(`a child is ${shown(child)}; expected { queue, value }, with any options of send beside it`)
+  const { queue = usualQueue, value, ifFailed, children: _, ...options } = checked('a child', child)
+  const job = checkedJob(value, options, isLossy, true)
+  return {
+    ...addOf(job),
+    queue: typeof queue === 'string' ? queue : queue.name,
+    ...(ifFailed && { ifFailed }),
+  }
+}
+
+/** Nothing is read until it is awaited or iterated. */
+export function childListOf<Result>(
+  read: (page: Pick<ChildrenBody, 'after' | 'limit'>) => Promise<ChildrenPage>,
+): ChildList<Result> {
+  async function* each(): AsyncGenerator<Child<Result>> {
+    for (let page = await read({ limit: PAGE }); ; page = await read({ limit: PAGE, after: page.next })) {
+      for (const { queue, id, state, hasFailed, result, reason } of page.children)
+        yield {
+          queue,
+          id,
+          state: state === 'completed' ? state : hasFailed ? 'failed' : 'unfinished',
+          result: parsed(result) as Result,
+          reason,
+        }
+      if (page.next === null) return
+    }
+  }
+  async function all(): Promise<Child<Result>[]> {
+    const children: Child<Result>[] = []
+    for await (const child of each()) children.push(child)
+    return children
+  }
+  // biome-ignore lint/suspicious/noThenProperty: a promise would read all children, also for a caller who wants pages.
+  return { [Symbol.asyncIterator]: each, then: (resolve, reject) => all().then(resolve, reject) }
+}
+
+/** What a handler does with the children of its job. These calls outlast an outage, until `signal` aborts. */
+export class OwnChildren {
+  readonly #calls: TrackedCalls
+  readonly #queue: string
+  readonly #status: JobStatus | undefined
+  readonly #isLossy: boolean
+  readonly #abort: AbortController
+  /** A job that had none when it began has only those that its handler has added. */
+  #mayHaveAny = false
+
+  constructor(
+    calls: TrackedCalls,
+    job: { readonly queue: string; readonly status: JobStatus | undefined; readonly isLossy: boolean },
+    abort: AbortController,
+  ) {
+    this.#calls = calls
+    this.#queue = job.queue
+    this.#status = job.status
+    this.#isLossy = job.isLossy
+    this.#abort = abort
+  }
+
+  list<Result>(): ChildList<Result> {
+    return childListOf(async page => {
+      if (this.#status?.children === undefined && !this.#mayHaveAny)
+        return { children: [], next: null, total: 0 }
+      return throughOutages(() => this.#calls.children({ ...this.#attempt, ...page }), this.#abort.signal)
+    })
+  }
+
+  async add(children: Iterable<NewChild>): Promise<number> {
+    const descendants = this.#descendantsOf(children)
+    if (descendants.length === 0) return 0
+    this.#mayHaveAny = true
+    return (await this.#change({ attach: { ...this.#attempt, descendants } })).count!
+  }
+
+  /** Ends the attempt. */
+  async waitFor(children: Iterable<NewChild>): Promise<void> {
+    await this.#change({
+      end: { ...this.#attempt, outcome: 'waiting', descendants: this.#descendantsOf(children) },
+    })
+  }
+
+  get #attempt(): { readonly id: string; readonly lock: number } {
+    if (this.#status === undefined) throw this.#notDirect()
+    return { id: this.#status.id, lock: this.#status.lock! }
+  }
+
+  #notDirect(): QueueError {
+    return new QueueError('QUEUE_IS_NOT_DIRECT', needsDirect(this.#queue, 'a flow needs'))
+  }
+
+  #descendantsOf(children: Iterable<NewChild>): Descendant[] {
+    // A node of 0.6 would refuse the changes of other jobs too.
+    if (this.#status?.position?.partition !== NO_PARTITION) throw this.#notDirect()
+    return descendantsOf({ queue: this.#queue, id: this.#attempt.id }, children, this.#isLossy)
+  }
+
+  async #change(change: Change): Promise<ChangeResult> {
+    const result = await this.#calls.tryChange(change, 'waits', this.#abort.signal)
+    if (result.error !== undefined) throw new QueueError(result.error.code, result.error.message)
+    return result
+  }
+}
