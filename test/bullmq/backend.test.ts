@@ -169,13 +169,16 @@ test('a job whose sender has given no JSON for its options or its data stops no 
 test('what is left out fails at once, by its name, and the jobs beside it are added', async () => {
   const queue = app.queue(newName())
   const calls: [Promise<unknown>, RegExp][] = [
-    [queue.add('a', {}, { lifo: true }), /not support lifo/],
-    [queue.add('a', {}, { parent: { id: '1', queue: 'bull:other' } }), /not support flows/],
+    [queue.add('a', {}, { lifo: true }), /lifo needs a direct queue.*dmq queue create bull-\d+ --direct/],
+    [queue.add('a', {}, { parent: { id: '1', queue: 'bull:other' } }), /a flow needs a direct queue/],
     [queue.add('a', {}, { delay: 400 * 24 * HOUR_MS }), /over a year/],
     [queue.add('a', {}, { priority: -1 }), /Priority should be/],
     [queue.add('a', {}, { jobId: 'x'.repeat(501) }), /jobId has 501/],
     [queue.add('a', 'x'.repeat(2 ** 20)), /max.message.bytes/],
-    [app.flows().add({ name: 'a', queueName: queue.name }), /not support flows/],
+    [
+      app.flows().add({ name: 'a', queueName: queue.name, children: [{ name: 'b', queueName: queue.name }] }),
+      /a flow needs a direct queue.*--direct/,
+    ],
   ]
   const [errors] = await Promise.all([
     Promise.all(calls.map(([call]) => failureOf(call))),

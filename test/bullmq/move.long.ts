@@ -418,7 +418,7 @@ for (const version of ['bullmq', 'bullmq-oldest'] as const)
     await from.pause()
     await moveFromRedis({ from, to })
     const worker = present!.worker(name, null)
-    const retried = await until('the first job', () => worker.getNextJob('b', { block: false }))
+    const retried: any = await until('the first job', () => worker.getNextJob('b', { block: false }))
     await retried.moveToCompleted('done', 'b', false)
     assert.deepEqual(
       (await to.getWaiting()).map((job: any) => [job.name, job.data, job.opts.keepLogs, job.deduplicationId]),

@@ -7,14 +7,19 @@ import { Claims } from './claims.ts'
 import type { Use } from './connection.ts'
 import { EventReader, publishing } from './events.ts'
 import { Fetcher } from './fetcher.ts'
+import type { LinkTo } from './flows/add-flow.ts'
+import { addFlow } from './flows/add-flow.ts'
+import { dependencies } from './flows/dependencies.ts'
 import { jobChanges } from './job-changes.ts'
 import { Link } from './link.ts'
 import { finishedLookup, lookups } from './lookups.ts'
+import { queueIn } from './names.ts'
 import { OpenCalls } from './open-calls.ts'
-import { FLOWS } from './refusals.ts'
+import { Present } from './presence.ts'
 import { reports } from './reports.ts'
 import { schedulers } from './schedulers.ts'
 import { settings } from './settings.ts'
+import type { Siblings } from './siblings.ts'
 import { working } from './working.ts'
 
 /** A process may load this package twice, by `import` and by `require`. */
@@ -46,11 +51,12 @@ export type BackendParts = {
   readonly options: Partial<QueueBaseOptions & WorkerOptions>
   readonly role: 'queue' | 'worker' | 'events'
   readonly use: Use
-  readonly backendFor: (name: string, prefix: string) => IQueueBackend
+  /** The backends of the other queues of its flows. */
+  readonly siblings: Siblings
 }
 
 /** Returns the backend of one Queue, Worker or QueueEvents. */
-export function backendOf({ name, options, role, use, backendFor }: BackendParts): IQueueBackend {
+export function backendOf({ name, options, role, use, siblings }: BackendParts): IQueueBackend {
   const { prefix = USUAL_PREFIX } = options
   const qualifiedName = `${prefix}:${name}`
   const toKey = (type: string): string => `${qualifiedName}:${type}`
@@ -66,16 +72,25 @@ export function backendOf({ name, options, role, use, backendFor }: BackendParts
   const claims = new Claims(link)
   const fetcher = new Fetcher(link, options, () => claims.size)
   const events = new EventReader(link, closing.signal)
+  const present =
+    role === 'queue' ? null : new Present(link, role, role === 'worker' ? options.name : undefined)
+  const backendAt = (queueKey: string): IQueueBackend =>
+    siblings.get(queueIn(queueKey).name, queueIn(queueKey).prefix)
+  const linkTo: LinkTo = queueKey =>
+    queueKey === qualifiedName ? link : (backendAt(queueKey) as unknown as Record<symbol, Link>)[LINK]!
+  if (role === 'worker') use.queue.claims.add(claims)
   let closingAll: Promise<void> | undefined
   let hasBeenReady = false
 
   async function close(isForced = false): Promise<void> {
     closing.abort()
     claims.close()
+    use.queue.claims.delete(claims)
     const deadline = setTimeout(() => givingUp.abort(), link.nodes.timeoutMs).unref()
     await fetcher.interrupt()
-    const ending = Promise.all([calls.close(), fetcher.release()])
+    const ending = Promise.all([calls.close(), fetcher.release(), present?.end()])
       .then(() => link.calls.sender.draining)
+      .then(() => siblings.release(backend))
       .then(() => {
         clearTimeout(deadline)
         givingUp.abort()
@@ -95,11 +110,11 @@ export function backendOf({ name, options, role, use, backendFor }: BackendParts
       const [, prefix = '', queueName = '', id = ''] = /^(.*):([^:]*):([^:]*)$/s.exec(key) ?? []
       return { prefix, queueName, id }
     },
-    forQueue: (other: string, otherPrefix = prefix) => backendFor(other, otherPrefix),
+    forQueue: (other: string, otherPrefix = prefix) => siblings.get(other, otherPrefix),
     setName: async () => {},
 
     async waitUntilReady() {
-      // A FlowProducer has no queue. It is refused when it adds a flow.
+      // A FlowProducer has no queue.
       if (name === '' || (role === 'queue' && options.skipWaitingForReady)) return
       // As with Redis, it waits for as long as the cluster is away, and each failure is an event.
       const attempt = (): Promise<unknown> =>
@@ -110,6 +125,7 @@ export function backendOf({ name, options, role, use, backendFor }: BackendParts
       await throughOutages(attempt, closing.signal).catch(
         error => closing.signal.aborted || Promise.reject(error),
       )
+      if (!closing.signal.aborted) await present?.begin()
       if (hasBeenReady || closing.signal.aborted) return
       hasBeenReady = true
       emitter.emit('ready')
@@ -123,8 +139,11 @@ export function backendOf({ name, options, role, use, backendFor }: BackendParts
     ...(role === 'worker' ? reports(link, claims, report) : calls.guard(reports(link, claims, null), true)),
     ...calls.guard(
       {
-        ...adding(link),
-        ...jobChanges(link),
+        ...adding(link, linkTo, qualifiedName),
+        addFlow: (entries: Parameters<IQueueBackend['addFlow']>[0]) =>
+          addFlow(linkTo, entries, (queueKey, job, id) => backendAt(queueKey).addJob(job, id)),
+        ...dependencies(link, linkTo, qualifiedName),
+        ...jobChanges(link, linkTo),
         ...settings(link),
         ...schedulers(link, report),
         ...publishing(link),
@@ -134,11 +153,11 @@ export function backendOf({ name, options, role, use, backendFor }: BackendParts
     ...calls.guard(lookups(link, clientName()), false),
     ...finishedLookup(link, qualifiedName, closing.signal),
     readEvents: events.read,
-    ...FLOWS,
   } satisfies Omit<IQueueBackend, 'closing' | 'on' | 'once' | 'removeListener'>
 
-  return Object.defineProperties(Object.assign(emitter, members), {
+  const backend = Object.defineProperties(Object.assign(emitter, members), {
     [LINK]: { value: link },
     closing: { get: () => closingAll },
   }) as unknown as IQueueBackend
+  return backend
 }

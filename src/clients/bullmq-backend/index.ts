@@ -3,6 +3,7 @@ import { checked } from '../queue-library/checks.ts'
 import { type BackendParts, backendOf } from './backend.ts'
 import { Connection } from './connection.ts'
 import { queueNameOf } from './names.ts'
+import { Siblings } from './siblings.ts'
 import type { BackendOptions } from './types.ts'
 
 export { moveFromRedis } from './move-from-redis.ts'
@@ -22,18 +23,22 @@ export function dmqBackend(options: BackendOptions): BackendFactory {
   const usual = new Connection(connection, newQueues, false)
   const impatient = new Connection(connection, newQueues, true)
 
-  function make(name: string, own: BackendParts['options'], role: BackendParts['role']): IQueueBackend {
-    const shared = role === 'queue' && failsAtOnce(own) ? impatient : usual
-    return backendOf({
-      name,
-      options: own,
-      role,
-      use: shared.use(queueNameOf(name, own.prefix)),
-      backendFor: (other, prefix) => make(other, { ...own, prefix }, 'queue'),
-    })
+  function make(
+    name: string,
+    options: BackendParts['options'],
+    role: BackendParts['role'],
+    siblings: Siblings,
+  ): IQueueBackend {
+    const shared = role === 'queue' && failsAtOnce(options) ? impatient : usual
+    return backendOf({ name, options, role, use: shared.use(queueNameOf(name, options.prefix)), siblings })
   }
-  return (name, own, { blocking, withBlockingConnection } = {}) =>
-    make(name, own ?? {}, withBlockingConnection ? 'worker' : blocking ? 'events' : 'queue')
+  return (name, given, { blocking, withBlockingConnection } = {}) => {
+    const own = given ?? {}
+    const siblings: Siblings = new Siblings((other, prefix) =>
+      make(other, { ...own, prefix }, 'queue', siblings),
+    )
+    return make(name, own, withBlockingConnection ? 'worker' : blocking ? 'events' : 'queue', siblings)
+  }
 }
 
 /** With these a program asks BullMQ not to wait for a Redis that is away. */

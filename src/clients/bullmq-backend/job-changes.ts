@@ -1,18 +1,20 @@
 // Changes of single jobs, and of all in a state.
 
 import type { IQueueBackend } from 'bullmq'
-import { NEXT_RUN, TRACKED_LIMITS, type TrackedState } from '../../shared/protocol/rest/tracked-limits.ts'
+import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { removeKey } from './adding.ts'
+import type { LinkTo } from './flows/add-flow.ts'
+import { hasRunningDescendant } from './flows/dependencies.ts'
 import { delayMsOf, jobJsonOf, priorityOf } from './job-json.ts'
 import type { Link } from './link.ts'
 import { stateNamed } from './lookups.ts'
-import { missingJob, noLifo, notInState, ofScheduler } from './refusals.ts'
+import { missingJob, notInState, ofScheduler } from './refusals.ts'
 
 /** What a retry by hand clears. A completed job keeps the reason of an earlier attempt. */
 const RETRIED = { failed: { processedOn: '', failedReason: '' }, completed: { processedOn: '' } }
 
-export function jobChanges(link: Link) {
+export function jobChanges(link: Link, linkTo: LinkTo) {
   async function move(command: string, given: ChangeOf<'move'>): Promise<void> {
     const { id, from } = given
     const { error } = await link.tryChange('manage', { move: given })
@@ -22,9 +24,9 @@ export function jobChanges(link: Link) {
         : notInState(id, from![0]!, command)
   }
 
-  /** On Redis, a job that is retried by hand waits among those without a priority. */
-  async function unranked(): Promise<{ skipsPriority?: true }> {
-    return (await link.jobBytesMax()) === null ? {} : { skipsPriority: true }
+  /** On Redis, a job that is retried by hand waits among those without a priority, and a parent runs without its failed children. */
+  async function unranked(): Promise<{ skipsPriority?: true; leavesChildren?: true }> {
+    return (await link.jobBytesMax()) === null ? {} : { skipsPriority: true, leavesChildren: true }
   }
 
   async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
@@ -41,13 +43,13 @@ export function jobChanges(link: Link) {
       }),
 
     async changePriority(id, priority, lifo) {
-      if (lifo) throw noLifo()
-      await move('changePriority', { id, priority: priorityOf(priority) })
+      if (lifo) await link.requireFlows('lifo needs')
+      await move('changePriority', { id, priority: priorityOf(priority), ...(lifo && { lifo }) })
     },
 
     promote: id => move('promote', { id, from: ['delayed'] }),
 
-    async retryFinishedJob({ id }, state, { resetAttemptsMade, resetAttemptsStarted } = {}) {
+    async retryFinishedJob({ id, opts }, state, { resetAttemptsMade, resetAttemptsStarted } = {}) {
       const resets = [
         ...(resetAttemptsMade ? ['attempts' as const] : []),
         ...(resetAttemptsStarted ? ['starts' as const] : []),
@@ -57,16 +59,19 @@ export function jobChanges(link: Link) {
         from: [state],
         resets,
         fields: RETRIED[state],
+        ...(opts.lifo && !opts.priority && !opts.delay && { lifo: true }),
         ...(await unranked()),
       })
     },
 
-    async remove(id) {
+    async remove(id, removesChildren) {
       const status = await link.status(id)
       if (status === null) return 1
       if (status.fields[NEXT_RUN]) throw ofScheduler(id)
-      if ((await link.tryChange('manage', { remove: { id: status.id } })).error?.code === 'WRONG_JOB_STATE')
-        return 0
+      const withDescendants = removesChildren && status.children !== undefined
+      if (withDescendants && (await hasRunningDescendant(linkTo, link, status))) return 0
+      const remove = { id: status.id, ...(withDescendants && { withDescendants }) }
+      if ((await link.tryChange('manage', { remove })).error?.code === 'WRONG_JOB_STATE') return 0
       const { deduplicationId } = jobJsonOf(status, status.data!.value)
       if (deduplicationId !== undefined) await removeKey(link, deduplicationId, status.id)
       return 1
@@ -121,7 +126,7 @@ function pageOf(count: number): number {
 /** Resolves with the ids of the removed jobs. Those that come into the state meanwhile do not keep it going. */
 export async function removeAll(
   link: Link,
-  filter: ChangeOf<'removeAll'> & { state: TrackedState },
+  filter: ChangeOf<'removeAll'>,
   max = Number.POSITIVE_INFINITY,
 ): Promise<string[]> {
   const all: string[] = []

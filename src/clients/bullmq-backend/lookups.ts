@@ -1,22 +1,28 @@
 // What is read of jobs and of their queue.
 
 import type { IQueueBackend } from 'bullmq'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { AnyState } from '../../shared/protocol/rest/tracked-limits.ts'
 import {
+  ALL_STATES,
+  anyStateOf,
   TRACKED_LIMITS,
-  TRACKED_STATES,
-  type TrackedState,
+  WAITING_CHILDREN,
 } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { TrackedCounts } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { textOf } from '../queue-library/errors.ts'
 import { throughOutages } from '../queue-library/tracked/tracked-calls.ts'
-import { jobJsonOf, priorityOf, workerIn } from './job-json.ts'
+import { jobJsonOf, priorityOf } from './job-json.ts'
 import { isPossibleId, type Link } from './link.ts'
+import { clientList } from './presence.ts'
 import { announceWait } from './waits.ts'
 
-/** Null: no job is ever in that state, such as `waiting-children`. */
-export function stateNamed(name: string): TrackedState | null {
-  return TRACKED_STATES.find(state => state === (name === 'wait' ? 'waiting' : name)) ?? null
+/** Null: no job is ever in that state, such as `paused`. */
+export function stateNamed(name: string): AnyState | null {
+  return ALL_STATES.find(state => state === (name === 'wait' ? 'waiting' : name)) ?? null
+}
+
+export function countIn(counts: TrackedCounts, state: AnyState): number {
+  return state === WAITING_CHILDREN ? (counts.waitingChildren ?? 0) : counts[state]
 }
 
 /** Returns the first index of a range, and the one behind its last. As in Redis, negative ones count from the end. */
@@ -26,13 +32,10 @@ export function rangeOf(start: number, end: number, length: number): readonly [f
 }
 
 export function lookups(link: Link, clientName: string) {
-  async function idsIn(
-    state: TrackedState,
-    start: number,
-    end: number,
-    isReversed: boolean,
-  ): Promise<string[]> {
-    const length = start < 0 || end < -1 ? (await link.read({})).counts[state] : Number.MAX_SAFE_INTEGER
+  async function idsIn(state: AnyState, start: number, end: number, isReversed: boolean): Promise<string[]> {
+    // A node of 0.6 does not know the state of parents, and is asked for no page of it.
+    const isCounted = start < 0 || end < -1 || state === WAITING_CHILDREN
+    const length = isCounted ? countIn((await link.read({})).counts, state) : Number.MAX_SAFE_INTEGER
     const [first, last] = rangeOf(start, end, length)
     const ids: string[] = []
     for (let from = first; from < last; from = first + ids.length) {
@@ -40,12 +43,15 @@ export function lookups(link: Link, clientName: string) {
         page: { state, from, limit: Math.min(TRACKED_LIMITS.page, last - from), isReversed },
       })
       ids.push(...jobs.map(job => job!.id))
-      if (jobs.length === 0 || first + ids.length >= counts[state]) break
+      if (jobs.length === 0 || first + ids.length >= countIn(counts, state)) break
     }
     return ids
   }
 
-  const stateOf = async (id: string): Promise<TrackedState | undefined> => (await link.status(id))?.state
+  const stateOf = async (id: string): Promise<AnyState | undefined> => {
+    const status = await link.status(id)
+    return status === null ? undefined : anyStateOf(status)
+  }
 
   return {
     async getJobData(id) {
@@ -71,7 +77,7 @@ export function lookups(link: Link, clientName: string) {
       )
       const all = { ...counts, delayed: due ?? counts.delayed }
       return types.map(type =>
-        type === 'repeat' ? sortedNoteCount : stateNamed(type) === null ? 0 : all[stateNamed(type)!],
+        type === 'repeat' ? sortedNoteCount : stateNamed(type) === null ? 0 : countIn(all, stateNamed(type)!),
       )
     },
 
@@ -88,20 +94,18 @@ export function lookups(link: Link, clientName: string) {
       return Promise.all(lists) as Promise<[string][]>
     },
 
-    // Counts by the minute are left to Prometheus.
-    getMetrics: async type => [[`${(await link.read({})).counts[`${type}Total`]}`], [], 0],
-
-    async getClientList() {
-      const { workers } = await link.ask(
-        'work',
-        requestOf(routes.describeQueueAtStorage, { params: link.params }),
+    async getMetrics(type, start = 0, end = -1) {
+      // A node of 0.6 refuses the field.
+      const { counts, metrics } = await link.read(
+        (await link.jobBytesMax()) === null ? {} : { metrics: type },
       )
-      const lines = workers.map(worker => {
-        const { name, owner } = workerIn(worker.name)
-        return `id=${owner?.replace(/\s/g, '_')} name=${clientName}${name === undefined ? '' : `:w:${name.replace(/\s/g, '_')}`}`
-      })
-      return [lines.join('\n')]
+      if (metrics === undefined) return [[`${counts[`${type}Total`]}`], [], 0]
+      const { count, minuteAt, countBefore, points } = metrics
+      const data = points.slice(...rangeOf(start, end, points.length))
+      return [[count, minuteAt, countBefore].map(String), data.map(String), points.length]
     },
+
+    getClientList: async () => [await clientList(link, clientName)],
   } satisfies Partial<IQueueBackend>
 }
 

@@ -11,3 +11,20 @@ export function queueNameOf(name: string, prefix: string = USUAL_PREFIX): string
   const hash = createHash('sha256').update(whole).digest('hex').slice(0, HASH_LENGTH)
   return `${whole.slice(0, LENGTH_MAX - HASH_LENGTH - 3)}---${hash}`
 }
+
+/** Takes apart the key of a queue in BullMQ. No name has a colon, but a prefix may. */
+export function queueIn(key: string): { readonly prefix: string; readonly name: string } {
+  const colon = key.lastIndexOf(':')
+  return { prefix: key.slice(0, Math.max(0, colon)), name: key.slice(colon + 1) }
+}
+
+type Relative = { readonly queue: string; readonly id: string; readonly bullmqQueue?: string | undefined }
+
+/** Another library may have added the job. */
+export function queueKeyOf({ queue, bullmqQueue = `${USUAL_PREFIX}:${queue}` }: Relative): string {
+  return bullmqQueue
+}
+
+export function jobKeyOf(job: Relative): string {
+  return `${queueKeyOf(job)}:${job.id}`
+}

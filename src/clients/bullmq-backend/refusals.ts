@@ -1,19 +1,11 @@
 // Errors. Applications and BullMQ itself tell some of them by their messages, so those are worded as with Redis.
 
 import { inspect } from 'node:util'
-import type { IQueueBackend, JobsOptions } from 'bullmq'
+import type { JobsOptions } from 'bullmq'
 import { QueueError } from '../queue-library/errors.ts'
 
 export function unsupported(what: string, advice: string): QueueError {
   return new QueueError('UNSUPPORTED', `DMQ does not support ${what}. ${advice}`)
-}
-
-export function noFlows(what: string): QueueError {
-  return unsupported(`flows (${what})`, 'Let each job add the next, or keep this queue on Redis')
-}
-
-export function noLifo(): QueueError {
-  return unsupported('lifo', 'Give urgent jobs no priority, and the others one')
 }
 
 /** Returns the call that replaces a repeatable job of BullMQ 5. */
@@ -41,8 +33,12 @@ const CODES = {
   JobNotExist: -1,
   JobLockNotExist: -2,
   JobNotInState: -3,
+  JobPendingChildren: -4,
+  ParentJobNotExist: -5,
   JobLockMismatch: -6,
+  ParentJobCannotBeReplaced: -7,
   JobBelongsToJobScheduler: -8,
+  JobHasFailedChildren: -9,
   SchedulerJobIdCollision: -10,
   SchedulerJobSlotsBusy: -11,
 } as const
@@ -67,6 +63,23 @@ export function otherLock(id: string, command: string): BullmqError {
 
 export function notInState(id: string, state: string, command: string): BullmqError {
   return bullmqError('JobNotInState', `Job ${id} is not in the ${state} state. ${command}`)
+}
+
+export function missingParent(parentKey: string, command: string): BullmqError {
+  return bullmqError('ParentJobNotExist', `Missing key for parent job ${parentKey}. ${command}`)
+}
+
+export function otherParent(parentKey: string): BullmqError {
+  return bullmqError('ParentJobCannotBeReplaced', `The parent job ${parentKey} cannot be replaced. addJob`)
+}
+
+export function openChildren(id: string, command: string): BullmqError {
+  return bullmqError('JobPendingChildren', `Job ${id} has pending dependencies. ${command}`)
+}
+
+export function failedChildren(id: string, command: string): BullmqError {
+  const message = `Cannot complete job ${id} because it has at least one failed child. ${command}`
+  return Object.assign(bullmqError('JobHasFailedChildren', message), { name: 'UnrecoverableError' })
 }
 
 export function ofScheduler(id: string): BullmqError {
@@ -102,18 +115,3 @@ export function isRefusal(error: unknown): boolean {
 export function isTooLarge(error: unknown): boolean {
   return /^(MESSAGE_TOO_LARGE|BODY_TOO_LARGE|HTTP_413)$/.test((error as QueueError).code)
 }
-
-const refusing = (what: string) => (): Promise<never> => Promise.reject(noFlows(what))
-
-/** No job has children, so what asks for them gets none: Bull Board does that for every job. */
-export const FLOWS = {
-  addFlow: refusing('FlowProducer'),
-  moveToWaitingChildren: refusing('moveToWaitingChildren'),
-  removeUnprocessedChildren: refusing('removeUnprocessedChildren'),
-  removeChildDependency: refusing('removeChildDependency'),
-  getDependencyCounts: async (_id, types) => types.map(() => 0),
-  getDependencies: async () => ({ processed: {}, unprocessed: [], ignored: {}, failed: [] }),
-  getProcessedChildrenValues: async () => ({}),
-  getIgnoredChildrenFailures: async () => ({}),
-  paginate: async () => ({ cursor: '0', items: [], total: 0, jobs: [] }),
-} satisfies Partial<IQueueBackend>

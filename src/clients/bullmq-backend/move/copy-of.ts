@@ -2,9 +2,10 @@
 
 import { NEXT_RUN, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { QueueError } from '../../queue-library/errors.ts'
 import { keyOf, successorNote } from '../adding.ts'
 import { addOf, delayMsOf, failureFields, priorityOf, within } from '../job-json.ts'
-import { noFlows, unsupported } from '../refusals.ts'
+import { unsupported } from '../refusals.ts'
 import type { StoredJob } from './source.ts'
 
 /** The field by which a copy is told from the application's own jobs. It has the id that the job has in Redis. */
@@ -22,8 +23,8 @@ export type Role = {
 /** Throws what DMQ cannot take. */
 export function copyOf(job: StoredJob, role: Role): ChangeOf<'add'> {
   const { json, dueAt } = job
-  if (json.parentKey) throw noFlows('it has a parent')
-  if (job.hasChildren || job.state === 'waiting-children') throw noFlows('it has children')
+  if (json.parentKey || json.opts.parent) throw inFlow('it has a parent')
+  if (job.hasChildren || job.state === 'waiting-children') throw inFlow('it has children')
   if (dueAt !== null) delayMsOf(dueAt - Date.now())
   // Its place in the queue is kept without that option.
   const { lifo: _, ...opts } = json.opts
@@ -83,4 +84,8 @@ function pastOf({ state, json }: StoredJob): NonNullable<ChangeOf<'add'>['past']
     }),
     ...(failure !== undefined && { failure: failure.slice(0, TRACKED_LIMITS.reasonLength) }),
   }
+}
+
+function inFlow(why: string): QueueError {
+  return unsupported(`the move of flows (${why})`, 'Let this flow finish on Redis first')
 }
