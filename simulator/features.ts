@@ -5,6 +5,7 @@ import { Chance } from '../harness/chance.ts'
 import { CLIENT_COUNTERS } from './clients/counters.ts'
 import { CLONE_COUNTERS } from './clones/counters.ts'
 import { COPY_COUNTERS } from './copies/counters.ts'
+import { FLOW_COUNTERS } from './flows/counters.ts'
 import { HOST_COUNTERS } from './hosts/counters.ts'
 import { QUEUE_COUNTERS } from './queues/counters.ts'
 import { SCHEMA_COUNTERS } from './schemas/counters.ts'
@@ -21,6 +22,7 @@ export const FEATURES = {
   clones: { share: 0.2, counters: CLONE_COUNTERS },
   tiers: { share: 0.4, counters: TIER_COUNTERS },
   upgrades: { share: 0.25, counters: UPGRADE_COUNTERS },
+  flows: { share: 0.3, counters: FLOW_COUNTERS },
 }
 
 export type Feature = keyof typeof FEATURES

@@ -4,6 +4,7 @@ import { ClientsRun } from './clients/run.ts'
 import { Cloning } from './clones/cloning.ts'
 import { Copying } from './copies/copying.ts'
 import type { Feature } from './features.ts'
+import { Flowing } from './flows/flowing.ts'
 import { SharedHosts } from './hosts/shared-hosts.ts'
 import { QueuesRun } from './queues/run.ts'
 import { type RunOptions, type RunResult, resultOf } from './run.ts'
@@ -20,9 +21,12 @@ export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult>
   const layers: Layer[] = [
     ...(has('hosts') ? [new SharedHosts()] : []),
     ...(has('schemas') ? [new SchemaChanges()] : []),
+    ...(has('flows') ? [new Flowing()] : []),
     ...(has('copies') ? [new Copying()] : []),
     ...(has('clones') ? [new Cloning()] : []),
-    ...(has('tiers') ? [new Tiering({ hasClients, mayLose: !hasClients && !has('schemas') })] : []),
+    ...(has('tiers')
+      ? [new Tiering({ hasClients, mayLose: !hasClients && !has('schemas') && !has('flows') })]
+      : []),
   ]
   // It lowers the level that the others have planned, and raises it before they prepare anything.
   if (has('upgrades')) layers.unshift(new Upgrading())

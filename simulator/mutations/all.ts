@@ -7,6 +7,7 @@ import { COMMIT_BUGS } from './commit.ts'
 import { COPIES_BUGS } from './copies.ts'
 import { DURABILITY_BUGS } from './durability.ts'
 import { ELECTIONS_BUGS } from './elections.ts'
+import { FLOWS_BUGS } from './flows.ts'
 import { IDENTITY_BUGS } from './identity.ts'
 import { JOINS_BUGS } from './joins.ts'
 import { MEMBERSHIP_BUGS } from './membership.ts'
@@ -41,6 +42,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...COPIES_BUGS,
   ...SCHEMAS_BUGS,
   ...QUEUES_BUGS,
+  ...FLOWS_BUGS,
   ...CLONES_BUGS,
   ...TIERS_BUGS,
   ...RESTORE_BUGS,

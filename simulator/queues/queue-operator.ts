@@ -1,7 +1,7 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { ShareReset } from '../../src/storage-node/coordinators/groups/share/share-groups.ts'
-import type { BrokerProcess } from '../brokers/broker-process.ts'
 import { JOBS } from './plan.ts'
+import { inProcess } from './queue-calls.ts'
 import type { Queue, QueuesRun } from './run.ts'
 
 const ACT_EVERY_MS = 1_000
@@ -55,13 +55,10 @@ export class QueueOperator {
   async setStates(group: string, resets: () => readonly ShareReset[]): Promise<void> {
     const { world } = this.#run
     for (; ; await this.#run.sleep(50)) {
-      const isDone = await this.inProcess(
-        this.#chance.pick(world.machines).process,
-        async ({ assembled }) => {
-          const shard = await assembled!.coordinators.groups.shardOf(group)
-          return typeof shard !== 'string' && (await shard.shares.reset(group, resets())) === null
-        },
-      )
+      const isDone = await inProcess(this.#chance.pick(world.machines).process, async ({ assembled }) => {
+        const shard = await assembled!.coordinators.groups.shardOf(group)
+        return typeof shard !== 'string' && (await shard.shares.reset(group, resets())) === null
+      })
       if (isDone === true) return
     }
   }
@@ -93,23 +90,11 @@ export class QueueOperator {
     const { value, epoch: leaderEpoch } = committed[offset]!.record
     const at = run.timeline.now
     judge.redriving(offset)
-    const results = await this.inProcess(this.#chance.pick(run.world.machines).process, ({ assembled }) =>
+    const results = await inProcess(this.#chance.pick(run.world.machines).process, ({ assembled }) =>
       assembled!.jobs.leaders.reopen(group, [{ topicId, partition, offset, leaderEpoch }]),
     )
     if (results?.[0] !== 'reopened') return
     run.coverage.add('jobsRedriven')
     this.redriven.push({ partition, offset, letters: letters.get(value)!, at })
-  }
-
-  /** Null: there is no answer. */
-  inProcess<T>(
-    process: BrokerProcess | null,
-    work: (process: BrokerProcess) => Promise<T>,
-  ): Promise<T | null> {
-    if (process?.listens !== true) return Promise.resolve(null)
-    const { promise, resolve, reject } = Promise.withResolvers<T | null>()
-    const forget = process.life.onEnd(() => resolve(null))
-    process.life.enter('call', () => work(process).then(resolve, reject))
-    return promise.finally(forget)
   }
 }

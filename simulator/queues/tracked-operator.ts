@@ -1,13 +1,10 @@
 import type { Chance } from '../../harness/chance.ts'
-import { DmqError } from '../../src/shared/base/errors.ts'
 import { scheduleNameOf } from '../../src/shared/metadata/schedule-topic.ts'
 import type { CoordinatedPurgeBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
-import { QueueJobs } from '../../src/storage-node/jobs/queue-jobs.ts'
-import type { BrokerProcess } from '../brokers/broker-process.ts'
 import type { DirectInvariants } from '../invariants/direct.ts'
 import type { TrackedInvariants } from '../invariants/tracked.ts'
-import { violated } from '../invariants/violation.ts'
 import { TRACKED, TRACKED_LETTERS } from './plan.ts'
+import { QueueCalls } from './queue-calls.ts'
 import type { QueuesRun } from './run.ts'
 
 /** The name of a repeating job, whose runs get their statuses from workers. */
@@ -28,6 +25,7 @@ const PURGES: readonly CoordinatedPurgeBody[] = [
 export class TrackedOperator {
   readonly #run: QueuesRun
   readonly #chance: Chance
+  readonly #calls: QueueCalls
   readonly #judge: TrackedInvariants
   readonly #directJudge: DirectInvariants | undefined
   #tracksAll = false
@@ -36,6 +34,7 @@ export class TrackedOperator {
   constructor(run: QueuesRun, chance: Chance, judge: TrackedInvariants, directJudge?: DirectInvariants) {
     this.#run = run
     this.#chance = chance
+    this.#calls = new QueueCalls(run, chance, run)
     this.#judge = judge
     this.#directJudge = directJudge
   }
@@ -46,7 +45,7 @@ export class TrackedOperator {
     this.#tracksAll ||= (await this.#run.operator.ask('PATCH', '/configs', configs))?.status === 200
     const repeat = { name: REPEAT, overlap: 'skip', every: 1_000, value: REPEAT }
     if (this.#tracksAll)
-      this.#repeats ||= (await this.#ask('PUT', `schedules/${SCHEDULE}/repeats`, repeat)) !== null
+      this.#repeats ||= (await this.#calls.askOnce('PUT', `schedules/${SCHEDULE}/repeats`, repeat)) !== null
     const purges =
       this.#run.queuePlan.purgesTracked && this.#chance.happens(0.4) ? [this.#purge, this.#reset] : []
     await this.#chance.pick([this.#remove, this.#retry, this.#redrive, ...purges]).call(this)
@@ -73,8 +72,8 @@ export class TrackedOperator {
     this.#judge.removing(id)
     this.#directJudge?.changing(id)
     if (
-      (await this.#ask<{ isChanged: boolean }>('POST', `queues/${TRACKED}/remove`, { id }))?.isChanged !==
-      true
+      (await this.#calls.askOnce<{ isChanged: boolean }>('POST', `queues/${TRACKED}/remove`, { id }))
+        ?.isChanged !== true
     )
       return
     this.#judge.removed(id)
@@ -87,16 +86,14 @@ export class TrackedOperator {
     const answer =
       id === undefined
         ? null
-        : await this.#ask<{ isChanged: boolean }>('POST', `queues/${TRACKED}/retry`, { id })
+        : await this.#calls.askOnce<{ isChanged: boolean }>('POST', `queues/${TRACKED}/retry`, { id })
     if (answer === null && id !== undefined) this.#judge.retriedInDoubt(id)
     if (answer?.isChanged === true) this.#run.coverage.add('trackedJobsRetried')
   }
 
   async #redrive(): Promise<void> {
     const body = { topics: [TRACKED], letterTopic: TRACKED_LETTERS }
-    const answer = await this.#asController(async ({ context }) =>
-      (await QueueJobs.open(context, TRACKED)).redrive(body),
-    )
+    const answer = await this.#calls.asController(TRACKED, jobs => jobs.redrive(body))
     if (answer === null) this.#judge.retriedInDoubt()
     if ((answer?.reopened ?? 0) > 0) this.#run.coverage.add('trackedJobsRedriven')
   }
@@ -106,12 +103,7 @@ export class TrackedOperator {
     const ended = this.#judge.purging()
     this.#directJudge?.purging()
     const body = this.#chance.pick(PURGES)
-    if (
-      (await this.#asController(async ({ context }) =>
-        (await QueueJobs.open(context, TRACKED)).purge(body),
-      )) === null
-    )
-      return
+    if ((await this.#calls.asController(TRACKED, jobs => jobs.purge(body))) === null) return
     ended()
     this.#run.coverage.add('trackedQueuesPurged')
   }
@@ -129,24 +121,5 @@ export class TrackedOperator {
       { topicId, partition, leaderEpoch, next: committed.length },
     ])
     run.coverage.add('trackedQueuesReset')
-  }
-
-  /** Does what only a metadata node may ask a storage node for. Null: it has failed, or its outcome is unknown. */
-  #asController<T>(work: (node: NonNullable<BrokerProcess['assembled']>) => Promise<T>): Promise<T | null> {
-    const { process } = this.#chance.pick(this.#run.world.machines)
-    return this.#run.queueOperator.inProcess(process, ({ assembled }) =>
-      work(assembled!).catch(error => (error instanceof DmqError ? null : Promise.reject(error))),
-    )
-  }
-
-  /** Asks once. Null: it is refused, or its outcome is unknown. */
-  async #ask<Body>(method: string, path: string, asked: object): Promise<Body | null> {
-    const run = this.#run
-    const request = { method, path: `/api/v1/storage/${path}`, body: JSON.stringify(asked) }
-    const { id } = this.#chance.pick(run.world.machines)
-    const answer = await run.records.ask(id, request, TIMEOUT_MS)
-    run.trace.note(id, path, () => `${request.body} -> ${JSON.stringify(answer)}`)
-    if (answer?.status === 500) violated('Q6', `${path} fails: ${JSON.stringify(answer.body)}`)
-    return answer !== null && answer.status < 300 ? ((answer.body ?? {}) as Body) : null
   }
 }

@@ -13,13 +13,12 @@ import { TrackedInvariants } from '../invariants/tracked.ts'
 import { violated } from '../invariants/violation.ts'
 import { Direct } from './direct.ts'
 import { TRACKED, TRACKED_LETTERS } from './plan.ts'
+import { type Client, QueueCalls } from './queue-calls.ts'
 import type { QueuesRun } from './run.ts'
 import { REPEAT, TrackedOperator } from './tracked-operator.ts'
 
 const WORKERS = 3
 const LOCK_MS = 2_000
-/** The first is shorter than a node's own patience, so that repeats meet requests that are still under way. */
-const TIMEOUTS_MS = [1_500, 8_000]
 /** Faults leave few moments in which a job gets anywhere. So after them all go on for this long, and much faster. */
 const BUSY_MS = 4_000
 const DRAIN_MS = 240_000
@@ -41,12 +40,11 @@ function isRun(status: JobStatus | undefined): boolean {
   return status?.id.startsWith(REPEAT) ?? true
 }
 
-type Client = { readonly id: string; request: number }
-
 /** Senders, workers, readers and an operator of tracked jobs, under all faults. Each repeats a request until it is answered. */
 export class Tracked {
   readonly #run: QueuesRun
   readonly #chance: Chance
+  readonly #calls: QueueCalls
   readonly #judge: TrackedInvariants
   readonly #operator: TrackedOperator
   /** Null: the queue is never direct in this run. */
@@ -59,6 +57,7 @@ export class Tracked {
   constructor(run: QueuesRun, chance: Chance) {
     this.#run = run
     this.#chance = chance
+    this.#calls = new QueueCalls(run, chance, run)
     this.#judge = new TrackedInvariants(() => run.timeline.now)
     this.#direct = run.queuePlan.direct === 'never' ? null : new Direct(run, chance.fork(), LOCK_MS)
     this.#operator = new TrackedOperator(run, chance.fork(), this.#judge, this.#direct?.judge)
@@ -300,25 +299,11 @@ export class Tracked {
     this.#run.coverage.add('prioritiesKept')
   }
 
-  async #change(client: Client, changes: Change[]): Promise<ChangeResult[]> {
-    client.request += 1
-    return (await this.#ask<{ results: ChangeResult[] }>('tracked/change', { client, changes })).results
+  #change(client: Client, changes: Change[]): Promise<ChangeResult[]> {
+    return this.#calls.change(TRACKED, client, changes)
   }
 
-  async #ask<Body>(path: string, asked: object): Promise<Body> {
-    const run = this.#run
-    const request = {
-      method: 'POST',
-      path: `/api/v1/storage/queues/${TRACKED}/${path}`,
-      body: JSON.stringify(asked),
-    }
-    for (; ; await run.sleep(this.#chance.exponential(150))) {
-      const { id } = this.#chance.pick(run.world.machines)
-      const answer = await run.records.ask(id, request, this.#chance.pick(TIMEOUTS_MS))
-      run.trace.note(id, path, () => `${request.body} -> ${JSON.stringify(answer)}`)
-      // Some responses are lost on their last metres.
-      if (answer?.status === 200 && (run.isAtPeace || !this.#chance.happens(0.05))) return answer.body as Body
-      if (answer?.status === 500) violated('Q6', `${path} fails: ${JSON.stringify(answer.body)}`)
-    }
+  #ask<Body>(path: string, asked: object): Promise<Body> {
+    return this.#calls.ask(TRACKED, path, asked)
   }
 }

@@ -45,6 +45,7 @@ Features of runs with storage nodes. Each seed draws some, and a flag gives one 
   --clones       a copy of all volumes runs beside the cluster, with the same key
   --tiers        tiered topics, and a bucket whose requests fail; with clients, a snapshot is restored twice
   --upgrades     metadata.version is raised amid the faults
+  --flows        flows over two direct queues, which an operator retries, cancels, removes and purges
 
 Examples:
   npm run simulate -- --seeds 300
@@ -84,6 +85,7 @@ function parse(args: readonly string[]) {
       clones: flag,
       tiers: flag,
       upgrades: flag,
+      flows: flag,
       draw: text,
       joins: flag,
       workers: text,

@@ -1,0 +1,11 @@
+/** Events that a batch of runs with flows must have had. Without them it proves nothing. */
+export const FLOW_COUNTERS = {
+  flowsAdded: 'must',
+  parentsRun: 'must',
+  childrenAddedByHandlers: 'must',
+  flowsRetried: 'must',
+  flowsCancelled: 'must',
+  flowJobsRemoved: 'must',
+  flowQueuesPurged: 'may',
+  flowsCompleted: 'must',
+} as const satisfies Record<string, 'must' | 'may'>

@@ -1,0 +1,182 @@
+import type { ChildrenPage } from '../../src/shared/protocol/rest/flow-schemas.ts'
+import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import { anyStateOf, WAITING_CHILDREN } from '../../src/shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, Descendant, ReadAnswer } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { FlowInvariants, type FlowJob, jobsIn } from '../invariants/flows.ts'
+import { violated } from '../invariants/violation.ts'
+import { DirectLayer, LOCK_MS } from '../queues/direct-layer.ts'
+import type { Client } from '../queues/queue-calls.ts'
+
+const QUEUES = ['flows-a', 'flows-b']
+const WORKERS = 3
+const DRAIN_MS = 120_000
+const ENDS = ['fails', 'fails', 'isLate', 'crashes', ...Array<string>(14).fill('completes')]
+
+/** Flows over two direct queues, whose jobs fail, stall, add children, and are retried, cancelled, removed and purged. */
+export class Flowing extends DirectLayer {
+  readonly #judge = new FlowInvariants(() => this.run.timeline.now)
+  /** The purges that may still take effect. */
+  #purges = 0
+
+  protected configs(): Record<string, Record<string, string>> {
+    return Object.fromEntries(QUEUES.map(queue => [queue, {}]))
+  }
+
+  protected begin(): void {
+    const purges = this.chance.happens(0.25)
+    for (let i = 0; i < 2; i++) this.loop('sending', 700, client => this.#add(client))
+    this.loop('sending', 900, () => this.#operate(purges))
+    for (const queue of QUEUES)
+      for (let i = 0; i < WORKERS; i++) this.loop('working', 10, client => this.#work(queue, client))
+  }
+
+  #draw(id: string, levels: number): FlowJob {
+    const { chance } = this
+    const count = levels === 2 || (levels === 1 && chance.happens(0.25)) ? chance.between(1, 3) : 0
+    return {
+      id,
+      queue: chance.pick(QUEUES),
+      ifFailed: chance.pick(['failParent', 'failParent', 'failParent', 'wait', 'ignore', 'drop'] as const),
+      children: Array.from({ length: count }, (_, i) => this.#draw(`${id}.${i}`, levels - 1)),
+      addsChildren: levels > 0 && chance.happens(0.15),
+    }
+  }
+
+  /** Most children are not kept, so that only their reports know that they have run. */
+  #descendantsOf(children: readonly FlowJob[]): Descendant[] {
+    const all: Descendant[] = []
+    const add = ({ id, queue, ifFailed, children }: FlowJob, under?: number): void => {
+      const kept = this.chance.happens(0.7) && { keepCompleted: { count: 0 } }
+      const job = { id, queue, ifFailed, value: id, attempts: this.chance.between(1, 2), ...kept }
+      const index = all.push({ ...job, ...(under !== undefined && { under }) }) - 1
+      for (const child of children) add(child, index)
+    }
+    for (const child of children) add(child)
+    return all
+  }
+
+  async #add(client: Client): Promise<void> {
+    const root = this.#draw(`f${this.#judge.flows.length}`, 2)
+    const add = { id: root.id, value: root.id, attempts: 2, descendants: this.#descendantsOf(root.children) }
+    this.#judge.adding(root, this.#purges > 0)
+    // A disk may be full.
+    while ((await this.calls.change(root.queue, client, [{ add }]))[0]!.id === undefined)
+      await this.sleep(500)
+    this.run.coverage.add('flowsAdded')
+  }
+
+  async #work(queue: string, client: Client): Promise<void> {
+    const askedAt = this.run.timeline.now
+    const asked = { worker: client.id, max: 1, waitMs: 1_000, requestId: this.chance.uuid() }
+    for (const job of (await this.calls.ask<{ records: ReceivedJob[] }>(queue, 'receive', asked)).records) {
+      const { id, lock, children } = job.status!
+      const end = (how: Omit<ChangeOf<'end'>, 'id' | 'lock'>) =>
+        this.calls.change(queue, client, [{ end: { id, lock: lock!, ...how } }])
+      this.#judge.began(id, askedAt)
+      if (children !== undefined) await this.#readChildren(queue, id, lock!)
+
+      const how = this.phase === 'draining' ? 'completes' : this.chance.pick(ENDS)
+      await this.sleep((how === 'isLate' ? LOCK_MS : 0) + this.chance.exponential(20))
+      if (how === 'crashes') continue
+      if (how === 'fails') await end({ outcome: 'released', reason: 'no good' })
+      else if (this.#judge.job(id).addsChildren && (children?.waits ?? 0) === 0) {
+        const child = this.#draw(`${id}+${lock}`, 0)
+        this.#judge.addingBelow(id, child)
+        const [{ error } = {}] = await end({ outcome: 'waiting', descendants: this.#descendantsOf([child]) })
+        if (error === undefined) this.run.coverage.add('childrenAddedByHandlers')
+      } else {
+        const result = `${id} by lock ${lock}`
+        this.#judge.completing(id, result)
+        if ((await end({ outcome: 'completed', result }))[0]!.error === undefined) this.#judge.completed(id)
+      }
+    }
+  }
+
+  async #readChildren(queue: string, id: string, lock: number): Promise<void> {
+    const page = await this.calls.askOnce<ChildrenPage>('POST', `queues/${queue}/tracked/children`, {
+      id,
+      lock,
+    })
+    if (page === null) return
+    this.#judge.toldOf(id, page.children)
+    this.run.coverage.add('parentsRun')
+  }
+
+  async #operate(purges: boolean): Promise<void> {
+    const { chance, calls } = this
+    const { flows } = this.#judge
+    if (flows.length === 0) return
+    const flow = chance.pick(flows.slice(-8))
+    const [action, counter] = chance.pick([
+      ['retry', 'flowsRetried'],
+      ['retry', 'flowsRetried'],
+      ['retry', 'flowsRetried'],
+      ['flow/cancel', 'flowsCancelled'],
+      ['remove', 'flowJobsRemoved'],
+    ] as const)
+    if (purges && chance.happens(0.15)) return this.#purge()
+    const { queue, id } =
+      action === 'remove' || chance.happens(0.3) ? chance.pick(jobsIn(flow.root)) : flow.root
+    flow.isPruned ||= action !== 'retry'
+    flow.isBroken ||= action === 'remove' && id === flow.root.id
+    const done = await calls.askOnce<{ isChanged: boolean }>('POST', `queues/${queue}/${action}`, { id })
+    if (done?.isChanged === true) this.run.coverage.add(counter)
+  }
+
+  /** One without a response may take effect at any later time. */
+  async #purge(): Promise<void> {
+    this.#purges += 1
+    for (const flow of this.#judge.flows) flow.isPruned = flow.isBroken = true
+    const state = this.chance.pick(['available', 'blocked', 'running'] as const)
+    if ((await this.calls.asController(this.chance.pick(QUEUES), jobs => jobs.purge({ state }))) === null)
+      return
+    this.#purges -= 1
+    this.run.coverage.add('flowQueuesPurged')
+  }
+
+  /** A retry sends links again, and would hide that a parent was stuck. So the flows have to come to rest by themselves first. */
+  protected async drain(): Promise<void> {
+    await this.#untilAtRest()
+    for (const { root } of this.#judge.flows.filter(flow => !flow.isBroken)) {
+      const stateOfRoot = async () => {
+        const [status] = (await this.calls.ask<ReadAnswer>(root.queue, 'tracked/read', { ids: [root.id] }))
+          .jobs
+        return status && anyStateOf(status)
+      }
+      // A command that had no response may take effect after the first retry.
+      for (let retries = 0; (await stateOfRoot()) !== 'completed'; retries++) {
+        if (retries === 3 || (await stateOfRoot()) === null)
+          violated('Q24', `${root.id} is ${await stateOfRoot()} after ${retries} retries without a fault`)
+        await this.calls.ask(root.queue, 'retry', { id: root.id })
+        await this.#untilAtRest(root)
+      }
+      this.run.coverage.add('flowsCompleted')
+    }
+  }
+
+  async #untilAtRest(only?: FlowJob): Promise<void> {
+    const { timeline } = this.run
+    const roots = only === undefined ? this.#judge.flows.map(({ root }) => root) : [only]
+    const end = timeline.now + DRAIN_MS
+    for (const job of roots.flatMap(jobsIn).reverse())
+      for (let why = await this.#unrestOf(job); why !== null; why = await this.#unrestOf(job)) {
+        if (timeline.now > end) violated('Q24', `not within ${DRAIN_MS} ms of peace: ${why}`)
+        await this.sleep(200)
+      }
+  }
+
+  /** Null: the job has finished or is gone, or it waits only for children that have failed, or that wait for such. */
+  async #unrestOf({ queue, id }: Pick<FlowJob, 'queue' | 'id'>, isAwaited = false): Promise<string | null> {
+    const [status] = (await this.calls.ask<ReadAnswer>(queue, 'tracked/read', { ids: [id] })).jobs
+    const state = status == null ? 'gone' : anyStateOf(status)
+    if (state !== WAITING_CHILDREN)
+      return !isAwaited && ['gone', 'completed', 'failed'].includes(state) ? null : `${id} is ${state}`
+    const { children } = await this.calls.ask<ChildrenPage>(queue, 'tracked/children', { id, state: 'open' })
+    if (children.length === 0) return `${id} waits, and has no open child`
+    for (const child of children.filter(({ hasFailed }) => !hasFailed)) {
+      const why = await this.#unrestOf(child, true)
+      if (why !== null) return `${id} waits, and ${why}`
+    }
+    return null
+  }
+}

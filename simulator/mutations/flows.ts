@@ -1,0 +1,52 @@
+import type { Mutation } from './mutation.ts'
+
+function mutation(id: string, file: string, find: string, replace: string): Mutation {
+  const edits = [{ file: `src/storage-node/${file}`, find, replace }]
+  return { id: `flows: ${id}`, bugClass: 'JOBS', edits, brokers: 4, scenario: 'flows' }
+}
+
+/** At least one for each rule by which the leaders of a flow's queues agree. */
+export const FLOWS_BUGS: readonly Mutation[] = [
+  mutation(
+    'a late request is carried out after a later one',
+    'delivery/flows/inbox.ts',
+    "if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))",
+    'if (false)',
+  ),
+  mutation(
+    'the response to an earlier add confirms a link',
+    'delivery/flows/outbox.ts',
+    'else if (isLatest(sent)) this.#due.delete(sent.high)',
+    'else this.#due.delete(sent.high)',
+  ),
+  mutation(
+    'a report is taken for a link that is not confirmed',
+    'delivery/flows/inbox.ts',
+    "if (!this.#parts.isConfirmed(link, transaction)) return 'later'",
+    "if (false) return 'later'",
+  ),
+  mutation(
+    'a repeated add brings back a child that has reported',
+    'delivery/flows/child-side.ts',
+    "const reported = await transaction.row<StoredReport>('report', reportName({ parent, id }))",
+    'const reported = undefined as StoredReport | undefined',
+  ),
+  mutation(
+    'a new leader does not send the open links again',
+    'delivery/flows/flows.ts',
+    "this.#send([...outgoingOf('reports', reports, names), ...this.#liveLinks(names)])",
+    "this.#send(outgoingOf('reports', reports, names))",
+  ),
+  mutation(
+    'a response deletes a later report of its child',
+    'delivery/flows/outbox.ts',
+    'if (row?.offset !== sent.offset) return',
+    'if (row === undefined) return',
+  ),
+  mutation(
+    'a parent runs while one child is open',
+    'queues/tracked/parent-steps.ts',
+    'return open === 0 && isRetrying === undefined',
+    'return open <= 1 && isRetrying === undefined',
+  ),
+]
