@@ -1,5 +1,6 @@
 import { type IncomingMessage, request } from 'node:http'
 import type { Socket } from 'node:net'
+import { messageOf } from '../base/errors.ts'
 import { ClusterKey } from './cluster-key.ts'
 import { FRAME_BYTES_MAX, FrameSocket } from './frame-socket.ts'
 import type { Connection, ConnectionEvents, Network, PeerProcess, Target } from './network.ts'
@@ -71,7 +72,7 @@ export class NodeNetwork implements Network {
       ...ownConnection(this.#dial, { kind: 'metadata', id: target.nodeId }),
     })
     dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
-    dial.on('error', error => finish(error.message, (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
+    dial.on('error', error => finish(messageOf(error), (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
     dial.on('response', response => void refusalOf(response).then(finish))
 
     dial.on('upgrade', (response, socket, head) => {

@@ -1,5 +1,6 @@
 import { type IncomingMessage, request } from 'node:http'
 import type { Socket } from 'node:net'
+import { messageOf } from '../base/errors.ts'
 import { ClusterKey } from './cluster-key.ts'
 import { Exchange } from './exchange.ts'
 import { FrameSocket } from './frame-socket.ts'
@@ -79,7 +80,7 @@ export class SessionNetwork implements SessionDialer {
       ...ownConnection(this.#dial, { kind: this.#kind === CONTROLLER_SESSION ? 'metadata' : 'storage' }),
     })
     dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
-    dial.on('error', error => finish(error.message, (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
+    dial.on('error', error => finish(messageOf(error), (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
 
     const shown = (response: IncomingMessage, side: Side): KeyFinding => {
       const finding = this.#finding(response, side, hello, dialerNonce)
