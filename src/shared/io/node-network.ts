@@ -72,7 +72,9 @@ export class NodeNetwork implements Network {
       ...ownConnection(this.#dial, { kind: 'metadata', id: target.nodeId }),
     })
     dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
-    dial.on('error', error => finish(messageOf(error), (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
+    dial.on('error', error =>
+      finish(messageOf(error), (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'),
+    )
     dial.on('response', response => void refusalOf(response).then(finish))
 
     dial.on('upgrade', (response, socket, head) => {

@@ -80,7 +80,9 @@ export class SessionNetwork implements SessionDialer {
       ...ownConnection(this.#dial, { kind: this.#kind === CONTROLLER_SESSION ? 'metadata' : 'storage' }),
     })
     dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
-    dial.on('error', error => finish(messageOf(error), (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
+    dial.on('error', error =>
+      finish(messageOf(error), (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'),
+    )
 
     const shown = (response: IncomingMessage, side: Side): KeyFinding => {
       const finding = this.#finding(response, side, hello, dialerNonce)
