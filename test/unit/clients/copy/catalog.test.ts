@@ -46,7 +46,7 @@ test('a damaged page has a spare, and the next backup writes it again; without b
   const { disk, source } = await backupOf(12)
   const page = 'lists/t-0/1.json'
   await storeOn(disk).remove(page)
-  assert.match((await verified(disk)).notes.join(), /lists\/t-0\/1.json is damaged; its spare/)
+  assert.match((await verified(disk)).notes.join(), /lists.t-0.1.json is damaged; its spare/)
   await backUp(source, disk, SMALL)
   assert.deepEqual((await verified(disk)).notes, [])
   for (const name of [page, `${page}.spare`]) await storeOn(disk).remove(name)

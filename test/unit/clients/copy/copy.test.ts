@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { normalize } from 'node:path'
 import { test } from 'node:test'
 import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
 import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
@@ -160,7 +161,7 @@ test('a flipped bit anywhere in a backup is found, and its file is named', async
         ({ faults }) => faults.join(),
         error => error.message,
       )
-      assert.ok(told.startsWith(path), `byte ${at} of ${path}: ${told}`)
+      assert.ok(told.startsWith(normalize(path)), `byte ${at} of ${path}: ${told}`)
     }
 })
 

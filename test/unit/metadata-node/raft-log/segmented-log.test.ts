@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { normalize } from 'node:path'
 import { test } from 'node:test'
 import { seeded } from '../../../../harness/chance.ts'
 import { failOnce, MemoryDisk, systemError } from '../../../../harness/disks/memory-disk.ts'
@@ -442,7 +443,7 @@ test('segments keep their size when another is configured', async () => {
 test('a record that rots after the start is found when it is read', async () => {
   const { disk, log } = await opened()
   await log.append(batch(1, [record('a'), record('b', 500), Buffer.alloc(2000)]))
-  const [path] = segmentPaths(disk) as [string]
+  const path = normalize(segmentPaths(disk)[0]!)
   const before = disk.readFile(path)
   for (const [at, index] of [
     [4096 + 48 + 8 + 64, 2],

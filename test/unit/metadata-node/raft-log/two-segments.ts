@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { normalize } from 'node:path'
 import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { encodeFrame, type Frame } from '../../../../src/metadata-node/raft-log/frame.ts'
 import { DamagedLog } from '../../../../src/metadata-node/raft-log/raft-log.ts'
@@ -28,7 +29,7 @@ export async function twoSegments(): Promise<{ disk: MemoryDisk; first: string; 
   for (const one of BATCHES) await log.append(one)
   await log.close()
 
-  const [first, second, ...more] = segmentPaths(disk)
+  const [first, second, ...more] = segmentPaths(disk).map(path => normalize(path))
   assert.deepEqual(more, [])
   assert.equal(
     disk.readFile(second!).readUInt32LE(FOURTH),
