@@ -29,7 +29,7 @@ export abstract class DirectLayer implements Layer {
   protected run!: BrokerRun
   protected chance!: Chance
   protected calls!: QueueCalls
-  protected phase: 'faults' | 'busy' | 'draining' | 'drained' = 'faults'
+  protected phase: 'faults' | 'mending' | 'busy' | 'draining' | 'drained' = 'faults'
   readonly #loops = { sending: [] as Promise<void>[], working: [] as Promise<void>[] }
   #created: Promise<void> = Promise.resolve()
 
@@ -107,13 +107,19 @@ export abstract class DirectLayer implements Layer {
     const goesOn = (): boolean =>
       this.phase !== 'drained' && (kind === 'working' || this.phase !== 'draining')
     const repeat = async (): Promise<void> => {
-      for (; goesOn(); await this.sleep(this.chance.exponential(thinkMs))) await step(client)
+      for (; goesOn(); await this.sleep(this.chance.exponential(thinkMs)))
+        if (kind === 'working' || this.phase !== 'mending') await step(client)
     }
     this.#loops[kind].push(this.#guard(repeat()))
   }
 
   #guard(running: Promise<void>): Promise<void> {
     return running.catch(error => this.run.witness.fail(error))
+  }
+
+  /** A simulated follower copies so little at a time that it might never catch up with the senders. */
+  stopFaults(): void {
+    this.phase = 'mending'
   }
 
   async calm(): Promise<void> {
