@@ -90,6 +90,10 @@ export type QueueOptions = {
   readonly burst?: number
   readonly maxRunning?: number
   readonly maxRunningPerKey?: number
+  /** These three need `direct`. */
+  readonly fair?: boolean
+  readonly ratePerKey?: string
+  readonly maxJobsPerKey?: number
   /** True: each job gets a status, at the latest when a worker takes it. */
   readonly track?: boolean
   /** True: jobs are handed out without the topic, and all are tracked. */

@@ -91,6 +91,11 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
     ({ oldestBlockedMs = 0 }) => oldestBlockedMs / 1_000,
   )
   ofEach(
+    'dmq_queue_held_jobs',
+    'Blocked jobs whose key is paused, held by a handler, or at its rate.',
+    ({ ofStatuses }) => ofStatuses?.keys?.held ?? 0,
+  )
+  ofEach(
     'dmq_queue_skipping_jobs',
     'Repeating jobs whose last run was skipped; 10 at most are counted.',
     ({ schedule }) => schedule?.skipping?.length ?? 0,

@@ -167,6 +167,7 @@ export const ERRORS = {
     false,
     'The leader of a schedule has no room for another unique or repeating job.',
   ),
+  KEY_IS_FULL: row(409, -1, false, 'The key of the job has as many unfinished jobs as its queue allows.'),
   AMBIGUOUS_JOB: row(409, -1, false, 'Several unfinished or dead jobs have this id. Name one by its offset.'),
   QUEUE_IS_DIRECT: row(
     409,

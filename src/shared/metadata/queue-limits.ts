@@ -10,6 +10,7 @@ import { RETENTION_WAITS_FOR } from './topic-config.ts'
 
 type Config = Readonly<Record<string, string>>
 
+export const FAIR = 'dmq.share.fair'
 export const LIMITS_PINNED = 'dmq.share.limits.pinned'
 /** The configs of a group that a pin keeps, by the names of their settings. */
 export const LIMIT_CONFIGS = {
@@ -17,6 +18,8 @@ export const LIMIT_CONFIGS = {
   burst: 'dmq.share.rate.burst',
   maxRunning: 'dmq.share.max.running',
   maxRunningPerKey: 'dmq.share.max.running.per.key',
+  ratePerKey: 'dmq.share.rate.per.key',
+  maxJobsPerKey: 'dmq.share.max.jobs.per.key',
 } as const
 
 /** Returns the first config of a group that limits its whole queue. Null: it has none. */
@@ -41,12 +44,16 @@ export function queueLimitFault(
   return `${LIMIT_CONFIGS.maxRunning} of the queue ${group} is ${running}, and ${topic} would have ${partitions} partitions, each of which must be able to run a job. Give it a limit of ${partitions} or more, or fewer partitions`
 }
 
-/** Returns why a group with this config cannot be a direct queue. Null: it can, or is none. */
+/** Returns why a group with this config has to be a direct queue. Null: it is one, or need not. */
 export function directFault(group: string, config: Config): string | null {
-  const hasKeys =
-    config['dmq.share.order'] === 'key' || Number(config[LIMIT_CONFIGS.maxRunningPerKey] ?? 0) > 0
-  if (config[DIRECT] !== 'true' || !hasKeys) return null
-  return `a direct queue has no order by key and no limit for each key, and ${group} would have both. Leave that out, or end direct delivery with: dmq queue create ${group} --no-direct`
+  if (config[DIRECT] === 'true') return null
+  const setting = [
+    config[FAIR] === 'true' && 'fair',
+    Boolean(config[LIMIT_CONFIGS.ratePerKey]) && 'ratePerKey',
+    Number(config[LIMIT_CONFIGS.maxJobsPerKey] ?? 0) > 0 && 'maxJobsPerKey',
+  ].find(Boolean)
+  if (setting === undefined) return null
+  return `${setting} needs a direct queue, and ${group} would be none. Leave it out, or make the queue direct with: dmq queue create ${group} --direct`
 }
 
 /** Returns why a topic cannot grow to this many partitions. Null: no queue that is known to read it has a limit. */
@@ -69,8 +76,15 @@ export function limitedTopicFault(image: Image, { name, config }: Topic, partiti
  */
 export function rulesOfPartition(rules: ShareRules, partitions: number, partition: number): ShareRules {
   const { rate, runningMax } = rules
-  // Its only worker is the schedule, which has the limits.
-  if (rules.isDirect) return { ...rules, rate: null, runningMax: 0, isolatesSuspects: false }
+  // Its only worker is the schedule, which has the limits. A record must still not pass one that a worker holds from before.
+  if (rules.isDirect)
+    return {
+      ...rules,
+      rate: null,
+      runningMax: 0,
+      runningPerKey: Number(rules.isOrdered),
+      isolatesSuspects: false,
+    }
   if (partitions <= 1 || (rate === null && runningMax === 0)) return rules
   const partOf = (whole: number): number =>
     Math.max(1, Math.floor(whole / partitions) + (partition < whole % partitions ? 1 : 0))

@@ -17,17 +17,21 @@ type Searched = Required<KeyAndValue> & {
   readonly reason: string
 }
 
-export type JobTest = (job: Searched) => boolean
+/** `key`: no job with another key passes it. */
+export type JobTest = ((job: Searched) => boolean) & { readonly key?: string | undefined }
 
 /** Null: the filter is empty. Throws if `where` cannot be read. */
-export function jobTestOf({ jobName, reason, search, where }: DeadFilter = {}): JobTest | null {
-  if ((jobName ?? reason ?? search ?? where) === undefined) return null
+export function jobTestOf({ jobName, key, reason, search, where }: DeadFilter = {}): JobTest | null {
+  if ((jobName ?? key ?? reason ?? search ?? where) === undefined) return null
   const matches = where === undefined ? () => true : matcherOf(where)
-  return job =>
+  const keyBytes = bytesOf(key ?? null)
+  const test = (job: Searched): boolean =>
+    (keyBytes === null || job.key?.equals(keyBytes) === true) &&
     (jobName === undefined || job.name === jobName) &&
     (reason === undefined || hasReason(job, reason)) &&
     (search === undefined || hasText(job, search)) &&
     matches(job.value)
+  return Object.assign(test, { key })
 }
 
 function hasReason({ reason }: Searched, wanted: string): boolean {

@@ -169,7 +169,11 @@ function beginningOf(locked: Locked, needsRecord: boolean): Beginning {
 }
 
 /** `hash`: of the id of a tracked job whose attempt ends, or whose direct lock is renewed. */
-export type Outcome = Acknowledgement & { readonly hash?: number[] | undefined; readonly result?: string }
+export type Outcome = Acknowledgement & {
+  readonly hash?: number[] | undefined
+  readonly result?: string
+  readonly holdsKey?: true
+}
 
 const OUTCOMES = {
   accept: 'completed',
@@ -211,7 +215,7 @@ async function endTracked(
   if (schedule === UNKNOWN) return all.map(() => UNKNOWN)
   if (schedule === null) return all.map(one => (isDirect(one) ? 'lockLost' : one))
   const endings = all.map(
-    ({ hash, partition, offset, lock, type, result, reason, delayMs }): Ending => ({
+    ({ hash, partition, offset, lock, type, result, reason, delayMs, holdsKey }): Ending => ({
       hash: hash!,
       partition,
       offset,
@@ -222,6 +226,7 @@ async function endTracked(
         ...(result !== undefined && { result }),
         ...(reason !== undefined && { reason }),
         ...(delayMs !== undefined && { delayMs }),
+        ...(holdsKey && { holdsKeyMs: delayMs! }),
       },
     }),
   )

@@ -34,6 +34,7 @@ import { handleInSync } from './endpoints/in-sync.ts'
 import { handleChangeJobs, handleSearchJobs } from './endpoints/job-lists.ts'
 import { handleAcknowledgeJobs, handleReceiveInOrder, handleReceiveJobs } from './endpoints/jobs.ts'
 import { handleDeleteKeptLogs, handleListKeptLogs } from './endpoints/kept-logs.ts'
+import { handleListKeys, handleSetKey } from './endpoints/keys.ts'
 import { handleLogEnds, handleSearchBucket } from './endpoints/log-ends.ts'
 import { handleLedLogs } from './endpoints/logs.ts'
 import { handleReceiveMetadata } from './endpoints/metadata.ts'
@@ -136,6 +137,8 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleFindJob,
   handleShowFlow,
   handleCancelFlow,
+  handleListKeys,
+  handleSetKey,
   handleReadChildren,
   handleTellPresence,
   handleShowOutcomes,

@@ -6,6 +6,7 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import {
   directFault,
+  FAIR,
   LIMIT_CONFIGS,
   LIMITS_PINNED,
   queueLimitFault,
@@ -251,6 +252,9 @@ function givenConfig({ cluster }: Image, body: CreateQueueBody, direct?: boolean
     [LIMIT_CONFIGS.burst]: body.burst,
     [LIMIT_CONFIGS.maxRunning]: body.maxRunning,
     [LIMIT_CONFIGS.maxRunningPerKey]: body.maxRunningPerKey,
+    [LIMIT_CONFIGS.ratePerKey]: body.ratePerKey,
+    [LIMIT_CONFIGS.maxJobsPerKey]: body.maxJobsPerKey,
+    [FAIR]: body.fair,
   }).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`] as const]))
   const twice = settings.find(([key]) => body.config?.[key] !== undefined)
   if (twice !== undefined)

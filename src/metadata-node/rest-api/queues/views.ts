@@ -101,6 +101,22 @@ export const handleCancelFlow = metadataEndpoint(
   },
 )
 
+export const handleListKeys = metadataEndpoint(routes.listKeys, (context, { params, query, caller }) => {
+  const groupId = nameIn(params.groupId, query)
+  const { name: _, ...asked } = query
+  return askAbout(
+    context,
+    groupId,
+    requestOf(routes.listKeysAtStorage, { params: { groupId }, query: asked }),
+    caller,
+  )
+})
+
+export const handleSetKey = metadataEndpoint(routes.setKey, (context, { params, query, body, caller }) => {
+  const groupId = nameIn(params.groupId, query)
+  return askAbout(context, groupId, requestOf(routes.setKeyAtStorage, { params: { groupId }, body }), caller)
+})
+
 export const handleReadTrackedJobs = metadataEndpoint(
   routes.readTrackedJobs,
   (context, { params, body, caller }) =>

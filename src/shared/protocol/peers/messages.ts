@@ -2,6 +2,7 @@
 
 export * from './flow-messages.ts'
 export * from './job-messages.ts'
+export * from './key-messages.ts'
 export * from './log-messages.ts'
 export * from './queue-messages.ts'
 export * from './registry-messages.ts'

@@ -51,6 +51,9 @@ const outcomes = {
           holdsQueue: Type.Optional(
             Type.Boolean({ description: 'true: no worker gets a job of the queue for delayMs' }),
           ),
+          holdsKey: Type.Optional(
+            Type.Boolean({ description: 'true: the same for the jobs with its key, in a direct queue' }),
+          ),
           reason: Type.Optional(Reason),
         },
         closed,

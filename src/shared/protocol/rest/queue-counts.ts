@@ -25,7 +25,9 @@ export function totalsOf(
     'topics' | 'isComplete' | 'letterFault' | 'limitedBy' | 'heldUntil' | 'finished' | 'failed' | Age
   > {
   const { unsent = 0, limitedUntil = null } = tracked ?? {}
-  const { retrying = 0, oldestAvailableMs = 0, direct, flows } = ofStatuses ?? {}
+  const { retrying = 0, oldestAvailableMs = 0, direct, flows, keys } = ofStatuses ?? {}
+  // The topic still counts the jobs whose records a direct queue has yet to take in.
+  const ofKeys = Math.min(unsent, keys?.blocked ?? 0)
   const { parents = 0 } = flows ?? {}
   const { running = 0, dying = 0, finished = 0, failed = 0 } = direct ?? {}
   const sum = (name: keyof JobCounts | 'finished' | 'failed'): number =>
@@ -36,10 +38,10 @@ export function totalsOf(
     isComplete: partitions.every(({ end }) => end !== null),
     letterFault:
       partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? direct?.letterFault ?? null,
-    available: sum('available') + unsent,
+    available: sum('available') + unsent - ofKeys,
     running: sum('running') + running,
     waiting: sum('waiting') + retrying,
-    blocked: sum('blocked') + parents,
+    blocked: sum('blocked') + parents + ofKeys,
     dying: sum('dying') + dying,
     lag: sum('lag') + unsent + retrying + running + dying + parents,
     deleted: sum('deleted'),
@@ -53,7 +55,7 @@ export function totalsOf(
       partitions.reduce((last, one) => Math.max(last, one.heldUntil ?? 0), direct?.heldUntil ?? 0) || null,
     oldestAvailableMs: Math.max(oldest('oldestAvailableMs'), oldestAvailableMs),
     oldestRunningMs: Math.max(oldest('oldestRunningMs'), direct?.oldestRunningMs ?? 0),
-    oldestBlockedMs: oldest('oldestBlockedMs'),
+    oldestBlockedMs: Math.max(oldest('oldestBlockedMs'), keys?.oldestBlockedMs ?? 0),
   }
 }
 

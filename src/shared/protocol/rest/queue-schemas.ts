@@ -1,5 +1,5 @@
 import Type, { type Static } from 'typebox'
-import { QUEUE_RANGES } from '../../base/queue-ranges.ts'
+import { KEY_LIMITS, QUEUE_RANGES } from '../../base/queue-ranges.ts'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
 import { RUNNING_MAX } from './job-limits.ts'
@@ -48,6 +48,19 @@ const limits = {
       minimum: 0,
       maximum: 1_000,
       description: 'the maximum number of running jobs with one key. 0: no limit',
+    }),
+  ),
+  ratePerKey: Type.Optional(
+    Type.String({
+      maxLength: 100,
+      description: 'of a direct queue: the most jobs with one key that begin in a time. Empty: no limit',
+    }),
+  ),
+  maxJobsPerKey: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      maximum: KEY_LIMITS.maxJobs,
+      description: 'of a direct queue: a send is refused if its key has so many unfinished jobs. 0: no limit',
     }),
   ),
 }
@@ -108,6 +121,9 @@ export const CreateQueueBody = Type.Object(
     ),
     order: Type.Optional(oneOf(['none', 'key'], 'key: one job at a time for each key')),
     ...limits,
+    fair: Type.Optional(
+      Type.Boolean({ description: "true: the keys of a direct queue share its workers' slots" }),
+    ),
     track: Type.Optional(
       Type.Boolean({ description: 'true: each job gets a status, at the latest when a worker takes it' }),
     ),
@@ -297,6 +313,19 @@ export const FlowCounts = Type.Object(
 )
 export type FlowCounts = Static<typeof FlowCounts>
 
+export const KeyCounts = Type.Object(
+  {
+    count: count(
+      'keys that have unfinished jobs, settings or a hold, or whose rate has counted a job lately',
+    ),
+    blocked: count('jobs that could run but for their key. They are among the blocked ones'),
+    held: count('those of them whose key is paused, held, or at its rate'),
+    oldestBlockedMs: count('the age of the oldest of the others; 0: there is none'),
+  },
+  { description: 'left out: the queue is not direct, or its keys make no difference' },
+)
+export type KeyCounts = Static<typeof KeyCounts>
+
 export const StatusCounts = Type.Object(
   {
     retrying: count('in a backoff'),
@@ -313,6 +342,7 @@ export const StatusCounts = Type.Object(
     ),
     direct: Type.Optional(DirectCounts),
     flows: Type.Optional(FlowCounts),
+    keys: Type.Optional(KeyCounts),
   },
   { description: 'tracked jobs that only their statuses know of. The other counts include them' },
 )
@@ -403,6 +433,17 @@ export const QueueView = Type.Object({
             Type.Integer({ description: 'the maximum number of running jobs with one key; null: no limit' }),
           ),
         ),
+        fair: Type.Optional(Type.Boolean({ description: "true: its keys share the workers' slots" })),
+        ratePerKey: Type.Optional(
+          Nullable(Type.String({ description: 'the rate limit of each key; null: there is none' })),
+        ),
+        maxJobsPerKey: Type.Optional(
+          Nullable(
+            Type.Integer({
+              description: 'the maximum number of unfinished jobs with one key; null: no limit',
+            }),
+          ),
+        ),
         areLimitsPinned: Type.Optional(
           Type.Boolean({ description: 'true: creating the queue again changes none of its limits' }),
         ),
@@ -457,6 +498,7 @@ const filterText = (description: string) =>
 export const DeadFilter = Type.Object(
   {
     jobName: filterText('the whole name of the job'),
+    key: filterText('the whole key of the job'),
     reason: filterText('a part of the reason, or its whole group in the counts by reason'),
     search: filterText('a part of the id, name, key, value, a header or the reason'),
     where: filterText('comparisons on the value, such as customer = "c-7"'),

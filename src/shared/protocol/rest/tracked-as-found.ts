@@ -13,7 +13,12 @@ const STATES = {
 /** Tells of a tracked job in the words that fit all jobs. */
 export function foundJobOf({ data, ...status }: JobStatus, now: number): FoundJob {
   const isInBackoff = status.starts > 0 && (status.state === 'delayed' || (status.dueAt ?? 0) > now)
-  const state = status.children?.isWaiting ? 'blocked' : isInBackoff ? 'waiting' : STATES[status.state]
+  const state =
+    status.children?.isWaiting || status.waitsForKey
+      ? 'blocked'
+      : isInBackoff
+        ? 'waiting'
+        : STATES[status.state]
   return {
     id: status.id,
     state,

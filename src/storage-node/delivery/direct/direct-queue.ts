@@ -14,6 +14,7 @@ import type { DeadLetters } from '../shares/dead-letters.ts'
 import { LETTERS_AT_ONCE } from '../shares/dead-letters.ts'
 import { IdleWorkers, WORKERS_MAX } from '../shares/idle-workers.ts'
 import { end } from '../tracked/end-attempt.ts'
+import { hashOldKeys } from '../tracked/keys/old-keys.ts'
 import { carryOut } from '../tracked/steps.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
@@ -54,6 +55,7 @@ export class DirectQueue {
   readonly #dealer: Dealer
   readonly #expiry: Routine
   readonly #dealing: Routine
+  readonly #hashing: Routine
   readonly #idle = new IdleWorkers()
   readonly #departures: Departures
   /** The nodes at which workers wait, and those workers with the jobs that they want. Both are forgotten at the next wake. */
@@ -71,12 +73,14 @@ export class DirectQueue {
     this.letters = new DirectLetters(store, parts.letters)
     this.#expiry = new Routine(broker.expiryClock, () => this.#expire())
     this.#dealing = new Routine(broker.expiryClock, () => this.#dealAgain())
+    this.#hashing = new Routine(broker.clock, () => hashOldKeys(store).then(() => void this.#dealing.run()))
     this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#dealer.hasTakers })
     this.#dealer = new Dealer({
       store,
       locks: this.locks,
       intake: this.intake,
       times: parts.times,
+      hashOldKeys: () => void this.#hashing.run(),
       wantedElsewhere: () => this.#wantedElsewhere(),
       again: ms => (ms === 0 ? void this.#dealing.run() : this.#dealing.runWithin(Math.min(ms, LOOK_MS))),
     })
@@ -84,7 +88,7 @@ export class DirectQueue {
   }
 
   stop(): void {
-    for (const routine of [this.#expiry, this.#dealing, this.letters.routine]) routine.stop()
+    for (const routine of [this.#expiry, this.#dealing, this.#hashing, this.letters.routine]) routine.stop()
     this.intake.stop()
     this.#dealer.dismissAll(() => true, false)
     this.#wakeNodes()
@@ -229,7 +233,10 @@ export class DirectQueue {
     const { now } = schedule
     const running = new Map(this.#idle.namesAt(broker.clock.monotonic()).map(name => [name, 0]))
     for (const { worker } of this.locks.all) running.set(worker, (running.get(worker) ?? 0) + 1)
-    const load = { running: table.count('active') + this.locks.droppedCount, available: countRunnable(table) }
+    const load = {
+      running: table.count('active') + this.locks.droppedCount,
+      available: store.keys.lanes?.sums.available ?? countRunnable(table),
+    }
     const due = this.letters.due().slice(0, LETTERS_AT_ONCE)
     const offsets = due.map(({ turn }) => Math.floor(turn)).sort((a, b) => a - b)
     return {
@@ -284,7 +291,10 @@ export class DirectQueue {
     if (this.#nodes.size === 0) return
     const { rules, table } = this.#store
     if (rules.isDirect && countRunnable(table) === 0) return
-    const { jobs, opensAt } = this.#dealer.allowance(direct)
+    const { lanes } = this.#store.keys
+    const keyOpensAt = lanes?.wake()
+    const { jobs, opensAt } =
+      lanes?.sums.available === 0 ? { jobs: 0, opensAt: keyOpensAt } : this.#dealer.allowance(direct)
     if (jobs > 0 || !rules.isDirect) this.#wakeNodes()
     else if (opensAt !== undefined) this.#dealing.runWithin(Math.min(LOOK_MS, Math.max(1, opensAt - now)))
   }
@@ -311,7 +321,11 @@ export class DirectQueue {
     const store = this.#store
     if (!store.schedule.isOurs) return
     try {
-      await store.write(transaction => transaction.onEnd.push(() => this.#wakeIfRunnable(transaction)), true)
+      const isByKey = store.keys.lanes !== null
+      await store.write(transaction => {
+        transaction.onEnd.push(() => this.#wakeIfRunnable(transaction))
+        return isByKey ? this.#dealer.handOut(transaction) : undefined
+      }, !isByKey)
     } catch (error) {
       this.#dealer.dismissAll(({ waits }) => !waits, false)
       throw error

@@ -16,6 +16,7 @@ const TAKE_OVER_MS = 5_000
 
 export type HeldLock = {
   readonly id: string
+  readonly keyHash: number
   readonly lock: number
   readonly worker: string
   readonly request: string
@@ -91,7 +92,9 @@ export class HeldLocks {
     if (!this.isLoaded) return
     for (const { outcome, before } of directEnds) {
       const held = outcome === 'dropped' ? this.#all.get(before.id) : undefined
-      if (held !== undefined) this.#dropped.set(held.lock, held)
+      if (held === undefined || this.#dropped.has(held.lock)) continue
+      this.#dropped.set(held.lock, held)
+      this.#store.keys.runsOn(held.keyHash, 1)
     }
     for (const [id, status] of latest) this.#note(id, status, 0)
   }
@@ -107,6 +110,7 @@ export class HeldLocks {
     if (claim === undefined) return
     const held: HeldLock = {
       id,
+      keyHash: status!.keyHash ?? 0,
       lock: claim.lock,
       worker: status!.worker!,
       request: claim.request!,
@@ -132,7 +136,8 @@ export class HeldLocks {
   /** Forgets the locks of removed jobs whose workers have ended them, or have had the time for that. Returns whether there was any. */
   endDropped(isOver: (held: HeldLock) => boolean): boolean {
     const before = this.#dropped.size
-    for (const held of this.#dropped.values()) if (isOver(held)) this.#dropped.delete(held.lock)
+    for (const held of this.#dropped.values())
+      if (isOver(held) && this.#dropped.delete(held.lock)) this.#store.keys.runsOn(held.keyHash, -1)
     return this.#dropped.size < before
   }
 

@@ -22,6 +22,8 @@ import type { Receiver } from '../workers/receiver.ts'
 
 /** It pauses while so many of its jobs could run. So the backlog of a topic takes no memory. */
 export const TAKEN_IN_MAX = 1_000
+/** So many more may wait for their keys, so that the records behind those are reached. */
+const PASSED_MAX = 100_000
 const AT_ONCE = 200
 const WAIT_MS = 5_000
 const RETRY_MS = 250
@@ -95,7 +97,9 @@ export class Intake {
   }
 
   get #room(): number {
-    return TAKEN_IN_MAX - this.#parts.store.table.countMarked('ready', MARKS.takenIn)
+    const { table, keys } = this.#parts.store
+    const passed = Math.min(PASSED_MAX, keys.lanes?.sums.stoppedTakenIn ?? 0)
+    return TAKEN_IN_MAX + passed - table.countMarked('ready', MARKS.takenIn)
   }
 
   /** Resolves with a test for the records that have had their statuses. */

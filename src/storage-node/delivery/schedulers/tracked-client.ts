@@ -4,6 +4,7 @@ import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protoco
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { ChildrenBody } from '../../../shared/protocol/rest/flow-schemas.ts'
+import type { KeyList, KeysAsked, KeyView, SetKeyBody } from '../../../shared/protocol/rest/key-schemas.ts'
 import type { Presence, PresenceBody } from '../../../shared/protocol/rest/presence-schemas.ts'
 import type {
   ChangesBody,
@@ -15,6 +16,7 @@ import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import type { Carry } from '../flows/outbox.ts'
 import { NotNow } from '../schedule/not-now.ts'
+import { listKeys } from '../tracked/keys/key-views.ts'
 import { type Acknowledgement, GIVE_BACK_TIMEOUT_MS, type Leaders } from '../workers/leaders.ts'
 import { WaitingLine } from '../workers/waiting-line.ts'
 import type { Schedules } from './schedules.ts'
@@ -53,6 +55,8 @@ export class TrackedClient {
   readonly #flushFlows
   readonly #children
   readonly #presence
+  readonly #listKeys
+  readonly #setKey
   #calls = 0
 
   constructor(broker: Broker, schedules: Schedules, leaders: Leaders) {
@@ -91,6 +95,8 @@ export class TrackedClient {
     this.#presence = this.#call(messages.tellPresence, async ({ present }, { body }) =>
       present.tell(body, broker.clock.monotonic()),
     )
+    this.#listKeys = this.#call(messages.listKeys, ({ store }, { asked }) => listKeys(store, asked))
+    this.#setKey = this.#call(messages.setKey, (tracked, { body }) => tracked.setKey(body))
     this.#begin = this.#call(messages.beginRuns, (tracked, request) => tracked.begin(request))
     this.#flush = this.#call(messages.flushRuns, tracked => tracked.flush())
     this.#end = this.#call(messages.endRuns, (tracked, { endings }) => tracked.end(endings))
@@ -206,6 +212,14 @@ export class TrackedClient {
 
   presence({ id: topicId }: Topic, body: PresenceBody): Promise<Presence | Unknown> {
     return this.#presence({ topicId, body })
+  }
+
+  listKeys({ id: topicId }: Topic, asked: KeysAsked): Promise<KeyList | Unknown> {
+    return this.#listKeys({ topicId, asked })
+  }
+
+  setKey({ id: topicId }: Topic, body: SetKeyBody): Promise<KeyView | 'noRoom' | Unknown> {
+    return this.#setKey({ topicId, body })
   }
 
   /** Resolves with whether a job is known to wait in the queue. */

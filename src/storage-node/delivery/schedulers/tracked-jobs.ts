@@ -12,6 +12,7 @@ import type {
   LeftLetter,
 } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { ChildrenBody } from '../../../shared/protocol/rest/flow-schemas.ts'
+import type { KeyView, SetKeyBody } from '../../../shared/protocol/rest/key-schemas.ts'
 import type { StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { NEXT_RUN, unstoredResultReason } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type {
@@ -48,6 +49,8 @@ import type { TargetWriter } from '../schedule/target-writer.ts'
 import { remove } from '../tracked/changes.ts'
 import { end, renew } from '../tracked/end-attempt.ts'
 import { JobSchedulers } from '../tracked/job-schedulers.ts'
+import { setKey } from '../tracked/keys/key-rows.ts'
+import { viewOfKey } from '../tracked/keys/key-views.ts'
 import { listStatuses, statusCountsOf } from '../tracked/phases.ts'
 import { IdsChanged, judgeMarkers, type MarkerVerdicts, NO_VERDICTS } from '../tracked/plain-ids.ts'
 import { PresentClients } from '../tracked/presence.ts'
@@ -351,6 +354,17 @@ export class TrackedJobs {
     return page
   }
 
+  async setKey(body: SetKeyBody): Promise<KeyView | 'noRoom'> {
+    const { store } = this
+    const since = store.schedule.held.end
+    const isSet = await store.write(transaction =>
+      setKey(transaction, body, () => this.#roomCheck(transaction)(true) === null),
+    )
+    const view = isSet ? await viewOfKey(store, body.key) : 'noRoom'
+    await store.confirmed(since)
+    return view
+  }
+
   /** For those who watch a queue. Unlike {@link read} it writes nothing, so a deposed leader may still answer. */
   async list(request: Parameters<typeof listStatuses>[1]): ReturnType<typeof listStatuses> {
     const { store } = this
@@ -511,6 +525,7 @@ export class TrackedJobs {
     if (!store.schedule.isOurs || store.table.size === 0) return Number.POSITIVE_INFINITY
     await this.#afterRequest()
     while (await expire(store));
+    store.keys.dropIfUnused()
     if (store.schedule.isWritable) await markOldRows(store)
     if (needsSnapshot(store) && store.schedule.isWritable) await writeSnapshot(store)
     return UPKEEP_MS

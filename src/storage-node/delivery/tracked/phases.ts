@@ -6,6 +6,8 @@ import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
 import { isJobList, type JobList, type Status } from '../../queues/tracked/status.ts'
 import type { Place, Row, StatusTable } from '../../queues/tracked/status-table.ts'
 import { shownRecord } from '../shares/shown-record.ts'
+import { ageOf, keyCountsOf, oldestAvailableMsOf } from './keys/key-views.ts'
+import { keyHashOf } from './steps.ts'
 import type { Store } from './store.ts'
 import { isLetterDue } from './upkeep.ts'
 import { viewWithResult } from './views.ts'
@@ -24,13 +26,13 @@ const LISTS_OF = {
   retrying: ['retrying'],
   available: ['ready', 'prioritized'],
   running: ['active'],
-  blocked: ['blocked'],
+  blocked: ['blocked', 'ready', 'prioritized'],
   completed: ['completed'],
   dead: ['failed'],
 } as const
 
 export async function statusCountsOf(store: Store): Promise<StatusCounts> {
-  const { table, rules, schedule } = store
+  const { table, rules } = store
   const nextRuns = (...lists: readonly JobList[]): number =>
     lists.reduce((sum, list) => sum + table.countMarked(list, MARKS.nextRun), 0)
   const retryingNextRuns = table.countMarked('delayed', MARKS.nextRun | MARKS.retrying)
@@ -47,9 +49,14 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
       running: nextRuns('active'),
     },
   }
-  const oldest = await store.statusAt(longestWaiting(table))
-  const since = oldest === undefined ? schedule.now : (oldest.availableAt ?? oldest.addedAt)
-  return { ...counts, oldestAvailableMs: Math.max(0, Math.round(schedule.now - since)) }
+  const { lanes } = store.keys
+  if (lanes === null) return { ...counts, oldestAvailableMs: await ageOf(store, longestWaiting(table)) }
+  lanes.wake()
+  const [keys, oldestAvailableMs] = await Promise.all([
+    keyCountsOf(store, lanes),
+    oldestAvailableMsOf(store, lanes, longestWaiting(table)),
+  ])
+  return { ...counts, oldestAvailableMs, keys }
 }
 
 /** A job with a priority gets a new record whenever it was recalled, so the topic cannot tell its age. */
@@ -120,7 +127,7 @@ function* rowsWith(store: Store, which: Exclude<Asked['which'], { phase: unknown
 /** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
 function* rowsIn(
   store: Store,
-  { phase, after, limit, lettersSince }: Extract<Asked['which'], { phase: unknown }>,
+  { phase, after, limit, lettersSince, key }: Extract<Asked['which'], { phase: unknown }>,
 ): Generator<Candidate> {
   const [first = 0, sortKey, turn] = after?.split(' ').map(Number) ?? []
   const isReversed = phase === 'completed' || phase === 'dead'
@@ -131,12 +138,20 @@ function* rowsIn(
     store.table.countMarked('failed', marks) + store.table.countMarked('failed', MARKS.letterDue) === 0
   if (hasOnlyLetters && lettersSince === undefined) return
   const start = hasOnlyLetters ? { sortKey: lettersSince! - 1, turn: Number.MAX_SAFE_INTEGER } : null
-  const isListed = (row: Row): boolean =>
+  const keyHash = keyHashOf(key)
+  const { lanes } = store.keys
+  lanes?.wake()
+  const isListed = (row: Row): boolean => {
+    // A row without a hash may be of release 0.6, and have the key.
+    if (keyHash !== undefined && row.keyHash !== keyHash && row.keyHash !== 0) return false
     // The topic lists the other running jobs.
-    phase === 'running'
-      ? (marksIn(row.turn) & MARKS.direct) > 0
-      : (marksIn(row.turn) & marks) === marks || isLetterDue(row) || row.sortKey <= (lettersSince ?? 0) - 1
-  for (const [i, list] of LISTS_OF[phase].entries()) {
+    if (phase === 'running') return (marksIn(row.turn) & MARKS.direct) > 0
+    if (row.list === 'ready' || row.list === 'prioritized')
+      return (store.keys.lanes?.isBlocked(row) ?? false) === (phase === 'blocked')
+    return (marksIn(row.turn) & marks) === marks || isLetterDue(row) || row.sortKey <= (lettersSince ?? 0) - 1
+  }
+  const hasNoneOfKeys = phase === 'blocked' && (lanes === null || lanes.sums.available === lanes.sums.waiting)
+  for (const [i, list] of LISTS_OF[phase].slice(0, hasNoneOfKeys ? 1 : undefined).entries()) {
     let place: Place | null = i === first && turn !== undefined ? { sortKey: sortKey!, turn } : start
     for (let hasMore = i >= first; hasMore; ) {
       const rows = store.table.following(list, place, limit, isReversed)

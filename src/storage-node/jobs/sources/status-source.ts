@@ -84,6 +84,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
 
   async list(request: PageRequest): Promise<SourcePage> {
     const { phase, after, limit } = request
+    const key = request.filter?.key
     const schedule = this.#topics.schedule && this.#schedule
     if (schedule === null) return NO_JOBS
     if (
@@ -93,7 +94,13 @@ export class StatusSource implements JobSource<ScheduleFacts> {
       return NO_JOBS
     const expired = phase === 'dead' ? await this.#expiredLetters(schedule) : null
     const listed = await this.#access.jobs.tracked.list(schedule, {
-      which: { phase, after, limit, ...(expired !== null && { lettersSince: expired.since }) },
+      which: {
+        phase,
+        after,
+        limit,
+        ...(key !== undefined && { key }),
+        ...(expired !== null && { lettersSince: expired.since }),
+      },
       valueBytes: valueBytesFor(request),
     })
     if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')

@@ -33,6 +33,12 @@ function slotsOf({ locksMax, runningMax }: Rules): number {
   return runningMax || locksMax
 }
 
+/** Returns the state as the present rate could have left it. It has to be stored, or it would be as far ahead at each look. */
+export function cutToRate({ rate }: Rules, state: DirectState, now: number): DirectState {
+  const allowedAtUs = rate === null ? state.allowedAtUs : withinRate(rate, state.allowedAtUs, now)
+  return allowedAtUs === state.allowedAtUs ? state : { ...state, allowedAtUs }
+}
+
 export function afterBegin({ rate }: Rules, state: DirectState, now: number): DirectState {
   if (rate === null) return state
   return { ...state, allowedAtUs: afterDelivery(rate, withinRate(rate, state.allowedAtUs, now), now) }

@@ -1,0 +1,87 @@
+// The keys of a direct queue: their backlogs, and their own settings.
+
+import Type, { type Static } from 'typebox'
+import { KEY_LIMITS } from '../../base/queue-ranges.ts'
+import { closed, Nullable } from './fields.ts'
+import { NameQuery } from './named-path.ts'
+import { recordContent } from './record-schemas.ts'
+
+const count = (description: string) => Type.Integer({ description })
+const limit = (description: string, maximum: number) =>
+  Type.Optional(Type.Integer({ minimum: 0, maximum, description: `${description}. 0: no limit` }))
+const Key = Type.String({ minLength: 1, maxLength: KEY_LIMITS.length, description: 'as its jobs have it' })
+
+export const KeySettings = Type.Object(
+  {
+    weight: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: KEY_LIMITS.weight,
+        description: 'in a fair queue, it gets so many times the slots of a key with the usual weight of 1',
+      }),
+    ),
+    maxRunning: limit("in the place of the queue's maxRunningPerKey", KEY_LIMITS.maxRunning),
+    rate: Type.Optional(
+      Type.String({ maxLength: 100, description: "in the place of the queue's ratePerKey. Empty: no limit" }),
+    ),
+    maxJobs: limit("in the place of the queue's maxJobsPerKey", KEY_LIMITS.maxJobs),
+  },
+  { description: "the key's own settings. For those that are left out, the queue's hold" },
+)
+export type KeySettings = Static<typeof KeySettings>
+
+export const SetKeyBody = Type.Object(
+  {
+    key: Key,
+    isPaused: Type.Optional(
+      Type.Boolean({ description: 'true: none of its jobs begins. false also ends the hold of a handler' }),
+    ),
+    ...KeySettings.properties,
+    resets: Type.Optional(Type.Boolean({ description: 'true: its earlier weight and limits are dropped' })),
+  },
+  { ...closed, description: 'what is left out stays' },
+)
+export type SetKeyBody = Static<typeof SetKeyBody>
+
+export const KEY_ORDERS = ['largest', 'oldest', 'settings'] as const
+export const KeysAsked = Type.Object({
+  key: Type.Optional(Key),
+  by: Type.Optional(
+    Type.Enum([...KEY_ORDERS], {
+      description:
+        'largest, oldest: the keys with waiting jobs, by their backlogs. settings: those that are paused or held, or have their own settings. Left out: largest',
+    }),
+  ),
+  limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000, description: 'left out: 20' })),
+})
+export type KeysAsked = Static<typeof KeysAsked>
+export const KeysQuery = Type.Object({ ...NameQuery.properties, ...KeysAsked.properties }, closed)
+
+export const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff'] as const
+export type KeyStop = (typeof KEY_STOPS)[number]
+
+export const KeyView = Type.Object({
+  key: recordContent.key,
+  isShown: Type.Boolean({ description: "false: `key` is null, since it needs READ on the queue's schedule" }),
+  scheduled: count('jobs that wait for their time'),
+  available: count('jobs that wait only for a worker'),
+  running: count('jobs that a worker holds'),
+  retrying: count('jobs in a backoff'),
+  blocked: count('jobs that wait for this key, or for their children'),
+  oldestMs: count('how long its next job has been due; 0: there is none'),
+  limitedBy: Nullable(
+    Type.Enum([...KEY_STOPS], {
+      description:
+        'why none of its jobs may begin now. backoff: under order by key, an earlier job is in one',
+    }),
+  ),
+  until: Nullable(count('epoch milliseconds at which its hold ends, or its rate lets a job begin')),
+  settings: KeySettings,
+})
+export type KeyView = Static<typeof KeyView>
+
+export const KeyList = Type.Object({
+  keys: Type.Array(KeyView, { description: 'the jobs without a key are listed as one, whose `key` is null' }),
+  total: count('of all keys that are meant'),
+})
+export type KeyList = Static<typeof KeyList>

@@ -1,0 +1,46 @@
+import { QueueParams } from '../job-schemas.ts'
+import { KeyList, KeysQuery, KeyView, SetKeyBody } from '../key-schemas.ts'
+import { NameQuery } from '../named-path.ts'
+import { nameOf, rights } from '../needs.ts'
+import { metadataRoute, storageRoute } from '../route.ts'
+import { needsOfKind, onStatuses } from '../tracked-needs.ts'
+
+const LIST = {
+  name: 'listKeys',
+  method: 'GET',
+  path: '/queues/:groupId/keys',
+  needs: rights(({ params, query }, access) => [onStatuses(access, 'READ', nameOf(params.groupId, query))]),
+  nameInQuery: 'groupId',
+  audit: 'use',
+  schema: {
+    summary: 'Counts the jobs of a direct queue by their keys.',
+    description:
+      "It needs READ on the queue's schedule. An operator without that gets the counts, and no keys.",
+    params: QueueParams,
+    querystring: KeysQuery,
+    response: { 200: KeyList },
+  },
+} as const
+export const listKeysAtStorage = storageRoute(LIST)
+/** The storage node tells the audit log. */
+export const listKeys = metadataRoute({ ...LIST, audit: 'none' })
+
+const SET = {
+  name: 'setKey',
+  method: 'POST',
+  path: '/queues/:groupId/keys',
+  needs: rights(({ params, query }, access) => needsOfKind(access, nameOf(params.groupId, query), 'operate')),
+  nameInQuery: 'groupId',
+  isIdempotent: true,
+  schema: {
+    summary: 'Pauses or resumes one key of a direct queue, or gives it its own weight or limits.',
+    description: "It needs READ and WRITE on the queue's schedule.",
+    params: QueueParams,
+    querystring: NameQuery,
+    body: SetKeyBody,
+    response: { 200: KeyView },
+  },
+} as const
+export const setKeyAtStorage = storageRoute(SET)
+/** The storage node tells the audit log. */
+export const setKey = metadataRoute({ ...SET, audit: 'none' })

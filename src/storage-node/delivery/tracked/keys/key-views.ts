@@ -1,0 +1,113 @@
+// What those who watch a queue are told of its keys.
+
+import type { KeyList, KeysAsked, KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
+import type { KeyCounts } from '../../../../shared/protocol/rest/queue-schemas.ts'
+import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { type KeyLanes, Lane } from '../../../queues/keys/key-lanes.ts'
+import { endOf, isHeld } from '../../../queues/keys/lane.ts'
+import type { Row } from '../../../queues/tracked/status-table.ts'
+import { keyHashOf } from '../steps.ts'
+import type { Store } from '../store.ts'
+import { keyIn, type StoredHold, type StoredSettings, shortened } from './key-rows.ts'
+
+const LISTED = 20
+
+export async function ageOf(store: Store, row: Row | undefined): Promise<number> {
+  const status = await store.statusAt(row)
+  return status === undefined
+    ? 0
+    : Math.max(0, Math.round(store.schedule.now - (status.availableAt ?? status.addedAt)))
+}
+
+export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCounts> {
+  const { waiting, available, held } = lanes.sums
+  const isBlocked = (lane: Lane): boolean => lane.available < lane.waiting && !isHeld(lane.stop)
+  const oldest = waiting - available === held ? undefined : oldestOf(lanes.all.filter(isBlocked))
+  const first = oldest && store.table.ofKey(oldest.keyHash, oldest.available)
+  return { count: lanes.size, blocked: waiting - available, held, oldestBlockedMs: await ageOf(store, first) }
+}
+
+/** A job that has waited for its key counts as available only since that has let it. `oldest`: of all jobs that could run. */
+export async function oldestAvailableMsOf(
+  store: Store,
+  lanes: KeyLanes,
+  oldest: Row | undefined,
+): Promise<number> {
+  const wasAlwaysOpen = (lane: Lane | undefined): boolean => lane?.stop === null && lane.openedAt === 0
+  if (oldest === undefined || wasAlwaysOpen(lanes.get(oldest.keyHash!))) return ageOf(store, oldest)
+  const { now } = store.schedule
+  const open = lanes.open.all
+  const sinceStop = open.reduce(
+    (most, { openedAt }) => (openedAt === 0 ? most : Math.max(most, now - openedAt)),
+    0,
+  )
+  const other = oldestOf(open.values().filter(wasAlwaysOpen))
+  return Math.max(Math.round(sinceStop), await ageOf(store, other && store.table.ofKey(other.keyHash, 0)))
+}
+
+/** A job that goes first in its list has the negative of its number. */
+function byAge(a: Lane, b: Lane): number {
+  return Math.abs(a.turn) - Math.abs(b.turn)
+}
+
+function oldestOf(lanes: IteratorObject<Lane>): Lane | undefined {
+  return lanes.reduce<Lane | undefined>(
+    (first, lane) => (first && byAge(first, lane) < 0 ? first : lane),
+    undefined,
+  )
+}
+
+export async function listKeys(
+  store: Store,
+  { key, by = 'largest', limit = LISTED }: KeysAsked,
+): Promise<KeyList> {
+  if (key !== undefined) return { keys: [await viewOfKey(store, key)], total: 1 }
+  const lanes = store.keys.required
+  const { now } = store.schedule
+  lanes.wake()
+  const all = [
+    ...lanes.all.filter(lane =>
+      by === 'settings' ? lane.own !== null || lane.heldUntil > now : lane.waiting > 0,
+    ),
+  ]
+  const first = all
+    .sort((a, b) => (by === 'oldest' ? 0 : b.unfinished - a.unfinished) || byAge(a, b))
+    .slice(0, limit)
+  const keys: KeyView[] = []
+  for (const lane of first) keys.push(await viewOf(store, lane))
+  return { keys, total: all.length }
+}
+
+export function viewOfKey(store: Store, key: string): Promise<KeyView> {
+  const lanes = store.keys.required
+  const keyHash = keyHashOf(key)!
+  lanes.wake()
+  return viewOf(store, lanes.get(keyHash) ?? new Lane(keyHash), key)
+}
+
+async function viewOf(store: Store, lane: Lane, given?: string): Promise<KeyView> {
+  const { keyHash, scheduled, available, running, retrying, stop } = lane
+  const counts = { scheduled, available, running, retrying, blocked: lane.waiting - available + lane.parents }
+  const { rules, table } = store.keys.required
+  const until = endOf(stop, rules, lane)
+  const first = table.ofKey(keyHash, 0)
+  const { key: named, ...settings } =
+    (await store.valueAt<StoredSettings>(store.rowOf('keySettings', keyHash))) ?? {}
+  const key = given ?? named ?? (await keyOfLane(store, keyHash, first))
+  return {
+    key,
+    isShown: true,
+    ...counts,
+    oldestMs: await ageOf(store, first),
+    limitedBy: stop,
+    until,
+    settings,
+  }
+}
+
+async function keyOfLane(store: Store, keyHash: number, first: Row | undefined): Promise<Content> {
+  const hold = await store.valueAt<StoredHold>(store.rowOf('keyHold', keyHash))
+  const status =
+    hold === undefined && first !== undefined ? await store.statusAt(store.table.get(first.id)) : undefined
+  return status === undefined ? (hold?.key ?? null) : shortened(keyIn(await store.dataAt(status.dataAt)))
+}

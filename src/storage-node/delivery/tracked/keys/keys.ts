@@ -1,0 +1,67 @@
+import { KeyLanes } from '../../../queues/keys/key-lanes.ts'
+import type { KeyRules } from '../../../queues/keys/lane.ts'
+import type { Store } from '../store.ts'
+
+/** To build the lanes takes a sort of all jobs, so they stay for a while after their last use. */
+const KEPT_MS = 60_000
+
+/** Has the lanes of a schedule's keys while they are needed. A queue whose keys make no difference pays nothing for them. */
+export class Keys {
+  readonly #store: Store
+  #lanes: KeyLanes | null = null
+  #isUsed = false
+  #usedAt = 0
+  /** For each key, the jobs that are removed while their workers may still run them. */
+  readonly #runningOn = new Map<number, number>()
+
+  constructor(store: Store) {
+    this.#store = store
+  }
+
+  /** Null: jobs begin whatever their keys are. */
+  get lanes(): KeyLanes | null {
+    const { rules, table } = this.#store
+    if (!rules.isDirect) return null
+    const hasRules = rules.isFair || rules.runningPerKey + rules.jobsPerKey > 0 || rules.ratePerKey !== null
+    return hasRules || table.count('keyHolds') + table.count('keySettings') > 0 ? this.required : null
+  }
+
+  get required(): KeyLanes {
+    const { rules, table, schedule } = this.#store
+    this.#isUsed = true
+    if (this.#lanes?.table === table && areSame(this.#lanes.rules, rules)) return this.#lanes
+    this.#lanes = new KeyLanes(table, rules, () => schedule.now)
+    for (const [keyHash, count] of this.#runningOn)
+      for (let i = 0; i < count; i++) this.#lanes.runsOn(keyHash, 1)
+    return this.#lanes
+  }
+
+  runsOn(keyHash: number, by: 1 | -1): void {
+    const count = (this.#runningOn.get(keyHash) ?? 0) + by
+    if (count === 0) this.#runningOn.delete(keyHash)
+    else this.#runningOn.set(keyHash, count)
+    this.#lanes?.runsOn(keyHash, by)
+  }
+
+  /** To be called now and then. */
+  dropIfUnused(): void {
+    const now = this.#store.broker.clock.monotonic()
+    this.lanes?.wake()
+    if (this.#isUsed) this.#usedAt = now
+    this.#isUsed = false
+    if (now - this.#usedAt < KEPT_MS) return
+    this.#lanes?.table.watch(null)
+    this.#lanes = null
+  }
+}
+
+function areSame(a: KeyRules, b: KeyRules): boolean {
+  return (
+    a === b ||
+    (a.isFair === b.isFair &&
+      a.isOrdered === b.isOrdered &&
+      a.runningPerKey === b.runningPerKey &&
+      a.jobsPerKey === b.jobsPerKey &&
+      a.ratePerKey?.intervalUs === b.ratePerKey?.intervalUs)
+  )
+}

@@ -1,0 +1,106 @@
+import { Heap } from '../../../shared/base/heap.ts'
+import { afterDelivery } from '../rate-limit.ts'
+import type { Row } from '../tracked/status-table.ts'
+import type { KeyLanes, Lane } from './key-lanes.ts'
+import type { LaneState, Standing, Turns } from './lane.ts'
+import { goesBefore, rateOf, serve, stopOf } from './lane.ts'
+
+/** A lane as it would be after the jobs that are chosen so far. */
+type Draft = Standing & { -readonly [Name in keyof LaneState]: LaneState[Name] } & {
+  row: Row
+  taken: number
+  /** In the heap of the lanes, if its children there have not been looked at; else -1. */
+  place: number
+}
+
+/** `allowedAtUs`: the state of its key's rate once it has begun; 0: that has none. */
+export type Chosen = { readonly row: Row; readonly allowedAtUs: number }
+
+/**
+ * Chooses the jobs that begin next, one after another. It changes no lane, and none may change meanwhile. It looks only at the top of
+ * their heap, so a choice takes the same time behind any backlog.
+ */
+export class Choice {
+  readonly #lanes: KeyLanes
+  readonly #now: number
+  readonly #turns: Turns
+  readonly #drafts: Heap<Draft>
+  readonly #passed: Draft[] = []
+
+  constructor(lanes: KeyLanes, now: number) {
+    const { isFair } = lanes.rules
+    this.#lanes = lanes
+    this.#now = now
+    this.#turns = { ...lanes.turns }
+    this.#drafts = new Heap<Draft>([], (a, b) => goesBefore(a, b, isFair))
+    this.#lookAt(0)
+  }
+
+  #lookAt(place: number): void {
+    const lane: Lane | undefined = this.#lanes.open.all[place]
+    if (lane === undefined) return
+    const { keyHash, priority, turn, running, retrying, weight, due, servedAt, heldUntil, allowedAtUs, own } =
+      lane
+    const row = this.#lanes.table.ofKey(keyHash, 0)!
+    this.#drafts.add({
+      keyHash,
+      priority,
+      turn,
+      running,
+      retrying,
+      weight,
+      due,
+      servedAt,
+      heldUntil,
+      allowedAtUs,
+      own,
+      row,
+      taken: 0,
+      place,
+    })
+  }
+
+  /** Undefined: no job may begin. */
+  get next(): Row | undefined {
+    return this.#drafts.size === 0 ? undefined : this.#drafts.first.row
+  }
+
+  #pop(): Draft {
+    const draft = this.#drafts.first
+    this.#drafts.removeFirst()
+    if (draft.place < 0) return draft
+    this.#lookAt(2 * draft.place + 1)
+    this.#lookAt(2 * draft.place + 2)
+    draft.place = -1
+    return draft
+  }
+
+  /** Counts the next job as begun. */
+  take(): Chosen {
+    const { rules, table } = this.#lanes
+    const draft = this.#pop()
+    const { row } = draft
+    const rate = rateOf(rules, draft)
+    draft.allowedAtUs = rate === null ? 0 : afterDelivery(rate, draft.allowedAtUs, this.#now)
+    draft.running += 1
+    serve(this.#turns, draft)
+    const next =
+      stopOf(rules, draft, this.#now) === null ? table.ofKey(draft.keyHash, ++draft.taken) : undefined
+    if (next !== undefined) {
+      draft.row = next
+      draft.priority = next.sortKey
+      draft.turn = next.turn
+      this.#drafts.add(draft)
+    }
+    return { row, allowedAtUs: draft.allowedAtUs }
+  }
+
+  /** Leaves the next job, and so all of its key, to the next worker. */
+  pass(): void {
+    this.#passed.push(this.#pop())
+  }
+
+  nextWorker(): void {
+    for (const draft of this.#passed.splice(0)) this.#drafts.add(draft)
+  }
+}

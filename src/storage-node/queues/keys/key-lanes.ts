@@ -1,0 +1,223 @@
+import { assert } from '../../../shared/base/assert.ts'
+import { Heap } from '../../../shared/base/heap.ts'
+import type { KeyStop } from '../../../shared/protocol/rest/key-schemas.ts'
+import { withinRate } from '../rate-limit.ts'
+import { MARKS, marksIn } from '../tracked/row-marks.ts'
+import type { List, Row, StatusTable, Watcher } from '../tracked/status-table.ts'
+import type { KeyRules, OwnLimits, Turns } from './lane.ts'
+import { endOf, freeSlotsOf, goesBefore, isHeld, rateOf, serve, stopOf, unpacked } from './lane.ts'
+import { OpenLanes } from './open-lanes.ts'
+
+/** A lane takes about the memory of so many rows. */
+const ROWS_PER_LANE = 3
+
+export class Lane {
+  readonly keyHash: number
+  /** Its jobs that could run, those of them that have come from the topic, and those that its limits let begin. */
+  waiting = 0
+  takenIn = 0
+  available = 0
+  running = 0
+  retrying = 0
+  scheduled = 0
+  parents = 0
+  priority = 0
+  turn = 0
+  weight = 1
+  due = 0
+  servedAt = 0
+  heldUntil = 0
+  allowedAtUs = 0
+  own: OwnLimits | null = null
+  stop: KeyStop | null = null
+  /** When the last stop of its present backlog has ended; 0: that has had none. */
+  openedAt = 0
+  wakesAt = 0
+  place = -1
+
+  constructor(keyHash: number) {
+    this.keyHash = keyHash
+  }
+
+  get unfinished(): number {
+    return this.waiting + this.running + this.retrying + this.scheduled + this.parents
+  }
+}
+
+/** The lists whose rows make up the lanes. */
+const COUNTED: Partial<Record<List, 'waiting' | 'running' | 'delayed' | 'parents' | 'own'>> = {
+  ready: 'waiting',
+  waiting: 'waiting',
+  prioritized: 'waiting',
+  offered: 'waiting',
+  active: 'running',
+  delayed: 'delayed',
+  blocked: 'parents',
+  keyHolds: 'own',
+  keyRates: 'own',
+  keySettings: 'own',
+}
+
+/** The lanes of all keys. They follow the rows of a table and store nothing else, so a new leader has the same. */
+export class KeyLanes implements Watcher {
+  readonly rules: KeyRules
+  readonly table: StatusTable
+  /** Those with a job that may begin. */
+  readonly open: OpenLanes<Lane>
+  readonly turns: Turns = { time: 0, starts: 0 }
+  /** The sums over all lanes. `stoppedTakenIn`: of the lanes that have a stop. */
+  readonly sums = { waiting: 0, available: 0, held: 0, stoppedTakenIn: 0 }
+  /** It grows with each change of a lane. */
+  version = 0
+  readonly #now: () => number
+  readonly #all = new Map<number, Lane>()
+  readonly #wakes = new Heap<readonly [at: number, keyHash: number]>([], (a, b) => a[0] < b[0])
+  /** A row leaves one list before it enters the next, and its lane must keep its turn meanwhile. */
+  #emptied: Lane | null = null
+
+  constructor(table: StatusTable, rules: KeyRules, now: () => number) {
+    this.table = table
+    this.rules = rules
+    this.#now = now
+    this.open = new OpenLanes((a, b) => goesBefore(a, b, rules.isFair))
+    table.watch(this)
+  }
+
+  get size(): number {
+    return this.#all.size
+  }
+
+  get rows(): number {
+    return ROWS_PER_LANE * this.#all.size
+  }
+
+  get all(): IteratorObject<Lane> {
+    return this.#all.values()
+  }
+
+  get(keyHash: number): Lane | undefined {
+    return this.#all.get(keyHash)
+  }
+
+  /** Ends the stops whose time has come. Returns when the next one may end. */
+  wake(): number | undefined {
+    const now = this.#now()
+    this.#dropEmptied()
+    while (this.#wakes.size > 0 && this.#wakes.first[0] <= now) {
+      const [at, keyHash] = this.#wakes.first
+      this.#wakes.removeFirst()
+      const lane = this.#all.get(keyHash)
+      if (lane?.wakesAt !== at) continue
+      lane.wakesAt = 0
+      this.#count(lane, -1)
+      this.#settle(lane)
+    }
+    return this.#wakes.size === 0 ? undefined : this.#wakes.first[0]
+  }
+
+  /** True for a job that could run but for its key. */
+  isBlocked({ list, keyHash = 0, sortKey, turn }: Row): boolean {
+    const lane = COUNTED[list] === 'waiting' ? this.#all.get(keyHash) : undefined
+    if (lane === undefined || lane.available === lane.waiting) return false
+    const first = this.table.ofKey(keyHash, lane.available)!
+    return sortKey === first.sortKey ? turn >= first.turn : sortKey > first.sortKey
+  }
+
+  changed(list: List, keyHash: number, sortKey: number, turn: number, by: 1 | -1): void {
+    const kind = COUNTED[list]
+    if (kind === undefined) return
+    const lane = this.#laneOf(keyHash)
+    this.#count(lane, -1)
+    if (kind === 'waiting') this.#waitingChanged(lane, list, sortKey, turn, by)
+    else if (kind === 'delayed') lane[marksIn(turn) & MARKS.retrying ? 'retrying' : 'scheduled'] += by
+    else if (kind !== 'own') lane[kind] += by
+    else if (list === 'keyHolds') lane.heldUntil = by > 0 ? sortKey : 0
+    else if (list === 'keyRates') lane.allowedAtUs = by > 0 ? turn : 0
+    else {
+      lane.own = by > 0 ? unpacked(sortKey, turn) : null
+      lane.weight = lane.own?.weight ?? 1
+    }
+    this.#settle(lane)
+  }
+
+  /** Counts a job that is removed, and whose worker may still run it. */
+  runsOn(keyHash: number, by: 1 | -1): void {
+    this.changed('active', keyHash, 0, 0, by)
+  }
+
+  /** Gives the next turn to another key. To be called for each job that has begun, in their order. */
+  began(keyHash: number): void {
+    const lane = this.#all.get(keyHash)
+    if (lane === undefined) return
+    serve(this.turns, lane)
+    if (lane.place >= 0) this.open.put(lane)
+  }
+
+  #laneOf(keyHash: number): Lane {
+    if (this.#emptied?.keyHash !== keyHash) this.#dropEmptied()
+    this.#emptied = null
+    const known = this.#all.get(keyHash)
+    if (known !== undefined) return known
+    const lane = new Lane(keyHash)
+    this.#all.set(keyHash, lane)
+    return lane
+  }
+
+  #dropEmptied(): void {
+    if (this.#emptied !== null) this.#all.delete(this.#emptied.keyHash)
+    this.#emptied = null
+  }
+
+  #waitingChanged(lane: Lane, list: List, priority: number, turn: number, by: 1 | -1): void {
+    lane.waiting += by
+    assert(lane.waiting >= 0, 'a job leaves only a lane that it has entered')
+    if (list === 'ready' && marksIn(turn) & MARKS.takenIn) lane.takenIn += by
+    if (lane.waiting === 0) lane.openedAt = 0
+    else if (by < 0) {
+      if (priority !== lane.priority || turn !== lane.turn) return
+      const next = this.table.ofKey(lane.keyHash, 0)!
+      lane.priority = next.sortKey
+      lane.turn = next.turn
+    } else if (
+      lane.waiting === 1 ||
+      (priority === lane.priority ? turn < lane.turn : priority < lane.priority)
+    ) {
+      if (lane.waiting === 1 && lane.due <= this.turns.time) lane.due = this.turns.time + 1 / lane.weight
+      lane.priority = priority
+      lane.turn = turn
+    }
+  }
+
+  #count({ waiting, available, takenIn, stop }: Lane, by: 1 | -1): void {
+    const { sums } = this
+    sums.waiting += by * waiting
+    sums.available += by * available
+    if (stop === null) return
+    sums.stoppedTakenIn += by * takenIn
+    if (isHeld(stop)) sums.held += by * waiting
+  }
+
+  /** Works out all that follows from the counts of a lane. */
+  #settle(lane: Lane): void {
+    const { rules } = this
+    this.version += 1
+    const isTimed = lane.heldUntil > 0 || lane.allowedAtUs > 0
+    const now = isTimed ? this.#now() : 0
+    if (lane.allowedAtUs > 0)
+      lane.allowedAtUs = Math.max(1, withinRate(rateOf(rules, lane), lane.allowedAtUs, now))
+    const stop = stopOf(rules, lane, now)
+    if (stop === null && lane.stop !== null && lane.waiting > 0) lane.openedAt = this.#now()
+    lane.stop = stop
+    lane.available = stop === null ? Math.min(lane.waiting, freeSlotsOf(rules, lane)) : 0
+    this.#count(lane, 1)
+
+    if (lane.available > 0) this.open.put(lane)
+    else this.open.delete(lane)
+    const wakesAt = lane.waiting > 0 ? endOf(stop, rules, lane) : null
+    if (wakesAt !== null && (lane.wakesAt === 0 || wakesAt < lane.wakesAt)) {
+      lane.wakesAt = wakesAt
+      this.#wakes.add([wakesAt, lane.keyHash])
+    }
+    if (lane.unfinished === 0 && !isTimed && lane.own === null) this.#emptied = lane
+  }
+}

@@ -1,0 +1,126 @@
+// The rules for one key of a direct queue. Its *lane* has all that decides when its next job may begin.
+
+import { type Rate, type ShareRules, usualBurstOf } from '../../../shared/metadata/share-config.ts'
+import type { KeyStop } from '../../../shared/protocol/rest/key-schemas.ts'
+import { allowanceOf, nextAllowedAt } from '../rate-limit.ts'
+
+export type KeyRules = Pick<
+  ShareRules,
+  'isFair' | 'isOrdered' | 'runningPerKey' | 'ratePerKey' | 'jobsPerKey'
+>
+
+/** A limit that is left out is that of the queue, and 0 is none. */
+export type OwnLimits = {
+  readonly weight: number
+  readonly maxRunning?: number | undefined
+  readonly maxJobs?: number | undefined
+  readonly intervalUs?: number | undefined
+}
+
+/** The jobs without a key have this hash. They take part as one key, and have no limit by key. */
+export const NO_KEY = 0
+/** The end of the hold of a paused key. */
+export const PAUSED = Number.POSITIVE_INFINITY
+
+/** What a lane is compared by. */
+export type Standing = {
+  /** Of its next job. */
+  priority: number
+  turn: number
+  running: number
+  weight: number
+  /** The virtual time at which its next job is due, as in self-clocked fair queueing. Each start moves it on by 1 / weight. */
+  due: number
+  /** The number of its last start among those of all keys. */
+  servedAt: number
+}
+
+export type LaneState = {
+  readonly keyHash: number
+  readonly running: number
+  readonly retrying: number
+  readonly heldUntil: number
+  readonly allowedAtUs: number
+  readonly own: OwnLimits | null
+}
+
+/** Priority comes first. Then a fair queue serves the key with the fewest running jobs for its weight, and equal ones in turns. */
+export function goesBefore(a: Standing, b: Standing, isFair: boolean): boolean {
+  if (a.priority !== b.priority) return a.priority < b.priority
+  if (isFair) {
+    const difference = a.running * b.weight - b.running * a.weight || a.due - b.due || a.servedAt - b.servedAt
+    if (difference !== 0) return difference < 0
+  }
+  return a.turn < b.turn
+}
+
+/** What the keys of a queue share: the virtual time, and the number of starts. */
+export type Turns = { time: number; starts: number }
+
+/** Counts a start of a lane. One that has been passed over for long saves up no turns. */
+export function serve(turns: Turns, lane: Pick<Standing, 'due' | 'servedAt' | 'weight'>): void {
+  turns.time = Math.max(turns.time, lane.due)
+  lane.due = turns.time + 1 / lane.weight
+  lane.servedAt = ++turns.starts
+}
+
+export function rateOf(
+  { ratePerKey }: KeyRules,
+  { keyHash, own }: Pick<LaneState, 'keyHash' | 'own'>,
+): Rate | null {
+  const intervalUs = own?.intervalUs
+  if (keyHash === NO_KEY || intervalUs === 0) return null
+  return intervalUs === undefined ? ratePerKey : { text: '', intervalUs, burst: usualBurstOf(intervalUs) }
+}
+
+/** Returns how many more of its jobs may run beside those that do. */
+export function freeSlotsOf(rules: KeyRules, { keyHash, running, own }: LaneState): number {
+  const max = rules.isOrdered ? 1 : (own?.maxRunning ?? rules.runningPerKey)
+  return keyHash === NO_KEY || max === 0 ? Number.POSITIVE_INFINITY : Math.max(0, max - running)
+}
+
+/** Returns why none of its jobs may begin; null: one may. */
+export function stopOf(rules: KeyRules, lane: LaneState, now: number): KeyStop | null {
+  if (lane.heldUntil > now) return lane.heldUntil === PAUSED ? 'paused' : 'hold'
+  if (freeSlotsOf(rules, lane) === 0) return 'running'
+  if (rules.isOrdered && lane.retrying > 0 && lane.keyHash !== NO_KEY) return 'backoff'
+  const rate = rateOf(rules, lane)
+  return rate !== null && allowanceOf(rate, lane.allowedAtUs, now) === 0 ? 'rate' : null
+}
+
+/** Returns when a stop ends by itself; null: no time ends it. */
+export function endOf(stop: KeyStop | null, rules: KeyRules, lane: LaneState): number | null {
+  if (stop === 'rate') return nextAllowedAt(rateOf(rules, lane)!, lane.allowedAtUs)
+  return stop === 'hold' ? lane.heldUntil : null
+}
+
+/** True for a stop that somebody has asked for, so that the age of its jobs is no sign of trouble. */
+export function isHeld(stop: KeyStop | null): boolean {
+  return stop === 'paused' || stop === 'hold' || stop === 'rate'
+}
+
+/** Returns the most unfinished jobs that a key may have; 0: any number. */
+export function jobsMaxOf({ jobsPerKey }: Pick<KeyRules, 'jobsPerKey'>, own: OwnLimits | null): number {
+  return own?.maxJobs ?? jobsPerKey
+}
+
+// The limits of a key are the two numbers of its row, so a new leader has them without reading a record for each key.
+
+const DIGIT = 1_024
+
+export function packed({ weight, maxRunning = -1, maxJobs = -1, intervalUs = -1 }: OwnLimits): {
+  sortKey: number
+  turn: number
+} {
+  return { sortKey: weight + DIGIT * (maxRunning + 1 + DIGIT * (maxJobs + 1)), turn: intervalUs + 1 }
+}
+
+export function unpacked(sortKey: number, turn: number): OwnLimits {
+  const given = (number: number): number | undefined => (number < 1 ? undefined : Math.floor(number) - 1)
+  return {
+    weight: sortKey % DIGIT,
+    maxRunning: given((sortKey / DIGIT) % DIGIT),
+    maxJobs: given(sortKey / DIGIT ** 2),
+    intervalUs: given(turn),
+  }
+}

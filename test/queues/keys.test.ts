@@ -1,0 +1,177 @@
+// The keys of a direct queue at its leader: limits, the intake, and what a new leader knows.
+
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { until } from '../../harness/until.ts'
+import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
+import { sharedScene } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
+import { HOUR_MS } from './queue-scene.ts'
+
+const keysOf = (jobs: readonly ReceivedJob[]) => jobs.map(({ key }) => key ?? '-').join('')
+
+describe('the keys of a direct queue', () => {
+  const shared = sharedScene(1)
+
+  async function newQueue(name: string, settings = {}) {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, name, settings)
+    let count = 0
+    return {
+      ...queue,
+      /** One job for each letter; `-` has no key. */
+      send: (keys: string) =>
+        queue.change(
+          [...keys].map(key => ({
+            add: { id: `${key}${count++}`, value: key, key: key === '-' ? null : key },
+          })),
+        ),
+      receive: (max = 100) => scene.receive(name, { max, waitMs: 0, lockMs: 12 * HOUR_MS }),
+      set: (key: string, body: object) => scene.write('POST', `/queues/${name}/keys`, { key, ...body }),
+      keys: async (query = '') => (await scene.atStorage('GET', `/queues/${name}/keys${query}`)).keys,
+      async bounce() {
+        await scene.bounce(scene.cluster.nodes.running[0]!.broker.clusterView.brokerId, [`${name}.scheduled`])
+        await scene.describe(name)
+      },
+    }
+  }
+
+  test('the limit of the queue and that of each key both hold, and keys alternate', async () => {
+    const queue = await newQueue('both', { fair: true, maxRunning: 3, maxRunningPerKey: 2 })
+    await queue.send('aaaabbbb')
+    const jobs = await queue.receive()
+    assert.equal(keysOf(jobs), 'aba')
+    await shared.scene.accept('both', jobs.slice(1, 2))
+    assert.equal(keysOf(await queue.receive()), 'b')
+  })
+
+  test("a key's own limit holds upwards, and without one of the queue; jobs without a key have none", async () => {
+    const limited = await newQueue('upwards', { maxRunningPerKey: 1 })
+    await limited.set('a', { maxRunning: 3 })
+    await limited.send('aaaabb---')
+    assert.equal(keysOf(await limited.receive()), 'aaab---')
+    const plain = await newQueue('alone')
+    await plain.set('a', { maxRunning: 1 })
+    await plain.send('aabb')
+    assert.equal(keysOf(await plain.receive()), 'abb')
+    assert.deepEqual((await plain.set('a', { resets: true })).settings, {})
+    assert.equal(keysOf(await plain.receive()), 'a')
+  })
+
+  test('a job that is removed keeps the slot of its key until its worker has ended it', async () => {
+    const queue = await newQueue('removed', { order: 'key' })
+    await queue.send('aa')
+    const jobs = await queue.receive()
+    await queue.change([{ remove: { id: 'a0', evenIfActive: true } }])
+    assert.deepEqual(await queue.receive(), [])
+    await shared.scene.accept('removed', jobs)
+    assert.equal(keysOf(await queue.receive()), 'a')
+  })
+
+  test('rates, holds, pauses and settings outlast a leader, which wakes the keys unprompted', async () => {
+    const { scene } = shared
+    const queue = await newQueue('lasting', { ratePerKey: '1/1h' })
+    await queue.set('h', { rate: '' })
+    await queue.set('p', { isPaused: true, weight: 5 })
+    await queue.send('rrhp')
+    const [rated, held] = await queue.receive()
+    await scene.accept('lasting', [rated!])
+    await queue.send('h')
+    const release = [{ receipt: held!.receipt, delayMs: 2 * HOUR_MS, holdsKey: true }]
+    await scene.acknowledge('lasting', { release })
+    await queue.bounce()
+    assert.deepEqual(await queue.receive(), [])
+    assert.deepEqual(
+      (await queue.keys('?by=oldest')).map(({ key, limitedBy, settings }: any) => [key, limitedBy, settings]),
+      [
+        ['r', 'rate', {}],
+        ['p', 'paused', { weight: 5 }],
+        ['h', 'hold', { rate: '' }],
+      ],
+    )
+    const waiting = scene.take('lasting', 1)
+    await queue.untilWaiting(1)
+    await scene.advance(HOUR_MS)
+    await scene.accept('lasting', await waiting)
+    assert.equal(keysOf(await waiting), 'r')
+    await scene.advance(HOUR_MS + 5_000)
+    assert.equal(keysOf(await scene.take('lasting', 2)), 'hh')
+    await until('only the keys with settings take memory', async () => {
+      return (await scene.describe('lasting')).ofStatuses!.keys!.count === 2
+    })
+  })
+
+  test('a faster rate of the queue holds at once after a slow one', async () => {
+    const queue = await newQueue('faster', { rate: '1/1d' })
+    await queue.send('--')
+    assert.equal((await queue.receive()).length, 1)
+    await shared.scene.configure('faster', { 'dmq.share.rate': '100/s' })
+    await until('the second job begins', async () => (await queue.receive()).length === 1)
+  })
+
+  test('a held key is not the oldest available one, and does not mark the queue as limited', async () => {
+    const queue = await newQueue('behind', { fair: true })
+    await queue.set('p', { isPaused: true })
+    await queue.send('p')
+    await shared.scene.advance(HOUR_MS)
+    const hoursOf = async () => {
+      const { oldestAvailableMs, oldestBlockedMs, limitedBy, available, blocked, ofStatuses } =
+        await shared.scene.describe('behind')
+      const hours = [oldestAvailableMs, oldestBlockedMs!].map(ms => Math.floor(ms / HOUR_MS))
+      return [...hours, limitedBy, available, blocked, ofStatuses!.keys!.held]
+    }
+    assert.deepEqual(await hoursOf(), [0, 0, null, 0, 1, 1])
+    await queue.send('a')
+    await shared.scene.advance(HOUR_MS)
+    assert.deepEqual(await hoursOf(), [1, 0, null, 1, 1, 1])
+    await queue.set('p', { isPaused: false })
+    assert.deepEqual(await hoursOf(), [1, 0, null, 2, 0, 0])
+  })
+
+  test('the Kafka records of a paused key stop no other key, and are taken in beyond its limit of jobs', async () => {
+    const queue = await newQueue('intake', { fair: true, maxJobsPerKey: 10 })
+    const count = 2 * TAKEN_IN_MAX
+    await queue.set('p', { isPaused: true })
+    await shared.scene.send(
+      'intake',
+      Array.from({ length: count }, () => ({ key: 'p', value: 'p' })),
+    )
+    await shared.scene.send('intake', [{ key: 'a', value: 'a' }])
+    assert.equal(keysOf(await shared.scene.take('intake', 1)), 'a')
+    assert.equal((await queue.keys('?key=p'))[0].blocked, count)
+    assert.equal((await queue.send('p'))[0].error.code, 'KEY_IS_FULL')
+  })
+
+  test('jobs whose statuses lack the hashes of their keys, as in release 0.6, keep their limit', async () => {
+    const queue = await newQueue('old')
+    await queue.send('aab')
+    await queue.tracked().store.write(async transaction => {
+      for (const id of ['a0', 'a1', 'b2'])
+        transaction.put({ ...(await transaction.status(id))!, keyHash: undefined })
+    })
+    await shared.scene.configure('old', { 'dmq.share.max.running.per.key': '1' })
+    assert.equal(keysOf(await queue.receive()), 'ab')
+  })
+
+  test('a suspect that one worker has no room for goes to the next, and no later job of its key passes it', async () => {
+    const { scene } = shared
+    const queue = await newQueue('suspects', { fair: true, attempts: 2 })
+    await queue.send('ab')
+    await scene.take('suspects', 2, { lockMs: 1_000 })
+    await scene.advance(2_000)
+    await queue.until({ a0: 'waiting', b1: 'waiting' })
+    await queue.send('abc')
+    const first = await scene.receive('suspects', { worker: 'one', max: 10, waitMs: 0 })
+    const second = await scene.receive('suspects', { worker: 'two', max: 10, waitMs: 0 })
+    const ids = [first, second]
+      .map(jobs =>
+        jobs
+          .map(({ status }) => status!.id)
+          .sort()
+          .join(),
+      )
+      .join(' ')
+    assert.match(ids, /^(a0,a2,c4 b1,b3|b1,b3,c4 a0,a2)$/)
+  })
+})

@@ -1,0 +1,264 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Chance } from '../../../../harness/chance.ts'
+import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
+import { Choice } from '../../../../src/storage-node/queues/keys/choice.ts'
+import { KeyLanes } from '../../../../src/storage-node/queues/keys/key-lanes.ts'
+import { PAUSED, packed, unpacked } from '../../../../src/storage-node/queues/keys/lane.ts'
+import { MARK_SETS, MARKS } from '../../../../src/storage-node/queues/tracked/row-marks.ts'
+import { type List, StatusTable } from '../../../../src/storage-node/queues/tracked/status-table.ts'
+
+const FAIR = { 'dmq.share.fair': 'true' }
+
+type Job = { id: number; key: number; priority: number; turn: number; list: List; isRetry?: boolean }
+
+/** A table with lanes, which hands out jobs as a leader does. */
+function newQueue(config: Record<string, string>) {
+  const table = new StatusTable()
+  const clock = { now: 1_000_000 }
+  const rules = shareRulesFrom(config)
+  const jobs = new Map<number, Job>()
+  let offset = 0
+  const queue = {
+    table,
+    clock,
+    jobs,
+    lanes: new KeyLanes(table, rules, () => clock.now),
+    rebuild: () => {
+      queue.lanes = new KeyLanes(table, rules, () => clock.now)
+    },
+    put(job: Job, list: List = job.priority > 0 ? 'prioritized' : 'ready'): Job {
+      Object.assign(job, { list, turn: ++offset })
+      jobs.set(job.id, job)
+      const turn = job.turn + (list === 'delayed' && job.isRetry ? MARKS.retrying / MARK_SETS : 0)
+      const sortKey = list === 'prioritized' ? job.priority : 0
+      table.set({ id: [job.id, 0], offset, list, sortKey, turn, keyHash: job.key })
+      return job
+    },
+    add: (key: number, priority = 0, list?: List) =>
+      queue.put({ id: offset + 1, key, priority } as Job, list),
+    finish({ id }: Job) {
+      jobs.delete(id)
+      table.delete([id, 0])
+    },
+    ofKey(list: 'keyHolds' | 'keyRates' | 'keySettings', key: number, placing: object | null) {
+      const id = [1e9 * list.length + key + (list === 'keyRates' ? 5e8 : 0), 1] as const
+      if (placing === null) table.delete([...id])
+      else table.set({ id: [...id], offset: ++offset, list, sortKey: 0, turn: 0, keyHash: key, ...placing })
+    },
+    take(count: number): Job[] {
+      queue.lanes.wake()
+      const choice = new Choice(queue.lanes, clock.now)
+      const chosen = []
+      while (chosen.length < count && choice.next !== undefined) chosen.push(choice.take())
+      for (const { row, allowedAtUs } of chosen) {
+        queue.put(jobs.get(row.id[0])!, 'active')
+        if (allowedAtUs > 0) queue.ofKey('keyRates', row.keyHash!, { turn: allowedAtUs })
+      }
+      for (const { row } of chosen) queue.lanes.began(row.keyHash!)
+      return chosen.map(({ row }) => jobs.get(row.id[0])!)
+    },
+  }
+  return queue
+}
+
+const keysOf = (jobs: readonly Job[]) => jobs.map(({ key }) => key).join('')
+const times = (count: number, act: () => unknown) => Array.from({ length: count }, act)
+
+test('behind 100,000 jobs of one key, the job of another gets the next free slot', () => {
+  for (const slots of [1, 8]) {
+    const queue = newQueue(FAIR)
+    times(100_000, () => queue.add(1))
+    const running = queue.take(slots)
+    assert.equal(keysOf(running), '1'.repeat(slots))
+    queue.add(2)
+    queue.finish(running[0]!)
+    assert.equal(keysOf(queue.take(1)), '2')
+  }
+})
+
+test('a key of slow jobs and one of quick jobs get half of the slots each', () => {
+  const queue = newQueue(FAIR)
+  for (const key of [1, 2]) times(5_000, () => queue.add(key))
+  const ends = new Map(queue.take(10).map(job => [job, job.key === 1 ? 600 : 1]))
+  for (let now = 1; now < 900; now++)
+    for (const [job, end] of [...ends]) {
+      if (end > now) continue
+      queue.finish(job)
+      ends.delete(job)
+      for (const next of queue.take(1)) ends.set(next, now + (next.key === 1 ? 600 : 1))
+      assert.equal(keysOf([...ends.keys()].toSorted((a, b) => a.key - b.key)), '1111122222')
+    }
+})
+
+test('weights 3 and 1 share four slots so, and take turns so at one', () => {
+  const queue = newQueue(FAIR)
+  queue.ofKey('keySettings', 1, packed({ weight: 3 }))
+  for (const key of [1, 2]) times(500, () => queue.add(key))
+  const running = queue.take(4)
+  assert.equal(keysOf(running.toSorted((a, b) => a.key - b.key)), '1112')
+  for (const job of running) queue.finish(job)
+  const starts = times(400, () => {
+    const [job] = queue.take(1)
+    queue.finish(job!)
+    return job!.key
+  })
+  assert.ok(Math.abs(starts.filter(key => key === 1).length - 300) <= 1)
+})
+
+test('a key that sends one job at a time, and one that was paused for long, get no more than their turns', () => {
+  const queue = newQueue(FAIR)
+  for (const key of [1, 3]) times(300, () => queue.add(key))
+  queue.ofKey('keyHolds', 3, { sortKey: PAUSED })
+  const run = (count: number) =>
+    times(count, () => {
+      if (queue.lanes.get(2)?.waiting !== 1) queue.add(2)
+      const [job] = queue.take(1)
+      queue.finish(job!)
+      return job!.key
+    }).join('')
+  assert.doesNotMatch(run(100), /22|111|3/)
+  queue.ofKey('keyHolds', 3, null)
+  assert.doesNotMatch(run(30), /333|22/)
+})
+
+test('a key takes no memory when its jobs, its hold and its rate are gone', () => {
+  const queue = newQueue({ ...FAIR, 'dmq.share.rate.per.key': '1/s' })
+  for (let key = 1; key <= 50; key++) queue.add(key)
+  for (const job of queue.take(50)) queue.finish(job)
+  assert.equal(queue.lanes.size, 50)
+  for (let key = 1; key <= 50; key++) queue.ofKey('keyRates', key, null)
+  queue.lanes.wake()
+  assert.deepEqual([queue.lanes.size, queue.lanes.rows], [0, 0])
+})
+
+test('a faster rate holds at once for a key that has used a slow one', () => {
+  const queue = newQueue({ 'dmq.share.rate.per.key': '1/1d' })
+  times(3, () => queue.add(1))
+  assert.equal(queue.take(3).length, 1)
+  queue.ofKey('keySettings', 1, packed({ weight: 1, intervalUs: 1e6 }))
+  queue.clock.now += 1_000
+  assert.equal(queue.take(3).length, 1)
+})
+
+test('the limits of a key fit into the two numbers of its row', () => {
+  const none = { weight: 1, maxRunning: undefined, maxJobs: undefined, intervalUs: undefined }
+  const most = { weight: 1_000, maxRunning: 1_000, maxJobs: 1e7, intervalUs: 9_999 * 864e8 }
+  for (const limits of [
+    none,
+    most,
+    { weight: 7, maxRunning: 0, maxJobs: 0, intervalUs: 0 },
+    { ...none, maxJobs: 1 },
+  ]) {
+    const { sortKey, turn } = packed(limits)
+    assert.deepEqual(unpacked(sortKey, turn), limits)
+  }
+})
+
+for (const [name, config] of Object.entries({
+  fair: FAIR,
+  'fair, with limits': { ...FAIR, 'dmq.share.max.running.per.key': '2', 'dmq.share.rate.per.key': '2/s' },
+  'with a limit alone': { 'dmq.share.max.running.per.key': '3' },
+  'ordered and fair': { ...FAIR, 'dmq.share.order': 'key' },
+}))
+  test(`${name}: each choice is that of a plain model, with priorities, retries, delays, parents and holds`, () => {
+    for (let seed = 1; seed <= 8; seed++) compareWithModel(config, new Chance(seed))
+  })
+
+function compareWithModel(config: Record<string, string>, chance: Chance): void {
+  const queue = newQueue(config)
+  const { isFair, isOrdered, runningPerKey, ratePerKey } = shareRulesFrom(config)
+  const keys = Array.from({ length: 12 }, () => ({ weight: 1, max: runningPerKey, heldUntil: 0, beganAt: 0 }))
+  const all = (key: number, ...lists: List[]) =>
+    [...queue.jobs.values()].filter(job => job.key === key && lists.includes(job.list))
+  const waitingOf = (key: number, without: readonly Job[] = []) =>
+    all(key, 'ready', 'prioritized')
+      .filter(job => !without.includes(job))
+      .sort((a, b) => a.priority - b.priority || a.turn - b.turn)
+  /** The jobs of a key that could begin now, beside `more` that have just begun. */
+  const slotsOf = (key: number, more: number): number => {
+    const { max, heldUntil, beganAt } = keys[key]!
+    if (key === 0) return Number.POSITIVE_INFINITY
+    if (heldUntil > queue.clock.now || (isOrdered && all(key, 'delayed').some(job => job.isRetry))) return 0
+    if (ratePerKey !== null && (more > 0 || queue.clock.now < beganAt + 500)) return 0
+    return ((isOrdered ? 1 : max) || Number.POSITIVE_INFINITY) - all(key, 'active').length - more
+  }
+
+  function take(count: number): void {
+    const before = new Map([...queue.jobs].map(([id, job]) => [id, { ...job }]))
+    const taken = queue.take(count)
+    const after = taken.map(job => ({ ...job }))
+    // The model looks at the state before the choice.
+    for (const job of taken) Object.assign(job, before.get(job.id))
+    for (let i = 0; i < count && i <= taken.length; i++) {
+      const earlier = taken.slice(0, i)
+      const candidates = [...keys.keys()].flatMap(key => {
+        const more = earlier.filter(job => job.key === key).length
+        const [job] = slotsOf(key, more) > 0 ? waitingOf(key, earlier) : []
+        return job === undefined ? [] : { job, load: (all(key, 'active').length + more) / keys[key]!.weight }
+      })
+      const urgent = candidates.filter(({ job }) =>
+        candidates.every(other => job.priority <= other.job.priority),
+      )
+      const best = urgent.filter(({ job, load }) =>
+        urgent.every(other => (isFair ? load <= other.load + 1e-9 : job.turn <= other.job.turn)),
+      )
+      assert.ok(i === taken.length ? best.length === 0 : best.some(({ job }) => job === taken[i]))
+    }
+    for (const [i, job] of taken.entries()) {
+      Object.assign(job, after[i])
+      keys[job.key]!.beganAt = queue.clock.now
+    }
+  }
+
+  for (let step = 0; step < 600; step++) {
+    const key = chance.between(0, keys.length - 1)
+    const pick = (...lists: List[]) => all(key, ...lists)[0]
+    const [running, later, waiting] = [
+      pick('active'),
+      pick('delayed', 'blocked'),
+      pick('ready', 'prioritized'),
+    ]
+    const priority = isOrdered ? 0 : chance.pick([0, 0, 0, 1, 2])
+    chance.pick([
+      () => times(chance.between(1, 4), () => queue.add(key, priority)),
+      () => times(chance.between(1, 4), () => queue.add(key, priority)),
+      () => queue.add(key, priority, chance.pick(['delayed', 'blocked'] as const)),
+      () => take(chance.between(1, 6)),
+      () => running && queue.finish(running),
+      () => running && queue.finish(running),
+      () =>
+        running &&
+        queue.put(Object.assign(running, { isRetry: true }), chance.pick(['delayed', 'blocked'] as const)),
+      () => later && queue.put(later),
+      () => waiting && queue.finish(waiting),
+      () => (queue.clock.now += chance.between(0, 400)),
+      () => {
+        if (key === 0) return
+        keys[key]!.heldUntil = chance.pick([0, 0, queue.clock.now + 300, PAUSED])
+        queue.ofKey('keyHolds', key, keys[key]!.heldUntil === 0 ? null : { sortKey: keys[key]!.heldUntil })
+      },
+      () => {
+        if (key === 0) return
+        const own = { weight: chance.between(1, 4), maxRunning: chance.pick([undefined, 0, 5]) }
+        Object.assign(keys[key]!, { weight: own.weight, max: own.maxRunning ?? runningPerKey })
+        queue.ofKey('keySettings', key, packed(own))
+      },
+      () => chance.happens(0.1) && queue.rebuild(),
+      () => chance.happens(0.1) && queue.table.deleteBefore(0),
+    ])()
+
+    queue.lanes.wake()
+    const available = [...keys.keys()].flatMap(one => waitingOf(one).slice(0, Math.max(0, slotsOf(one, 0))))
+    assert.equal(queue.lanes.sums.available, available.length)
+    for (const job of waitingOf(key))
+      assert.equal(queue.lanes.isBlocked(queue.table.get([job.id, 0])!), !available.includes(job))
+  }
+}
+
+test('the lanes lose the jobs whose records are deleted', () => {
+  const queue = newQueue(FAIR)
+  const [, kept] = [queue.add(1), queue.add(1), queue.add(2)]
+  queue.table.deleteBefore(kept!.turn)
+  assert.deepEqual([queue.lanes.sums.waiting, queue.take(1)], [2, [kept]])
+})
