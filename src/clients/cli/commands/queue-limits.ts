@@ -23,6 +23,17 @@ export function limitOptions(command: Command): Command {
       wholeNumber,
     )
     .option('--max-running-per-key <n>', 'the same for the jobs with one key', wholeNumber)
+    .option('--rate-per-key <jobs/time>', "in a direct queue: rate limit for each key; '' removes it")
+    .option(
+      '--max-jobs-per-key <n>',
+      'in a direct queue: refuse a send if its key has so many unfinished jobs; 0 removes the limit',
+      wholeNumber,
+    )
+}
+
+export function limitsIn(flags: LimitsBody): LimitsBody {
+  const { rate, burst, maxRunning, maxRunningPerKey, ratePerKey, maxJobsPerKey } = flags
+  return { rate, burst, maxRunning, maxRunningPerKey, ratePerKey, maxJobsPerKey } as LimitsBody
 }
 
 export function limitCommand(group: Command): void {
@@ -38,8 +49,8 @@ export function limitCommand(group: Command): void {
     .addOption(new Option('--unpin', 'let the next createQueue set them again').conflicts('pin'))
     .action(
       onQueue<LimitFlags>(async ({ client, print }, groupId, flags) => {
-        const { rate, burst, maxRunning, maxRunningPerKey, pin, unpin } = flags
-        const body = { rate, burst, maxRunning, maxRunningPerKey, isPinned: unpin ? false : pin }
+        const limits = limitsIn(flags)
+        const body = { ...limits, isPinned: flags.unpin ? false : flags.pin }
         if (Object.values(body).every(value => value === undefined))
           command.error(
             'error: give a limit, such as --rate 10/1m, or --pin or --unpin. dmq queue describe shows the present ones',
@@ -49,7 +60,7 @@ export function limitCommand(group: Command): void {
           ...requestOf(routes.limitQueue, { params: { groupId }, body }),
           headers: { 'idempotency-key': randomUUID() },
         })
-        const isChanged = [rate, burst, maxRunning, maxRunningPerKey].some(limit => limit !== undefined)
+        const isChanged = Object.values(limits).some(limit => limit !== undefined)
         const lasting = answer.isPinned
           ? 'They are pinned, so createQueue leaves them alone'
           : 'An application that calls createQueue with other limits sets those; --pin prevents that'

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
+import { type Phase, phasesToChange } from '../../../shared/protocol/rest/job-phases.ts'
 import { purgeAll, purgeBodyOf, totalOf } from '../../../shared/protocol/rest/purge-all.ts'
 import { purgedPhasesOf } from '../../../shared/protocol/rest/queue-counts.ts'
 import {
@@ -9,8 +10,9 @@ import {
   type PurgedState,
 } from '../../../shared/protocol/rest/queue-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { changeMatches, countMatches } from '../queues/change-matches.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
-import { countDead, takeDead } from '../queues/many-jobs.ts'
+import { countDead } from '../queues/many-jobs.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { UNCHANGED } from '../queues/queue-texts.ts'
 import type { Session } from '../session.ts'
@@ -25,6 +27,7 @@ export function purge(group: Command): void {
   const examples = [
     'emails --yes',
     'emails --state available --yes',
+    'webhooks --key acme --yes',
     'emails --state dead --yes',
     `emails --state dead --where 'customer = "c-7"' --yes`,
   ]
@@ -51,14 +54,15 @@ export function purge(group: Command): void {
         const { dead, yes = false } = flags
         const state = dead || flags.state === 'failed' ? 'dead' : flags.state
         const filter = filterIn(flags)
-        if (filter !== undefined && state !== 'dead')
+        const isOfKey = Object.keys(filter ?? {}).join() === 'key'
+        if (filter !== undefined && state !== 'dead' && !isOfKey)
           command.error(
             'error: --name, --search, --reason and --where need --dead. For jobs in other states, dmq job remove takes them',
           )
         const answer =
           filter === undefined
             ? await purgeWhole(session, groupId, state, yes)
-            : { jobs: 0, scheduled: 0, dead: await purgeSome(session, groupId, filter, yes) }
+            : await purgeSome(session, groupId, purgedPhasesOf(state), filter, yes)
         const what = purgedText(answer, state)
         session.print({ ...answer, isDone: yes }, () =>
           yes ? `${what} dropped` : `${what} would be dropped\n\n${UNCHANGED}`,
@@ -87,9 +91,19 @@ function purgeWhole(
 async function purgeSome(
   session: Session,
   groupId: string,
+  phases: readonly Phase[],
   filter: DeadFilter,
   isMeant: boolean,
-): Promise<number> {
-  if (!isMeant) return (await countDead(session, groupId, filter)).count
-  return (await takeDead(session, groupId, { filter, drop: true })).dropped ?? 0
+): Promise<Purged> {
+  const purged: Purged = { jobs: 0, scheduled: 0, dead: 0 }
+  for (const phase of phasesToChange('remove', phases)) {
+    const matches = { groupId, action: 'remove', phases: [phase], filter } as const
+    const name = phase === 'scheduled' || phase === 'completed' || phase === 'dead' ? phase : 'jobs'
+    const count =
+      phase === 'dead' && !isMeant
+        ? (await countDead(session, groupId, filter)).count
+        : (await (isMeant ? changeMatches : countMatches)(session, matches)).changed
+    purged[name] = (purged[name] ?? 0) + count
+  }
+  return purged
 }

@@ -11,7 +11,8 @@ import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
-import { limitCommand, limitOptions } from './queue-limits.ts'
+import { keyCommands } from './queue-keys.ts'
+import { limitCommand, limitOptions, limitsIn } from './queue-limits.ts'
 import { olderCommands } from './queue-older.ts'
 import { purge } from './queue-purge.ts'
 import { receiveCommand } from './queue-receive.ts'
@@ -27,6 +28,7 @@ export function queue(program: Command): void {
   look(group)
   pause(group)
   limitCommand(group)
+  keyCommands(group)
   redrive(group)
   purge(group)
   receiveCommand(group)
@@ -50,6 +52,7 @@ function create(group: Command): void {
     'emails',
     'webhooks -p 6 --attempts 10 --backoff-max 1h --order key',
     'crm --rate 100/1m --max-running 5',
+    'exports --direct --fair --rate-per-key 10/s',
     'invoices --topic orders --from latest',
   )
     .option(
@@ -98,6 +101,8 @@ function create(group: Command): void {
       'hand out jobs without the topic: faster, and all are tracked, but Kafka consumers do not see them',
     )
     .option('--no-direct', 'send jobs through the topic (the default)')
+    .option('--fair', "in a direct queue: keys share the workers' slots")
+    .option('--no-fair', 'jobs begin in their order, whatever their keys (the default)')
     .option('--track', 'give each job a status, with its progress and result')
     .option('--no-track', 'track only the jobs that ask for it (the default)')
     .option(
@@ -128,10 +133,8 @@ function create(group: Command): void {
           backoffMs: flags.backoffFirst,
           backoffMaxMs: flags.backoffMax,
           order,
-          rate: flags.rate,
-          burst: flags.burst,
-          maxRunning: flags.maxRunning,
-          maxRunningPerKey: flags.maxRunningPerKey,
+          ...limitsIn(flags),
+          fair: flags.fair,
           track: flags.track,
           direct: flags.direct,
           historyMax: flags.historyMax,

@@ -9,14 +9,17 @@ export const STATE_WORDS = 'delayed: scheduled and retrying; active: running; fa
 export function filterOptions(command: Command, jobs: 'jobs' | 'dead jobs'): Command {
   return command
     .option('--name, --job-name <name>', `only ${jobs} with this name`)
+    .option('--key <key>', 'only jobs with this key')
     .option('--search <text>', `only ${jobs} with this text in their id, name, key, value, headers or reason`)
     .option('--reason <text>', `only ${jobs} with this text in the reason of their last failure`)
     .option('--where <condition>', `only ${jobs} whose value matches, such as 'customer = "c-7"'`)
 }
 
 /** Undefined: it takes all. */
-export function filterIn({ jobName, reason, search, where }: DeadFilter): DeadFilter | undefined {
-  const given = Object.entries({ jobName, reason, search, where }).filter(([, text]) => text !== undefined)
+export function filterIn({ jobName, key, reason, search, where }: DeadFilter): DeadFilter | undefined {
+  const given = Object.entries({ jobName, key, reason, search, where }).filter(
+    ([, text]) => text !== undefined,
+  )
   return given.length === 0 ? undefined : Object.fromEntries(given)
 }
 

@@ -28,12 +28,12 @@ export function cell(content: Content | undefined, length = CELL_LENGTH): string
   return text === null || text.length <= length ? text : `${text.slice(0, length - 1).toWellFormed()}…`
 }
 
-function age(ms: number): string | null {
+export function age(ms: number): string | null {
   return ms === 0 ? null : `${Math.round(ms / 1_000)} s`
 }
 
 export const STATES_MEAN =
-  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones wait for an earlier job with their key, or for their children. Only tracked jobs are COMPLETED.'
+  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones wait for their key, or for their children. Only tracked jobs are COMPLETED.'
 
 /** A node of 0.6 tells no `displayName`. */
 function shownNameOf({ name, displayName = name }: QueueRow): string {
@@ -107,10 +107,12 @@ function phaseRows(queue: QueueView): [string, string][] {
   const { schedule, letterTopic, isBullmq } = queue
   const dying = queue.dying - (queue.lettersOfDying ?? 0)
   const counts = phaseCountsOf(queue)
+  const held = queue.ofStatuses?.keys?.held ?? 0
   const next = schedule?.nextDueAt == null ? '' : `, the next at ${timeText(schedule.nextDueAt)}`
   const unwritten = dying <= 0 ? '' : `, ${dying} of them not written there yet`
   const remarks: Partial<Record<Phase, string>> = {
     scheduled: schedule === null ? '' : ` in ${schedule.topic}${next}`,
+    blocked: held === 0 ? '' : `, ${held} of them by a key that is paused, held or at its rate`,
     // BullMQ's failed jobs have no dead letters.
     dead: letterTopic === null || isBullmq ? '' : ` in ${letterTopic}${unwritten}`,
   }
@@ -135,6 +137,9 @@ function settingsOf({ settings, tracked, isBullmq }: QueueView): [string, string
     ['rate', rate && `${rate}, in bursts of ${burst}`],
     ['max running', maxRunning],
     ['max running per key', order === 'key' ? null : maxRunningPerKey],
+    ['rate per key', settings.ratePerKey],
+    ['max jobs per key', settings.maxJobsPerKey],
+    ['fair', settings.fair ? 'by key' : null],
     ['delivery', settings.direct ? 'direct' : null],
     ['tracks', settings.track ? 'all jobs' : null],
     [

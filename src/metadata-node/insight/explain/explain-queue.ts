@@ -34,6 +34,7 @@ export type KnownQueue = {
   /** Why some of these jobs could not be read. */
   readonly unread?: string | undefined
   readonly ofFlows?: readonly Finding[]
+  readonly ofKeys?: readonly Finding[]
   readonly now: number
 }
 
@@ -62,6 +63,7 @@ export function explainQueue(
     ...(holds.length === 0 ? lagging(queue) : []),
     ...isolatedJobs(queue),
     ...blockingKeys(known),
+    ...(known.ofKeys ?? []),
     ...(known.ofFlows ?? []),
     ...letters(known),
     ...lateSchedule(queue),
@@ -284,7 +286,8 @@ export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
 
 /** A long job is no finding by itself, but only if others wait for it. */
 export function hungJob(queue: QueueRow, lateMs = LATE_MS): Finding[] {
-  const { oldestRunningMs = 0, limitedBy, available, blocked, schedule } = queue
+  const { oldestRunningMs = 0, limitedBy, available, schedule, ofStatuses } = queue
+  const blocked = queue.blocked - (ofStatuses?.keys?.held ?? 0) - (ofStatuses?.flows?.parents ?? 0)
   const name = shownName(queue)
   const lacksWorkers = !limitedBy && !queue.isPaused && queue.oldestAvailableMs > lateMs
   const harms = [
@@ -461,12 +464,7 @@ export function withOtherReaders(
   readers: readonly string[],
 ): Finding[] {
   if (queue.settings?.direct !== true) {
-    const { order, maxRunningPerKey } = queue.settings!
-    const mayBeDirect =
-      readers.length === 0 &&
-      order !== 'key' &&
-      !maxRunningPerKey &&
-      queue.workers.every(({ protocol }) => protocol === 'http')
+    const mayBeDirect = readers.length === 0 && queue.workers.every(({ protocol }) => protocol === 'http')
     const remedy = `nobody else reads its topic, so it can be a direct queue, which is faster: ${command('queue create', queue, ' --direct')}`
     return findings.map(one => (mayBeDirect && one.code === 'HEALTHY' ? { ...one, remedy } : one))
   }

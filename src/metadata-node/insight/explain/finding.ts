@@ -55,6 +55,8 @@ export type FindingCode =
   | 'JOBS_ISOLATED'
   | 'TOPIC_IS_COPY'
   | 'KEY_BLOCKS'
+  | 'KEYS_HELD'
+  | 'KEY_BACKLOG'
   | 'FLOW_WAITS'
   | 'CHILD_WAITS'
   | 'LETTERS_UNWRITTEN'

@@ -1,6 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
+import type { KEY_ORDERS, KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
 import type { JobView, QueuePartition, QueueView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -9,6 +10,7 @@ import { onGroup } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import type { KnownFlow } from '../../insight/explain/explain-flow.ts'
 import { awaitedIn, unsentFlows, waitingParent } from '../../insight/explain/explain-flow.ts'
+import { KEYS_TOLD, type KnownKeys, keyFindings } from '../../insight/explain/explain-keys.ts'
 import { explainPartition } from '../../insight/explain/explain-partition.ts'
 import { BLOCKED_MIN, explainQueue, LATE_MS, withOtherReaders } from '../../insight/explain/explain-queue.ts'
 import type { Finding } from '../../insight/explain/finding.ts'
@@ -63,8 +65,9 @@ export async function findingsOfQueue(
     ...unsentFlows(queue),
     ...waitingParent(queue, LATE_MS, await oldestFlowOf(context, queue, caller)),
   ]
+  const ofKeys = keyFindings(queue, await knownKeysOf(context, queue, caller))
   const findings = explainQueue(
-    { queue, image, firstJobs, lineHeads, refused, unread, ofFlows, now: context.clock.epoch() },
+    { queue, image, firstJobs, lineHeads, refused, unread, ofFlows, ofKeys, now: context.clock.epoch() },
     (topic, id) =>
       image.topic(topic)?.rows[id] === undefined
         ? []
@@ -89,6 +92,24 @@ export async function findingsOfQueue(
   return silent.length > 0 ? findings : withOtherReaders(findings, queue, readers)
 }
 
+function unlessRefused<T>(asking: Promise<T>): Promise<T | null> {
+  return asking.catch(error => (error instanceof DmqError ? null : Promise.reject(error)))
+}
+
+async function knownKeysOf(context: Context, queue: QueueView, caller: Caller): Promise<KnownKeys> {
+  const first = async (by: (typeof KEY_ORDERS)[number]): Promise<KeyView[]> => {
+    if (queue.ofStatuses?.keys === undefined || queue.lag === 0) return []
+    const query = { by, limit: KEYS_TOLD }
+    const request = requestOf(routes.listKeysAtStorage, { params: { groupId: queue.name }, query })
+    return (await unlessRefused(askAbout(context, queue.name, request, caller)))?.keys ?? []
+  }
+  return {
+    largest: await first('largest'),
+    oldest: await first('oldest'),
+    withSettings: await first('settings'),
+  }
+}
+
 /** Undefined: no parent has waited for long, or the caller may not see it. */
 async function oldestFlowOf(
   context: Context,
@@ -97,8 +118,6 @@ async function oldestFlowOf(
 ): Promise<KnownFlow | undefined> {
   if ((queue.ofStatuses?.flows?.oldestParentMs ?? 0) <= LATE_MS) return undefined
   const params = { groupId: queue.name }
-  const unlessRefused = <T>(asking: Promise<T>): Promise<T | null> =>
-    asking.catch(error => (error instanceof DmqError ? null : Promise.reject(error)))
   const first = requestOf(routes.readTrackedJobsAtStorage, {
     params,
     body: { page: { state: WAITING_CHILDREN, limit: 1 } },

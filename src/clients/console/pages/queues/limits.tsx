@@ -12,11 +12,15 @@ type Settings = NonNullable<QueueView['settings']>
 
 export function limitFacts(settings: Settings | null): Record<string, string> {
   if (settings === null) return {}
-  const { rate, maxRunning, maxRunningPerKey, order, areLimitsPinned } = settings
+  const { rate, maxRunning, maxRunningPerKey, ratePerKey, maxJobsPerKey, fair, order, areLimitsPinned } =
+    settings
   return {
     ...(rate != null && { Rate: rate }),
     ...(maxRunning != null && { 'Max running': count(maxRunning) }),
     ...(maxRunningPerKey != null && order !== 'key' && { 'Max running per key': count(maxRunningPerKey) }),
+    ...(ratePerKey != null && { 'Rate per key': ratePerKey }),
+    ...(maxJobsPerKey != null && { 'Max jobs per key': count(maxJobsPerKey) }),
+    ...(fair && { Fair: 'by key' }),
     ...(areLimitsPinned && { Limits: 'pinned' }),
   }
 }
@@ -32,6 +36,8 @@ export function Limits({
     burst: '',
     maxRunning: `${settings.maxRunning ?? ''}`,
     maxRunningPerKey: settings.order === 'key' ? '' : `${settings.maxRunningPerKey ?? ''}`,
+    ratePerKey: settings.ratePerKey ?? '',
+    maxJobsPerKey: `${settings.maxJobsPerKey ?? ''}`,
     lasts: settings.areLimitsPinned ? 'pin' : 'unpin',
   })
   const [values, bind] = useFields(before)
@@ -44,6 +50,8 @@ export function Limits({
     burst: numberOf('burst'),
     maxRunning: numberOf('maxRunning'),
     maxRunningPerKey: numberOf('maxRunningPerKey'),
+    ratePerKey: changed('ratePerKey'),
+    maxJobsPerKey: numberOf('maxJobsPerKey'),
     isPinned: changed('lasts') && values.lasts === 'pin',
   }
   const command = dmq('queue limit', [name], {
@@ -51,13 +59,16 @@ export function Limits({
     '--burst': numberOf('burst'),
     '--max-running': numberOf('maxRunning'),
     '--max-running-per-key': numberOf('maxRunningPerKey'),
+    '--rate-per-key': changed('ratePerKey'),
+    '--max-jobs-per-key': numberOf('maxJobsPerKey'),
     [`--${values.lasts}`]: changed('lasts') !== undefined,
   })
+  const removed = `${changed('rate') === '' ? " --rate ''" : ''}${changed('ratePerKey') === '' ? " --rate-per-key ''" : ''}`
   return (
     <Dialog title={`Limits of ${name}`} close={close}>
       <ActionForm
         verb="Save"
-        command={changed('rate') === '' ? `${command} --rate ''` : command}
+        command={`${command}${removed}`}
         isReady={Object.values(body).some(value => value !== undefined)}
         run={() => write(routes.limitQueue, { ...ofGroup(name), body: body as LimitsBody }).then(close)}
       >
@@ -71,6 +82,12 @@ export function Limits({
         <Field label="Max running" hint="no limit" kind="number" {...bind('maxRunning')} />
         {settings.order !== 'key' && (
           <Field label="Max running per key" hint="no limit" kind="number" {...bind('maxRunningPerKey')} />
+        )}
+        {settings.direct && (
+          <>
+            <Field label="Rate per key" hint="no limit; or such as 10/s" {...bind('ratePerKey')} />
+            <Field label="Max jobs per key" hint="no limit" kind="number" {...bind('maxJobsPerKey')} />
+          </>
         )}
         <Choice
           label="When an application starts with other limits"

@@ -19,12 +19,19 @@ import type { Rights } from './jobs/actions.ts'
 import { JobPage } from './jobs/job.tsx'
 import { addressIn } from './jobs/job-address.ts'
 import { Jobs } from './jobs/jobs.tsx'
+import { Keys } from './keys.tsx'
 import { Limits, limitFacts } from './limits.tsx'
 import { newAddressOf } from './old-addresses.ts'
 import { QueueMark } from './queues.tsx'
 import { Repeating } from './repeating.tsx'
 
-const TABS = { jobs: 'Jobs', repeating: 'Repeating', workers: 'Workers', partitions: 'Partitions' }
+const TABS = {
+  jobs: 'Jobs',
+  keys: 'Keys',
+  repeating: 'Repeating',
+  workers: 'Workers',
+  partitions: 'Partitions',
+}
 const CHARTS = {
   lag: 'Backlog',
   waitMs: 'Mean wait',
@@ -88,9 +95,9 @@ export function QueuePage({
           <Explanation request={requestOf(routes.explainGroup, ofGroup(name))} except="JOBS_DEAD" />
           <Tabs
             label="Queue"
-            tabs={Object.entries(TABS).map(
-              ([id, text]) => [text, href(['queues', name, id]), id === tab] as const,
-            )}
+            tabs={Object.entries(TABS)
+              .filter(([id]) => id !== 'keys' || queue.settings?.direct || queue.ofStatuses?.keys)
+              .map(([id, text]) => [text, href(['queues', name, id]), id === tab] as const)}
           />
           <Tab key={tab} queue={queue} tab={tab} rights={rights} />
         </>
@@ -126,6 +133,7 @@ function FindJob(): VNode {
 }
 
 function Tab({ queue, tab, rights }: OfQueue & { readonly tab: string; readonly rights: Rights }): VNode {
+  if (tab === 'keys') return <Keys queue={queue.name} mayChange={rights.onSchedule} />
   if (tab === 'workers') return <Workers queue={queue} />
   if (tab === 'partitions') return <Partitions queue={queue} />
   if (tab !== 'repeating') return <Jobs queue={queue} rights={rights} />

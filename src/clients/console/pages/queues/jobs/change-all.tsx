@@ -65,8 +65,8 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
 }
 
 function commandOf(bulk: Bulk, append: boolean): string {
-  const { queue, action, phases, filter: { search, where, jobName, reason } = {} } = bulk
-  const flags = { '--search': search, '--where': where, '--name': jobName, '--reason': reason }
+  const { queue, action, phases, filter: { search, where, jobName, key, reason } = {} } = bulk
+  const flags = { '--search': search, '--where': where, '--name': jobName, '--key': key, '--reason': reason }
   if (isPurge(bulk)) return dmq('queue purge', [queue], { '--state': phases[0], '--yes': true })
   if (append) return dmq('queue redrive', [queue], { ...flags, '--append': true })
   const state = STATE_FILTERS.find(one => PHASES_OF[one].toSorted().join() === phases.toSorted().join())

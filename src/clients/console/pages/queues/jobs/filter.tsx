@@ -19,9 +19,9 @@ export type Matches = {
 }
 
 export function useMatches(): Matches {
-  const { state: asked, search, where, jobName, reason } = useQuery()
+  const { state: asked, search, where, jobName, key, reason } = useQuery()
   const state = STATE_FILTERS.find(one => one === asked) ?? 'all'
-  const given = Object.entries({ search, where, jobName, reason }).filter(([, text]) => text)
+  const given = Object.entries({ search, where, jobName, key, reason }).filter(([, text]) => text)
   return { state, phases: PHASES_OF[state], filter: given.length > 0 ? Object.fromEntries(given) : undefined }
 }
 
@@ -59,7 +59,7 @@ export function States({
 
 /** A search reads for seconds, so it begins with Enter and not with each key. `again`: the same was asked for once more. */
 export function Search({
-  filter: { search = '', where = '', jobName, reason } = {},
+  filter: { search = '', where = '', jobName, key, reason } = {},
   again,
 }: {
   readonly filter: DeadFilter | undefined
@@ -100,6 +100,7 @@ export function Search({
       />
       <button type="submit">Search</button>
       {jobName !== undefined && narrowed('Name', 'jobName', jobName)}
+      {key !== undefined && narrowed('Key', 'key', key)}
       {reason !== undefined && narrowed('Reason', 'reason', reason)}
     </form>
   )

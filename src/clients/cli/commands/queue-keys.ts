@@ -1,0 +1,112 @@
+import { type Command, Option } from 'commander'
+import { counted } from '../../../shared/base/counted.ts'
+import {
+  KEY_ORDERS,
+  type KeysAsked,
+  type KeyView,
+  type SetKeyBody,
+} from '../../../shared/protocol/rest/key-schemas.ts'
+import { keySettingsText, keyStopText } from '../../../shared/protocol/rest/key-text.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { wholeNumber } from '../arguments.ts'
+import { onQueue, queueCommand } from '../queues/queue-access.ts'
+import { age, cell, ID_LENGTH } from '../queues/queue-texts.ts'
+import { table } from '../table.ts'
+
+type SetFlags = Omit<SetKeyBody, 'isPaused' | 'resets'> & {
+  readonly pause?: true
+  readonly resume?: true
+  readonly reset?: true
+}
+
+export function keyCommands(group: Command): void {
+  queueCommand(
+    group,
+    'keys',
+    'list the keys of a direct queue with the largest or oldest backlogs',
+    'webhooks',
+    'webhooks --by oldest',
+    'webhooks --key acme',
+  )
+    .addOption(
+      new Option(
+        '--by <order>',
+        'settings: the keys that are paused or held, or have their own settings (default: largest)',
+      ).choices(KEY_ORDERS),
+    )
+    .addOption(new Option('--key <key>', 'only this key').conflicts('by'))
+    .option('-n, --limit <n>', 'the most keys to list (default: 20)', wholeNumber)
+    .action(
+      onQueue<KeysAsked>(async ({ client, print }, groupId, { key, by, limit }) => {
+        const list = await client.call(routes.listKeys, { params: { groupId }, query: { key, by, limit } })
+        const more = list.total - list.keys.length
+        const none = by === 'settings' ? 'no key is paused or held, or has its own settings' : 'no job waits'
+        print(list, () =>
+          list.total === 0
+            ? none
+            : `${keysText(list.keys)}${more === 0 ? '' : `\n\nand ${counted(more, 'more key')}`}`,
+        )
+      }),
+    )
+
+  queueCommand(
+    group,
+    'set-key',
+    'pause or resume one key of a direct queue, or give it its own weight or limits',
+    'webhooks --key acme --pause',
+    'webhooks --key acme --weight 3 --rate 50/s',
+    'webhooks --key acme --resume --reset',
+  )
+    .requiredOption('--key <key>', 'as its jobs have it')
+    .option('--pause', 'none of its jobs begins; running ones finish, and sends are still accepted')
+    .addOption(new Option('--resume', 'end its pause, or the hold of a handler').conflicts('pause'))
+    .option(
+      '--weight <n>',
+      'in a fair queue it gets so many times the slots of another key (default: 1)',
+      wholeNumber,
+    )
+    .option(
+      '--max-running <n>',
+      "in the place of the queue's --max-running-per-key; 0: no limit",
+      wholeNumber,
+    )
+    .option('--rate <jobs/time>', "in the place of the queue's --rate-per-key; '': no limit")
+    .option('--max-jobs <n>', "in the place of the queue's --max-jobs-per-key; 0: no limit", wholeNumber)
+    .option('--reset', 'drop its earlier weight and limits')
+    .action(
+      onQueue<SetFlags>(async ({ client, print }, groupId, flags, command) => {
+        const { key, weight, maxRunning, rate, maxJobs, reset: resets } = flags
+        const changes = {
+          isPaused: flags.resume ? false : flags.pause,
+          weight,
+          maxRunning,
+          rate,
+          maxJobs,
+          resets,
+        }
+        if (Object.values(changes).every(value => value === undefined))
+          command.error(
+            'error: give --pause, --resume, --reset, a weight or a limit. dmq queue keys shows the present ones',
+          )
+        const view = await client.call(routes.setKey, { params: { groupId }, body: { key, ...changes } })
+        print(view, () => keysText([view]))
+      }),
+    )
+}
+
+function keysText(keys: readonly KeyView[]): string {
+  return table(
+    ['KEY', 'SCHEDULED', 'AVAILABLE', 'RUNNING', 'RETRYING', 'BLOCKED', 'OLDEST', 'STATE', 'SETTINGS'],
+    keys.map(one => [
+      cell(one.key, ID_LENGTH) ?? (one.isShown ? '(no key)' : '(not shown)'),
+      one.scheduled,
+      one.available,
+      one.running,
+      one.retrying,
+      one.blocked,
+      age(one.oldestMs),
+      keyStopText(one),
+      keySettingsText(one.settings) || null,
+    ]),
+  )
+}
