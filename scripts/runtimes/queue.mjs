@@ -103,7 +103,16 @@ async function runFlows() {
   assert.equal((await jobs.children('root')).length, 3)
 }
 
+async function runKeys() {
+  const jobs = await connection.createQueue('fair', { direct: true, fair: true })
+  assert.equal((await jobs.setKey('a', { isPaused: true })).limitedBy, 'paused')
+  await jobs.send(1, { key: 'a' })
+  assert.equal((await jobs.key('a')).blocked, 1)
+  assert.equal((await jobs.keys())[0].key, 'a')
+}
+
 await runPlainJobs()
+await runKeys()
 await runFlows()
 await runTrackedJobs('tracked', { track: true })
 await runTrackedJobs('direct', { direct: true })

@@ -38,7 +38,7 @@ export class Acknowledger {
   #requests = 0
   /** Those that wait, and those that are under way. */
   unconfirmed = 0
-  /** Those that hold their queue, and have had no response yet. */
+  /** Those that hold their queue or their key, and have had no response yet. */
   readonly #holds = new Set<Acknowledgement>()
   /** Those whose partitions had no leader. They are repeated in requests of their own, so that they hold up no others. */
   #undecided: Acknowledgement[] = []
@@ -59,7 +59,7 @@ export class Acknowledger {
   }
 
   add(acknowledgement: Acknowledgement): void {
-    if (holdsQueue(acknowledgement)) this.#holds.add(acknowledgement)
+    if (holds(acknowledgement)) this.#holds.add(acknowledgement)
     this.#waiting.push(acknowledgement)
     this.unconfirmed += 1
   }
@@ -127,13 +127,14 @@ export class Acknowledger {
   /** A cluster that is not upgraded yet refuses a whole request for one hold. The outcomes go again without it, or all would run again. */
   #dropHolds(taken: readonly Acknowledgement[], error: unknown): boolean {
     const { code, message } = queueErrorOf(error)
-    if (code !== 'INVALID_REQUEST' || !taken.some(holdsQueue)) return false
-    this.#parts.report(new QueueError(code, `the queue is not held, and only the job waits: ${message}`))
+    if (code !== 'INVALID_REQUEST' || !taken.some(holds)) return false
+    const what = taken.some(({ verdict }) => 'holdsQueue' in verdict) ? 'queue' : 'key'
+    this.#parts.report(new QueueError(code, `the ${what} is not held, and only the job waits: ${message}`))
     for (const one of taken) this.#holds.delete(one)
     this.putBack(
       taken.map(one => {
         if (one.verdict.type !== 'release') return one
-        const { holdsQueue: _, ...verdict } = one.verdict
+        const { holdsQueue: _, holdsKey: __, ...verdict } = one.verdict
         return { ...one, verdict }
       }),
     )
@@ -168,8 +169,8 @@ export class Acknowledger {
   }
 }
 
-function holdsQueue({ verdict }: Acknowledgement): boolean {
-  return verdict.type === 'release' && verdict.holdsQueue === true
+function holds({ verdict }: Acknowledgement): boolean {
+  return verdict.type === 'release' && (verdict.holdsQueue === true || verdict.holdsKey === true)
 }
 
 function lengthOf({ receipt, verdict }: Acknowledgement): number {

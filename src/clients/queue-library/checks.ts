@@ -2,6 +2,7 @@
 
 import { inspect } from 'node:util'
 import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
+import { KEY_LIMITS } from '../../shared/base/queue-ranges.ts'
 import { PHASES, STATE_FILTERS } from '../../shared/protocol/rest/job-phases.ts'
 import { TRACKED_LIMITS, TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import { invalid } from './errors.ts'
@@ -10,6 +11,8 @@ import type {
   DeadFilter,
   EventOptions,
   JobFilter,
+  KeyFilter,
+  KeySettings,
   NewChild,
   PurgeOptions,
   QueueOptions,
@@ -134,12 +137,15 @@ const OF_JOB = {
   children: CHILDREN,
 } satisfies Record<string, Rule>
 
+const RATE: Rule = { expected: "a text such as '100/1m'", fits: isText }
+const BY_KEY = { fair: BOOLEAN, maxRunningPerKey: COUNT, ratePerKey: RATE, maxJobsPerKey: COUNT }
+
 const SHAPES = {
   connect: CONNECT,
   dmqBackend: {
     ...CONNECT,
     newQueues: {
-      expected: '{ direct, replicationFactor, historyMax, historyMs, jobBytesMax }',
+      expected: 'an object such as { direct, fair, replicationFactor, historyMax }',
       fits: isObject,
     },
   },
@@ -148,6 +154,7 @@ const SHAPES = {
       expected: "true, false or 'ifNew'",
       fits: (value: unknown) => typeof value === 'boolean' || value === 'ifNew',
     },
+    ...BY_KEY,
     replicationFactor: COUNT,
     historyMax: COUNT,
     historyMs: whole(0, Number.MAX_SAFE_INTEGER),
@@ -166,10 +173,10 @@ const SHAPES = {
     backoffMs: COUNT,
     backoffMaxMs: COUNT,
     order: oneOf('none', 'key'),
-    rate: { expected: "a text such as '100/1m'", fits: isText },
+    rate: RATE,
     burst: COUNT,
     maxRunning: COUNT,
-    maxRunningPerKey: COUNT,
+    ...BY_KEY,
     historyMax: COUNT,
     historyMs: whole(0, Number.MAX_SAFE_INTEGER),
     jobBytesMax: whole(1, TRACKED_LIMITS.jobBytes),
@@ -189,6 +196,7 @@ const SHAPES = {
     state: oneOrOlder(STATE_FILTERS, 'waiting', 'dying'),
     search: NAME,
     name: NAME,
+    key: NAME,
     reason: NAME,
     where: NAME,
     after: { expected: 'the `next` of a page', fits: value => value === null || NAME.fits(value) },
@@ -196,7 +204,17 @@ const SHAPES = {
   } satisfies Shape<JobFilter>,
   purge: {
     state: oneOrOlder([...PHASES, 'delayed', 'active', 'failed'], 'waiting'),
+    key: NAME,
   } satisfies Shape<PurgeOptions>,
+  keys: { by: oneOf('largest', 'oldest', 'settings'), limit: whole(1, 1_000) } satisfies Shape<KeyFilter>,
+  setKey: {
+    isPaused: BOOLEAN,
+    weight: whole(1, KEY_LIMITS.weight),
+    maxRunning: whole(0, KEY_LIMITS.maxRunning),
+    rate: RATE,
+    maxJobs: whole(0, KEY_LIMITS.maxJobs),
+    resets: BOOLEAN,
+  } satisfies Shape<KeySettings>,
   statuses: {
     state: oneOf(...TRACKED_STATES),
     skip: COUNT,
@@ -236,6 +254,7 @@ const SHAPES = {
     ...DELAY,
     counts: BOOLEAN,
     holdsQueue: BOOLEAN,
+    holdsKey: BOOLEAN,
     cause: ANY,
   } satisfies Shape<RetryOptions>,
 }

@@ -33,9 +33,9 @@ export async function olderPage(
   { shared, name: groupId, schedule }: ListedQueue,
   filter: PageFilter,
 ): Promise<FoundPage> {
-  const { state, name, reason, search, where, after, limit } = filter
+  const { state, name, key, reason, search, where, after, limit } = filter
   const params = { groupId }
-  if (state === 'dead' && name === undefined && (after?.startsWith(IN_LETTERS) ?? true)) {
+  if (state === 'dead' && (name ?? key) === undefined && (after?.startsWith(IN_LETTERS) ?? true)) {
     const query = { reason, search, where, newestFirst: true, limit, before: after?.slice(IN_LETTERS.length) }
     const { letters, next } = await askAboutJobs(
       shared,
@@ -43,7 +43,7 @@ export async function olderPage(
     )
     return { jobs: letters.map(deadJobOf), next: next == null ? null : `${IN_LETTERS}${next}` }
   }
-  const isPlain = (name ?? reason ?? search ?? where ?? after) == null
+  const isPlain = (name ?? key ?? reason ?? search ?? where ?? after) == null
   if (isPlain && state === 'scheduled') {
     const request = requestOf(routes.showSchedule, { params: { topic: schedule }, query: { limit } })
     return { jobs: (await askAboutJobs(shared, request)).jobs.map(scheduledJobOf), next: null }

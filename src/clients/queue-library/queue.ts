@@ -8,6 +8,7 @@ import type { CheckedJob, Way } from './job-lines.ts'
 import { asTracked, cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
 import { JobLists } from './job-lists.ts'
 import { jsonOf } from './job-value.ts'
+import { listKeys, purgeKey, setKey, showKey } from './keys.ts'
 import type { Ask, Nodes } from './nodes.ts'
 import { purge, setPaused } from './queue-control.ts'
 import { Repeats } from './repeats.ts'
@@ -29,6 +30,9 @@ import type {
   JobInfo,
   JobList,
   JobStatus,
+  KeyFilter,
+  KeyInfo,
+  KeySettings,
   NewJob,
   PurgeOptions,
   Queue,
@@ -274,6 +278,18 @@ export class JobQueue<Value> implements Queue<Value> {
     return this.#lists.list(filter)
   }
 
+  key(key: string): Promise<KeyInfo> {
+    return showKey(this.shared, this.name, key)
+  }
+
+  keys(filter: KeyFilter = {}): Promise<KeyInfo[]> {
+    return listKeys(this.shared, this.name, filter)
+  }
+
+  setKey(key: string, settings: KeySettings): Promise<KeyInfo> {
+    return setKey(this.shared, this.name, key, settings)
+  }
+
   pause(): Promise<void> {
     return setPaused(this.shared, this.name, true)
   }
@@ -283,8 +299,20 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async purge(options: PurgeOptions = {}): Promise<number> {
-    const { state } = checked('purge', options)
+    const { state, key } = checked('purge', options)
+    if (key !== undefined)
+      return state === 'dead' || state === 'failed'
+        ? this.#removeDead(key)
+        : purgeKey(this.shared, this.name, key, state)
     return state === 'completed' ? this.#tracked.purgeCompleted() : purge(this.shared, this.name, state)
+  }
+
+  /** Only a metadata node drops many dead jobs at once. */
+  async #removeDead(key: string): Promise<number> {
+    let removed = 0
+    for await (const { id, partition, offset } of this.jobs({ state: 'dead', key }))
+      removed += Number(await this.remove(offset === null ? id! : { partition: partition!, offset }))
+    return removed
   }
 
   get #tracked(): TrackedJobs {

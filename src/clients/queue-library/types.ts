@@ -82,6 +82,12 @@ export type QueueSettings = {
   /** The most jobs that run at a time, in all workers together; and with one key. 0: no limit. */
   readonly maxRunning?: number | undefined
   readonly maxRunningPerKey?: number | undefined
+  /** True: keys share the workers' slots, so that the backlog of one does not hold up the others. It needs `direct`, as do the next two. */
+  readonly fair?: boolean | undefined
+  /** The most jobs with one key that begin in a time, such as `10/s`. Empty: no limit. */
+  readonly ratePerKey?: string | undefined
+  /** A send fails with `KEY_IS_FULL` if its key has so many unfinished jobs. 0: no limit. */
+  readonly maxJobsPerKey?: number | undefined
   /** How many completed tracked jobs are kept, and how many failed ones. Default: 100,000. */
   readonly historyMax?: number | undefined
   /** And for how long. Default: 7 days. Each is kept for a minute at least. */
@@ -128,6 +134,12 @@ export interface Queue<Value> {
   /** Drops the jobs in a state. Without one it drops all unfinished and scheduled jobs, running ones too. Resolves with how many there were just before. */
   purge(options?: PurgeOptions): Promise<number>
   counts(): Promise<JobCounts>
+  /** Counts the jobs with one key, in a direct queue. */
+  key(key: string): Promise<KeyInfo>
+  /** Lists the keys of a direct queue that have the largest or the oldest backlogs. */
+  keys(filter?: KeyFilter): Promise<KeyInfo[]>
+  /** Pauses or resumes one key of a direct queue, or gives it its own weight or limits. */
+  setKey(key: string, settings: KeySettings): Promise<KeyInfo>
   /** Resolves with the lines that a tracked job has logged, the oldest first. */
   log(id: string): Promise<string[]>
   /** Waits for a tracked job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `UNKNOWN_JOB` or `ABORTED`. */
@@ -343,6 +355,8 @@ export type JobFilter = {
   readonly search?: string | undefined
   /** The whole name, as it was sent. */
   readonly name?: string | undefined
+  /** The whole key. */
+  readonly key?: string | undefined
   /** A part of the reason for which its last attempt has failed. */
   readonly reason?: string | undefined
   /** Comparisons on the value, such as `customer = "c-7"`. */
@@ -365,6 +379,8 @@ export type JobPage<Value> = JobInfo<Value>[] & {
 export type JobList<Value> = Promise<JobPage<Value>> & AsyncIterable<JobInfo<Value>>
 
 export type PurgeOptions = {
+  /** Only the jobs with this key. */
+  readonly key?: string | undefined
   /** `available` has the blocked jobs too. `delayed`: scheduled and retrying. `active`: running. `failed`: dead. `waiting` is an older word for `retrying`. */
   readonly state?:
     | 'available'
@@ -409,6 +425,46 @@ export type JobCounts = {
   readonly isPaused: boolean
   /** Left out: the queue has never had a tracked job. Unfinished ones are in the counts above too. */
   readonly tracked?: TrackedCounts
+}
+
+/** What is left out stays. */
+export type KeySettings = {
+  /** True: none of its jobs begins. False also ends the hold of a handler. */
+  readonly isPaused?: boolean | undefined
+  /** In a fair queue it gets so many times the slots of another key, up to 1,000. Default: 1. */
+  readonly weight?: number | undefined
+  /** In the place of the queue's `maxRunningPerKey`, `ratePerKey` and `maxJobsPerKey`. 0 or empty: no limit. */
+  readonly maxRunning?: number | undefined
+  readonly rate?: string | undefined
+  readonly maxJobs?: number | undefined
+  /** True: its earlier weight and limits are dropped. */
+  readonly resets?: boolean | undefined
+}
+
+export type KeyFilter = {
+  /** `settings`: the keys that are paused or held, or have their own settings. Default: `largest`. */
+  readonly by?: 'largest' | 'oldest' | 'settings' | undefined
+  /** Up to 1,000. Default: 20. */
+  readonly limit?: number | undefined
+}
+
+export type KeyInfo = {
+  /** Null: the jobs without a key, or the caller may not read the queue's schedule. */
+  readonly key: string | null
+  readonly scheduled: number
+  readonly available: number
+  readonly running: number
+  readonly retrying: number
+  /** By this key, or by their children. */
+  readonly blocked: number
+  /** How long its next job has been due. */
+  readonly oldestMs: number
+  /** Why none of its jobs may begin now. `backoff`: under order by key, an earlier job is in one. */
+  readonly limitedBy: 'paused' | 'hold' | 'rate' | 'running' | 'backoff' | null
+  /** Epoch milliseconds at which its hold ends, or its rate lets a job begin. */
+  readonly until: number | null
+  /** Its own. */
+  readonly settings: Omit<KeySettings, 'isPaused' | 'resets'>
 }
 
 /** `delayed`: until its time, or in a backoff. `prioritized`: it waits, and has a priority. */
@@ -601,6 +657,8 @@ export type RetryOptions = Delay & {
   readonly counts?: boolean | undefined
   /** True: no worker gets a job of this queue during the delay, as after a response of 429. */
   readonly holdsQueue?: boolean | undefined
+  /** True: the same for the jobs with its key, in a direct queue. */
+  readonly holdsKey?: boolean | undefined
   readonly cause?: unknown
 }
 

@@ -21,6 +21,7 @@ export type Verdict =
       readonly delayMs?: number
       readonly counts?: boolean
       readonly holdsQueue?: boolean
+      readonly holdsKey?: boolean
     }
 
 /** Thrown by a handler: the job goes to the dead-letter queue with this reason, without further attempts. */
@@ -44,13 +45,18 @@ export class Retry extends Error {
     const delayMs = delayOf(options)
     if (delayMs !== undefined && delayMs > DELAY_MS_MAX)
       throw invalid(`a retry can wait for a day at most, not ${delayMs} ms; send a scheduled job instead`)
-    const { counts, holdsQueue } = options
-    if (holdsQueue === true && delayMs === undefined)
-      throw invalid(
-        "holdsQueue needs a delay: new Retry('429', { delay: '30s', counts: false, holdsQueue: true })",
-      )
+    const { counts, holdsQueue, holdsKey } = options
+    const hold = holdsQueue ? 'holdsQueue' : holdsKey && 'holdsKey'
+    if (hold && delayMs === undefined)
+      throw invalid(`${hold} needs a delay: new Retry('429', { delay: '30s', counts: false, ${hold}: true })`)
     Object.defineProperty(this, VERDICT, {
-      value: { type: 'release', delayMs, counts, ...(holdsQueue && { holdsQueue }) },
+      value: {
+        type: 'release',
+        delayMs,
+        counts,
+        ...(holdsQueue && { holdsQueue }),
+        ...(holdsKey && { holdsKey }),
+      },
     })
   }
 }

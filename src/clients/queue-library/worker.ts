@@ -9,7 +9,7 @@ import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { Acknowledger } from './acknowledger.ts'
-import { Attempt, type AttemptParts } from './attempt.ts'
+import { Attempt, type AttemptParts, textIn } from './attempt.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
 import { Intake } from './intake.ts'
@@ -247,7 +247,9 @@ export class QueueWorker<Value> implements Worker {
       if (hasBegun) attempt.lose('when its outcome arrived, the job was dead, purged, or with another worker')
     }
     acknowledger.add({ receipt: attempt.record.receipt, verdict, onLost })
-    if (verdict.type === 'release' && verdict.holdsQueue) for (const other of prefetched) other.giveBack()
+    if (verdict.type === 'release' && (verdict.holdsQueue || verdict.holdsKey))
+      for (const other of prefetched)
+        if (verdict.holdsQueue || textIn(other.record.key) === textIn(attempt.record.key)) other.giveBack()
     this.#fill()
     this.#changed()
   }

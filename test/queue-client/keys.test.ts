@@ -1,0 +1,168 @@
+// Fair queues and the limits of keys, as a program and an operator use them.
+
+import assert from 'node:assert/strict'
+import { after, afterEach, before, test } from 'node:test'
+import { runDmq } from '../../harness/cli.ts'
+import { until } from '../../harness/until.ts'
+import { type Queue, Reject, Retry, WaitFor } from '../../src/clients/queue-library/index.ts'
+import { failureOf, HOUR_MS, QUIETLY, Scene } from './scene.ts'
+
+let scene: Scene
+before(async () => {
+  scene = await Scene.start({ brokers: 1 })
+})
+afterEach(() => scene.clear())
+after(() => scene?.[Symbol.asyncDispose]())
+
+const dmq = (...args: string[]) => runDmq(scene.cluster.restUrl, '', [...args, '--timeout', '120s'])
+const newQueue = async (settings = {}): Promise<Queue<any>> =>
+  scene.connect().queue(await scene.newQueue({ direct: true, ...settings }))
+const send = (queue: Queue<any>, key: string | undefined, count: number) =>
+  queue.sendMany(Array.from({ length: count }, (_, i) => ({ value: `${key} ${i}`, key })))
+const untilCounts = (queue: Queue<any>, wanted: Record<string, number>) =>
+  until(`the counts ${JSON.stringify(wanted)}`, async () => {
+    const counts: any = await queue.counts()
+    return Object.entries(wanted).every(([name, count]) => counts[name] === count)
+  })
+
+test('the job of a small key runs before the backlog of a large one, also if the queue becomes fair later', async () => {
+  const queue = await newQueue()
+  await send(queue, 'large', 300)
+  await send(queue, 'small', 2)
+  await send(queue, undefined, 2)
+  await dmq('queue', 'create', queue.name, '--fair')
+  await until('it is fair', async () =>
+    (await dmq('queue', 'describe', queue.name)).out.match(/fair +by key/),
+  )
+  const ran: string[] = []
+  queue.work(({ value }) => void ran.push(value), { concurrency: 1, prefetch: 0 })
+  await until('six have run', async () => ran.length >= 6)
+  assert.deepEqual(ran.slice(0, 6).sort(), [
+    'large 0',
+    'large 1',
+    'small 0',
+    'small 1',
+    'undefined 0',
+    'undefined 1',
+  ])
+})
+
+test('a handler holds its key alone, whose jobs are counted apart until an operator resumes it', async () => {
+  const queue = await newQueue({ fair: true })
+  await send(queue, 'limited', 3)
+  let isLimited = true
+  queue.work(
+    ({ key }) => {
+      if (key === 'limited' && isLimited)
+        throw new Retry('429', { delayMs: HOUR_MS, counts: false, holdsKey: true })
+    },
+    { concurrency: 1, ...QUIETLY },
+  )
+  await untilCounts(queue, { retrying: 1, blocked: 2, running: 0 })
+  await send(queue, 'other', 5)
+  await untilCounts(queue, { completed: 5, available: 0, blocked: 2 })
+  const { limitedBy, blocked, retrying, until: end } = await queue.key('limited')
+  assert.deepEqual([limitedBy, blocked, retrying, end! > Date.now() + HOUR_MS / 2], ['hold', 2, 1, true])
+  assert.deepEqual(
+    (await queue.jobs({ state: 'blocked', key: 'limited' })).map(
+      ({ value, blockedBy }) => `${value} ${blockedBy}`,
+    ),
+    ['limited 1 key', 'limited 2 key'],
+  )
+  assert.deepEqual(await queue.jobs({ state: 'available' }), [])
+  assert.match(
+    (await dmq('explain', 'queue', queue.name)).out,
+    /the key "limited": 2 jobs waiting.*held until/,
+  )
+  assert.match((await dmq('queue', 'keys', queue.name)).out, /limited +0 +0 +0 +1 +2 .*held until/)
+
+  isLimited = false
+  await dmq('queue', 'set-key', queue.name, '--key', 'limited', '--resume')
+  await untilCounts(queue, { completed: 7, retrying: 1, blocked: 0 })
+})
+
+test('another queue refuses the settings and the holds of keys, and names the command', async () => {
+  const name = await scene.newQueue({ track: true })
+  const connection = scene.connect()
+  const named = new RegExp(`dmq queue create ${name} --direct`)
+  for (const settings of [{ fair: true }, { ratePerKey: '1/s' }, { maxJobsPerKey: 5 }])
+    assert.match((await failureOf(connection.createQueue(name, settings))).message, named)
+  const queue = connection.queue(name)
+  assert.match((await failureOf(queue.setKey('a', { isPaused: true }))).message, named)
+
+  const errors: string[] = []
+  await queue.send('job', { key: 'a' })
+  queue.work(() => Promise.reject(new Retry('429', { delayMs: HOUR_MS, holdsKey: true })), {
+    onError: error => void errors.push((error as Error).message),
+  })
+  await untilCounts(queue, { retrying: 1 })
+  assert.ok(errors.some(text => text.startsWith('the key is not held') && named.test(text)))
+
+  const fair = await newQueue({ fair: true })
+  assert.match((await dmq('queue', 'create', fair.name, '--no-direct')).err, /fair needs a direct queue/)
+  assert.match((await failureOf(fair.setKey('a', { rate: 'often' }))).message, /rate.*often.*100\/1m/)
+})
+
+test('a send beyond the limit of its key is refused, in a bulk and as a flow too, and a duplicate is not', async () => {
+  const queue = await newQueue({ maxJobsPerKey: 3 })
+  await queue.send(0, { key: 'a', id: 'first', unique: 'untilDone' })
+  const bulk: any = await failureOf(send(queue, 'a', 4))
+  assert.equal(bulk.code, 'KEY_IS_FULL')
+  assert.match(bulk.message, /the key "a" has 3 unfinished jobs in .*, and may have 3/)
+  await queue.send(0, { key: 'a', id: 'first', unique: 'untilDone' })
+  await send(queue, undefined, 5)
+  const children = (count: number) => Array.from({ length: count }, (_, value) => ({ value }))
+  assert.match(
+    (await failureOf(queue.send('root', { key: 'b', children: children(3) }))).message,
+    /flow has 4 jobs/,
+  )
+  await queue.send('root', { key: 'b', children: children(2) })
+  assert.deepEqual([(await queue.key('b')).available, (await queue.counts()).available], [2, 10])
+
+  await queue.setKey('a', { maxJobs: 4 })
+  await send(queue, 'a', 1)
+  assert.equal((await failureOf(send(queue, 'a', 1))).code, 'KEY_IS_FULL')
+  assert.equal(await queue.purge({ key: 'a' }), 4)
+  await send(queue, 'a', 4)
+  assert.match((await dmq('queue', 'purge', queue.name, '--key', 'a', '--yes')).out, /^4 unfinished jobs/)
+  assert.equal((await queue.counts()).available, 7)
+})
+
+for (const settings of [{ order: 'key' }, { maxRunningPerKey: 1, maxJobsPerKey: 3 }])
+  test(`with ${JSON.stringify(settings)} a flow of one key finishes, and its parent goes before later jobs`, async () => {
+    const queue = await newQueue(settings)
+    const id = await queue.send('root', { key: 'k', children: [{ value: 'a' }, { value: 'b' }] })
+    const ran: string[] = []
+    queue.work(
+      async ({ value, key, waits }) => {
+        ran.push(`${value}:${key}`)
+        if (value === 'b' && waits === 0) throw new WaitFor([{ value: 'c' }])
+      },
+      { concurrency: 4 },
+    )
+    await queue.result(id)
+    assert.deepEqual(ran, ['a:k', 'b:k', 'c:k', 'b:k', 'root:k'])
+  })
+
+test('order by key holds through a backoff and refuses priorities, which a limit for each key takes', async () => {
+  const queue = await newQueue({ order: 'key', backoff: 'fixed', backoffMs: 50 })
+  await send(queue, 'k', 3)
+  const ran: string[] = []
+  queue.work(
+    ({ value, attempt }) => {
+      ran.push(value)
+      if (value === 'k 0' && attempt < 3)
+        throw attempt === 1 ? new Error('no') : new Retry('now', { delayMs: 0 })
+      if (value === 'k 1') throw new Reject('never')
+    },
+    { concurrency: 4, ...QUIETLY },
+  )
+  await untilCounts(queue, { completed: 2, dead: 1 })
+  assert.deepEqual(ran, ['k 0', 'k 0', 'k 0', 'k 1', 'k 2'])
+  assert.match((await failureOf(queue.send(1, { key: 'k', priority: 1 }))).message, /no priority/)
+  assert.deepEqual(
+    [await queue.purge({ state: 'dead', key: 'x' }), await queue.purge({ state: 'dead', key: 'k' })],
+    [0, 1],
+  )
+  await (await newQueue({ maxRunningPerKey: 1 })).send(1, { key: 'k', priority: 1, attempts: 50 })
+})
