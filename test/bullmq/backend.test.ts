@@ -79,7 +79,7 @@ test('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong options a
   )
   assert.doesNotMatch(readFileSync(join(folder, 'index.cjs'), 'utf8'), /require\("(?!node:)/)
   const built = createRequire(import.meta.url)(join(folder, 'index.cjs'))
-  assert.deepEqual(Object.keys(built), ['dmqBackend', 'moveFromRedis', 'queueNameOf'])
+  assert.deepEqual(Object.keys(built), ['dmqBackend', 'moveFromRedis', 'queueNameOf', 'rateLimitGroup'])
   assert.throws(() => built.dmqBackend({ urls: undefined }), /needs urls/)
   assert.throws(() => built.dmqBackend({ url: 'http://a' }), /has no option 'url'/)
 })

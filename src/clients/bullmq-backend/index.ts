@@ -6,6 +6,7 @@ import { queueNameOf } from './names.ts'
 import { Siblings } from './siblings.ts'
 import type { BackendOptions } from './types.ts'
 
+export { rateLimitGroup } from './groups.ts'
 export { moveFromRedis } from './move-from-redis.ts'
 export { queueNameOf } from './names.ts'
 export type * from './types.ts'

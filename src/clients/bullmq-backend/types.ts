@@ -1,5 +1,12 @@
 import type { ConnectOptions } from '../queue-library/types.ts'
 
+declare module 'bullmq' {
+  interface BaseJobOptions {
+    /** Its `id` is the key of the job, by which a queue of DMQ is fair and has limits. */
+    group?: { id: string | number }
+  }
+}
+
 export type BackendOptions = ConnectOptions & {
   /** For the queues that are created at their first use. */
   readonly newQueues?: NewQueueSettings | undefined
@@ -11,6 +18,13 @@ export type NewQueueSettings = {
    * can do that, and has no topic of that name yet. Default: false; with `dmq-bullmq/register`, `ifNew`.
    */
   readonly direct?: boolean | 'ifNew' | undefined
+  /** True: the groups of its jobs share the workers' slots. It needs `direct`, as do the three limits for each group. */
+  readonly fair?: boolean | undefined
+  readonly maxRunningPerKey?: number | undefined
+  /** Such as `10/s`. */
+  readonly ratePerKey?: string | undefined
+  /** An add fails with `KEY_IS_FULL` if its group has so many unfinished jobs. */
+  readonly maxJobsPerKey?: number | undefined
   /** Default: 3, or as many as there are brokers. */
   readonly replicationFactor?: number | undefined
   /** How many completed jobs are kept at most, and how many failed ones. Default: 100,000. */
