@@ -7,6 +7,7 @@ import { CLONE_COUNTERS } from './clones/counters.ts'
 import { COPY_COUNTERS } from './copies/counters.ts'
 import { FLOW_COUNTERS } from './flows/counters.ts'
 import { HOST_COUNTERS } from './hosts/counters.ts'
+import { KEY_COUNTERS } from './keys/counters.ts'
 import { QUEUE_COUNTERS } from './queues/counters.ts'
 import { SCHEMA_COUNTERS } from './schemas/counters.ts'
 import { TIER_COUNTERS } from './tiers/counters.ts'
@@ -23,6 +24,7 @@ export const FEATURES = {
   tiers: { share: 0.4, counters: TIER_COUNTERS },
   upgrades: { share: 0.25, counters: UPGRADE_COUNTERS },
   flows: { share: 0.3, counters: FLOW_COUNTERS },
+  keys: { share: 0.2, counters: KEY_COUNTERS },
 }
 
 export type Feature = keyof typeof FEATURES

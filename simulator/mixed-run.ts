@@ -6,6 +6,7 @@ import { Copying } from './copies/copying.ts'
 import type { Feature } from './features.ts'
 import { Flowing } from './flows/flowing.ts'
 import { SharedHosts } from './hosts/shared-hosts.ts'
+import { FairQueue } from './keys/fair-queue.ts'
 import { QueuesRun } from './queues/run.ts'
 import { type RunOptions, type RunResult, resultOf } from './run.ts'
 import { SchemaChanges } from './schemas/schema-changes.ts'
@@ -22,10 +23,16 @@ export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult>
     ...(has('hosts') ? [new SharedHosts()] : []),
     ...(has('schemas') ? [new SchemaChanges()] : []),
     ...(has('flows') ? [new Flowing()] : []),
+    ...(has('keys') ? [new FairQueue()] : []),
     ...(has('copies') ? [new Copying()] : []),
     ...(has('clones') ? [new Cloning()] : []),
     ...(has('tiers')
-      ? [new Tiering({ hasClients, mayLose: !hasClients && !has('schemas') && !has('flows') })]
+      ? [
+          new Tiering({
+            hasClients,
+            mayLose: !hasClients && !has('schemas') && !has('flows') && !has('keys'),
+          }),
+        ]
       : []),
   ]
   // It lowers the level that the others have planned, and raises it before they prepare anything.

@@ -10,6 +10,7 @@ import { ELECTIONS_BUGS } from './elections.ts'
 import { FLOWS_BUGS } from './flows.ts'
 import { IDENTITY_BUGS } from './identity.ts'
 import { JOINS_BUGS } from './joins.ts'
+import { KEYS_BUGS } from './keys.ts'
 import { MEMBERSHIP_BUGS } from './membership.ts'
 import type { Mutation } from './mutation.ts'
 import { QUEUES_BUGS } from './queues.ts'
@@ -43,6 +44,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...SCHEMAS_BUGS,
   ...QUEUES_BUGS,
   ...FLOWS_BUGS,
+  ...KEYS_BUGS,
   ...CLONES_BUGS,
   ...TIERS_BUGS,
   ...RESTORE_BUGS,

@@ -46,6 +46,7 @@ Features of runs with storage nodes. Each seed draws some, and a flag gives one 
   --tiers        tiered topics, and a bucket whose requests fail; with clients, a snapshot is restored twice
   --upgrades     metadata.version is raised amid the faults
   --flows        flows over two direct queues, which an operator retries, cancels, removes and purges
+  --keys         a fair queue, whose keys have limits and are paused and held
 
 Examples:
   npm run simulate -- --seeds 300
@@ -86,6 +87,7 @@ function parse(args: readonly string[]) {
       tiers: flag,
       upgrades: flag,
       flows: flag,
+      keys: flag,
       draw: text,
       joins: flag,
       workers: text,

@@ -1,0 +1,102 @@
+import { keyHashOf } from '../../src/storage-node/delivery/tracked/steps.ts'
+import type { Status } from '../../src/storage-node/queues/tracked/status.ts'
+import type { StoredRecord } from '../brokers/stored-log.ts'
+import type { CommittedRecords } from './brokers-outcomes.ts'
+import { violated } from './violation.ts'
+
+/** `rated` is the key with a rate, and `held` that which is paused and held. The others have only the queue's limits. */
+export type KeyPlan = {
+  readonly keys: readonly string[]
+  readonly rated: string
+  readonly held: string
+  readonly intervalMs: number
+  readonly runningMax: number
+  readonly jobsMax: number
+}
+
+/** Judges the choices of a fair queue by what its schedule has committed. */
+export class KeyInvariants {
+  choices = 0
+  readonly #plan: KeyPlan
+  readonly #names: ReadonlyMap<number | undefined, string>
+  /** The unfinished ones. */
+  readonly #jobs = new Map<string, Status>()
+  /** By key: how often in a row this leader has served another that was no better off. */
+  readonly #passedOver = new Map<string, number>()
+  #heldUntil = 0
+  #lastRated = { at: 0, epoch: -1 }
+  #epoch = -1
+  #seen = 0
+
+  constructor(plan: KeyPlan) {
+    this.#plan = plan
+    this.#names = new Map(plan.keys.map(key => [keyHashOf(key), key]))
+  }
+
+  get unfinished(): number {
+    return this.#jobs.size
+  }
+
+  read(committed: CommittedRecords): void {
+    for (; this.#seen < committed.length; this.#seen++) this.#follow(committed[this.#seen]!.record)
+  }
+
+  #follow({ key, value, epoch }: StoredRecord): void {
+    if (epoch !== this.#epoch) this.#passedOver.clear()
+    this.#epoch = epoch
+    const kind = /dmq-tracked:(.)/.exec(key)?.[1]
+    if (kind === 'H')
+      this.#heldUntil = value === '' ? 0 : (JSON.parse(value).until ?? Number.POSITIVE_INFINITY)
+    if (kind !== 'S' || value === '') return
+    const status: Status = JSON.parse(value)
+    const before = this.#jobs.get(status.id)
+    const name = this.#names.get(status.keyHash)!
+    if (status.list === 'active' && before?.list !== 'active') this.#began(status, name)
+    if (status.list === 'completed' || status.list === 'failed') this.#jobs.delete(status.id)
+    else this.#jobs.set(status.id, status)
+    if (before === undefined && this.#of(name).length > this.#plan.jobsMax)
+      violated('Q26', `with ${status.id} the key ${name} has ${this.#of(name).length} unfinished jobs`)
+  }
+
+  #of(key: string, ...lists: Status['list'][]): Status[] {
+    const isMeant = (job: Status): boolean =>
+      this.#names.get(job.keyHash) === key && (lists.length === 0 || lists.includes(job.list))
+    return [...this.#jobs.values().filter(isMeant)]
+  }
+
+  #began({ id, priority, startedAt: at = 0 }: Status, key: string): void {
+    const { keys, rated, held, intervalMs, runningMax } = this.#plan
+    const running = this.#of(key, 'active').length
+    if (running >= runningMax) violated('Q26', `${id} begins beside ${running} other jobs of the key ${key}`)
+    if (key === held && at < this.#heldUntil)
+      violated('Q26', `${id} begins at ${at}, and its key is held until ${this.#heldUntil}`)
+    if (key === rated) {
+      // The clock of another leader differs a little, and any clock may be set back.
+      const gapMs = at - this.#lastRated.at
+      if (gapMs >= 0 && gapMs < (this.#epoch === this.#lastRated.epoch ? intervalMs - 1 : intervalMs / 4))
+        violated('Q26', `${id} begins ${gapMs} ms after the last job of its key`)
+      this.#lastRated = { at, epoch: this.#epoch }
+    }
+
+    this.#passedOver.delete(key)
+    for (const other of keys.filter(one => ![key, rated, held].includes(one))) {
+      const waiting = this.#of(other, 'ready', 'prioritized')
+      const others = this.#of(other, 'active').length
+      // A worker may have no room for a job whose lock has expired.
+      if (waiting.length === 0 || others >= runningMax || waiting.some(({ claim }) => claim !== undefined))
+        continue
+      const urgent = Math.min(...waiting.map(job => job.priority))
+      if (urgent < priority || (urgent === priority && others < running))
+        violated(
+          'Q27',
+          `${id} begins beside ${running} of its key, while ${other} runs ${others} and waits with priority ${urgent}`,
+        )
+      if (urgent > priority || others > running) continue
+      this.choices += 1
+      const times = (this.#passedOver.get(other) ?? 0) + 1
+      this.#passedOver.set(other, times)
+      if (times > 2 * keys.length)
+        violated('Q27', `${id} begins, and the key ${other} has lost ${times} turns in a row`)
+    }
+  }
+}
