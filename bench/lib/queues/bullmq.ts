@@ -26,8 +26,9 @@ export function bullMqOn(
   connection: object,
   backend?: unknown,
 ): BullQueue {
-  const { Queue, Worker } = peerClient('bullmq')
+  const { FlowProducer, Queue, Worker } = peerClient('bullmq')
   const queue = new Queue('bench', { connection, defaultJobOptions: { removeOnComplete: true } }, backend)
+  let flows: { add(flow: object): Promise<unknown>; close(): Promise<void> } | undefined
   return {
     name,
     servers,
@@ -37,6 +38,11 @@ export function bullMqOn(
         value,
         value.dueAt === undefined ? {} : { delay: Math.max(0, value.dueAt - Date.now()) },
       ),
+    sendFlow(data, children) {
+      const job = { name: 'job', queueName: 'bench', data, opts: { removeOnComplete: true } }
+      flows ??= new FlowProducer({ connection }, backend)
+      return flows!.add({ ...job, children: Array(children).fill(job) })
+    },
     sendLater: (values, delay) => queue.addBulk(values.map(data => ({ name: 'job', data, opts: { delay } }))),
     async work(concurrency, handle) {
       const worker = new Worker(
@@ -48,6 +54,6 @@ export function bullMqOn(
       await worker.waitUntilReady()
       return () => worker.close()
     },
-    [Symbol.asyncDispose]: () => queue.close(),
+    [Symbol.asyncDispose]: async () => void (await Promise.all([queue.close(), flows?.close()])),
   }
 }

@@ -71,7 +71,7 @@ export class DmqQueues {
       servers: this.storage,
       address: { name: body.name, library: this.#library, urls: this.storage.map(({ url }) => url) },
       send: value =>
-        queue.send(value, { at: value.dueAt, key: keys === undefined ? undefined : `${sent++ % keys}` }),
+        queue.send(value, { at: value.dueAt, key: keys === undefined ? value.tenant : `${sent++ % keys}` }),
       async work(concurrency, handle) {
         // The library of 0.4 refuses this option, even without a value.
         const options = { concurrency, ...(prefetch ? { prefetch } : {}) }

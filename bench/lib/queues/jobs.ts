@@ -14,7 +14,7 @@ export const PAYLOAD = 'x'.repeat(1_000)
 const IDLE_MS = 5
 const ROUND_MS_MAX = 3_600_000
 
-export type Value = { readonly text: string; readonly dueAt?: number }
+export type Value = { readonly text: string; readonly dueAt?: number; readonly tenant?: string }
 export type Stop = () => Promise<unknown>
 
 /** How a worker in another process finds a queue. */
@@ -31,6 +31,8 @@ export type BenchQueue = {
   readonly address?: WorkerAddress
   /** Resolves when the job is stored. With `dueAt` it is for later. */
   send(value: Value): Promise<unknown>
+  /** The same for a parent with so many children. */
+  sendFlow?(value: Value, children: number): Promise<unknown>
   /** Starts a worker. Its stop resolves when the servers have confirmed the outcomes of all jobs that it has handled. */
   work(concurrency: number, handle: (value: Value) => void): Promise<Stop>
 }

@@ -5,11 +5,18 @@ import { inBulks, residentMiB } from './own-rows.ts'
 
 const LOOK_UPS = 2_000
 
-/** Each job is its own id. Half of them have a priority, and wait in the schedule; the others wait in the topic. */
-export async function fillTracked({ queue }: DmqQueue, count: number): Promise<void> {
+/** Each job is its own id, and has one of so many `keys`, if any. Half of them have a priority, and wait in the schedule; the others wait in the topic. */
+export async function fillTracked({ queue }: DmqQueue, count: number, keys = 0): Promise<void> {
   let n = 0
   await inBulks(count, values =>
-    queue.sendMany(values.map(value => ({ value, id: `${n}`, priority: n++ % 2 }))),
+    queue.sendMany(
+      values.map(value => ({
+        value,
+        id: `${n}`,
+        key: keys === 0 ? undefined : `${n % keys}`,
+        priority: n++ % 2,
+      })),
+    ),
   )
 }
 
@@ -31,6 +38,8 @@ export async function loadTracked(dmq: DmqQueues, { queue }: DmqQueue): Promise<
   const killedAt = performance.now()
   await leader.end('SIGKILL')
   if ((await queue.status('0')) === null) throw new Error('the new leader lacks a job')
+  // In a fair queue it has to sort the jobs by their keys first.
+  await queue.counts()
   const figures = {
     'load s': (performance.now() - killedAt) / 1_000,
     'grown MiB': Math.max(...others.map((node, i) => residentMiB(node) - before[i]!)),
