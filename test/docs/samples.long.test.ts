@@ -64,6 +64,8 @@ const PRINTS: Readonly<Record<string, readonly string[]>> = {
   'rate-limits': ['call 1', 'call 2', 'call 3'],
   priorities: ['a new upload', 'an old album'],
   'results-and-progress': ['{ pages: 10 }'],
+  flows: ['page 1, page 2, page 3'],
+  'fair-queues': ['acme: order 1', 'bakery: order 4', 'acme: order 2', 'acme: order 3'],
   'managing-jobs': ['available', '0'],
 }
 
