@@ -319,7 +319,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A job of the queue {{ $labels.display_name }} is available, and older than 15 minutes.
-          runbook: dmq explain group '{{ $labels.display_name }}' says whether workers are missing, or a limit is reached.
+          runbook: dmq explain queue '{{ $labels.display_name }}' says whether workers are missing, or a limit is reached.
       - alert: DmqQueueJobHangs
         expr: (max by (queue) (dmq_queue_oldest_running_seconds) > 900 and on (queue) (dmq_queue_at_max_running == 1 or dmq_queue_skipping_jobs > 0)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 5m
@@ -333,7 +333,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A job of the queue {{ $labels.display_name }} waits for its key, and is older than 15 minutes.
-          runbook: dmq explain group '{{ $labels.display_name }}' names the oldest unfinished job, and what it is doing.
+          runbook: dmq explain queue '{{ $labels.display_name }}' names the oldest unfinished job, and what it is doing.
       - alert: DmqQueueRunsSkipped
         expr: sum by (topic) (increase(dmq_schedule_skipped_runs_total[70m])) > 0
         for: 2h
@@ -354,14 +354,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Dead jobs of the queue {{ $labels.display_name }} wait for their letters.
-          runbook: dmq explain group '{{ $labels.display_name }}' says why they cannot be written.
+          runbook: dmq explain queue '{{ $labels.display_name }}' says why they cannot be written.
       - alert: DmqQueueJobsLost
         expr: (max by (queue) (dmq_queue_lost_jobs) > min by (queue) (min_over_time(dmq_queue_lost_jobs[1h]))) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: Records of the queue {{ $labels.display_name }} were deleted before their jobs were finished.
-          runbook: dmq explain group '{{ $labels.display_name }}'. Look at retention.bytes, cleanup.policy and dmq.retention.wait.for of its topic.
+          runbook: dmq explain queue '{{ $labels.display_name }}'. Look at retention.bytes, cleanup.policy and dmq.retention.wait.for of its topic.
       - alert: DmqScheduleLate
         expr: max by (topic) (dmq_schedule_late_seconds) > 60 or max by (topic) (dmq_schedule_refused_jobs) > 0
         for: 5m
