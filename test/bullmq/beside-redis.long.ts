@@ -217,6 +217,10 @@ for (const [version, direct] of [
         const { now } = Date
         Date.now = () => now() + [0, -60_000, 60_000][seed % 3]!
         t.after(() => Object.assign(Date, { now }))
+        // BullMQ reads the time in both ways.
+        const construct = (real: any, given: unknown[]) =>
+          new real(...(given.length > 0 ? given : [Date.now()]))
+        t.mock.property(globalThis, 'Date', new Proxy(Date, { construct }))
         t.after(() => scene.clear())
 
         const relay = await scene.relay()
