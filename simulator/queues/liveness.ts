@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { KeptShare } from '../../src/storage-node/coordinators/groups/share/share-groups.ts'
 import { violated } from '../invariants/violation.ts'
-import { JOBS } from './plan.ts'
+import { LIMITED } from './controls.ts'
+import { JOBS, TRACKED } from './plan.ts'
 import type { Queue, QueuesRun } from './run.ts'
 
 /** Workers need a while for all that has piled up: under order by key they get few jobs at a time. */
@@ -28,11 +29,13 @@ export async function queuesDrain(run: QueuesRun): Promise<void> {
 }
 
 function waitingIn({ world }: QueuesRun): string | null {
-  const schedulers = world.machines.flatMap(({ process }) => [
-    ...(process?.assembled?.jobs.schedules.all ?? []),
-  ])
+  // Layers have queues of their own.
+  const own = [JOBS, LIMITED, TRACKED]
+  const schedulers = world.machines
+    .flatMap(({ process }) => [...(process?.assembled?.jobs.schedules.all ?? [])])
+    .filter(({ schedule }) => own.includes(schedule.targetName))
   const isEmpty =
-    schedulers.length === 3 &&
+    schedulers.length === own.length &&
     schedulers.every(({ schedule }) => schedule.isLoaded && schedule.jobs.size === 0)
   return isEmpty ? null : 'a schedule has jobs, or no leader'
 }
