@@ -339,13 +339,13 @@ describe('a direct queue', () => {
     assert.deepEqual(await queue.states('a'), [undefined])
   })
 
-  test('has no order by key, and `ifNew` leaves a topic that exists as it is', async () => {
+  test('is needed for fairness, and `ifNew` leaves a topic that exists as it is', async () => {
     const { scene } = shared
     const create = (body: object) =>
       ask('POST', `${scene.cluster.storage[0]!.url}/api/v1/storage/queues`, body)
     assert.match(
-      (await create({ name: 'keyed', direct: true, order: 'key' })).body.error.message,
-      /no order by key.*--no-direct/,
+      (await create({ name: 'keyed', fair: true })).body.error.message,
+      /fair needs a direct queue.*--direct/,
     )
     await scene.known(scene.create({ name: 'old' }))
     for (const name of ['old', 'new']) await scene.known(scene.create({ name, direct: 'ifNew' }))

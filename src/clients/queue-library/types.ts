@@ -86,7 +86,7 @@ export type QueueSettings = {
   readonly fair?: boolean | undefined
   /** The most jobs with one key that begin in a time, such as `10/s`. Empty: no limit. */
   readonly ratePerKey?: string | undefined
-  /** A send fails with `KEY_IS_FULL` if its key has so many unfinished jobs. 0: no limit. */
+  /** The maximum number of unfinished jobs with one key. A send beyond it fails with `KEY_IS_FULL`. 0: no limit. */
   readonly maxJobsPerKey?: number | undefined
   /** How many completed tracked jobs are kept, and how many failed ones. Default: 100,000. */
   readonly historyMax?: number | undefined
@@ -431,7 +431,7 @@ export type JobCounts = {
 export type KeySettings = {
   /** True: none of its jobs begins. False also ends the hold of a handler. */
   readonly isPaused?: boolean | undefined
-  /** In a fair queue it gets so many times the slots of another key, up to 1,000. Default: 1. */
+  /** In a fair queue, keys share the slots in proportion to their weights, which go up to 1,000. Default: 1. */
   readonly weight?: number | undefined
   /** In the place of the queue's `maxRunningPerKey`, `ratePerKey` and `maxJobsPerKey`. 0 or empty: no limit. */
   readonly maxRunning?: number | undefined

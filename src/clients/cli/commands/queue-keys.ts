@@ -62,7 +62,7 @@ export function keyCommands(group: Command): void {
     .addOption(new Option('--resume', 'end its pause, or the hold of a handler').conflicts('pause'))
     .option(
       '--weight <n>',
-      'in a fair queue it gets so many times the slots of another key (default: 1)',
+      'in a fair queue, keys share the slots in proportion to their weights (default: 1)',
       wholeNumber,
     )
     .option(

@@ -26,7 +26,7 @@ export function limitOptions(command: Command): Command {
     .option('--rate-per-key <jobs/time>', "in a direct queue: rate limit for each key; '' removes it")
     .option(
       '--max-jobs-per-key <n>',
-      'in a direct queue: refuse a send if its key has so many unfinished jobs; 0 removes the limit',
+      'in a direct queue: the maximum number of unfinished jobs with one key; 0 removes the limit',
       wholeNumber,
     )
 }

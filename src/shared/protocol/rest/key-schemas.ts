@@ -17,7 +17,8 @@ export const KeySettings = Type.Object(
       Type.Integer({
         minimum: 1,
         maximum: KEY_LIMITS.weight,
-        description: 'in a fair queue, it gets so many times the slots of a key with the usual weight of 1',
+        description:
+          'in a fair queue, keys share the slots in proportion to their weights. The usual weight is 1',
       }),
     ),
     maxRunning: limit("in the place of the queue's maxRunningPerKey", KEY_LIMITS.maxRunning),
@@ -57,8 +58,7 @@ export const KeysAsked = Type.Object({
 export type KeysAsked = Static<typeof KeysAsked>
 export const KeysQuery = Type.Object({ ...NameQuery.properties, ...KeysAsked.properties }, closed)
 
-export const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff'] as const
-export type KeyStop = (typeof KEY_STOPS)[number]
+const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff'] as const
 
 export const KeyView = Type.Object({
   key: recordContent.key,

@@ -60,7 +60,7 @@ const limits = {
     Type.Integer({
       minimum: 0,
       maximum: KEY_LIMITS.maxJobs,
-      description: 'of a direct queue: a send is refused if its key has so many unfinished jobs. 0: no limit',
+      description: 'of a direct queue: the maximum number of unfinished jobs with one key. 0: no limit',
     }),
   ),
 }

@@ -73,7 +73,7 @@ export class DirectQueue {
     this.letters = new DirectLetters(store, parts.letters)
     this.#expiry = new Routine(broker.expiryClock, () => this.#expire())
     this.#dealing = new Routine(broker.expiryClock, () => this.#dealAgain())
-    this.#hashing = new Routine(broker.clock, () => hashOldKeys(store).then(() => void this.#dealing.run()))
+    this.#hashing = new Routine(broker.clock, () => this.#hashOldKeys())
     this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#dealer.hasTakers })
     this.#dealer = new Dealer({
       store,
@@ -330,6 +330,11 @@ export class DirectQueue {
       this.#dealer.dismissAll(({ waits }) => !waits, false)
       throw error
     }
+  }
+
+  async #hashOldKeys(): Promise<void> {
+    await hashOldKeys(this.#store)
+    void this.#dealing.run()
   }
 
   async #expire(): Promise<number> {

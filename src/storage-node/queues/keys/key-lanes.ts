@@ -1,10 +1,9 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { Heap } from '../../../shared/base/heap.ts'
-import type { KeyStop } from '../../../shared/protocol/rest/key-schemas.ts'
 import { withinRate } from '../rate-limit.ts'
 import { MARKS, marksIn } from '../tracked/row-marks.ts'
 import type { List, Row, StatusTable, Watcher } from '../tracked/status-table.ts'
-import type { KeyRules, OwnLimits, Turns } from './lane.ts'
+import type { KeyRules, KeyStop, OwnLimits, Turns } from './lane.ts'
 import { endOf, freeSlotsOf, goesBefore, isHeld, rateOf, serve, stopOf, unpacked } from './lane.ts'
 import { OpenLanes } from './open-lanes.ts'
 

@@ -1,13 +1,15 @@
 // The rules for one key of a direct queue. Its *lane* has all that decides when its next job may begin.
 
 import { type Rate, type ShareRules, usualBurstOf } from '../../../shared/metadata/share-config.ts'
-import type { KeyStop } from '../../../shared/protocol/rest/key-schemas.ts'
 import { allowanceOf, nextAllowedAt } from '../rate-limit.ts'
 
 export type KeyRules = Pick<
   ShareRules,
   'isFair' | 'isOrdered' | 'runningPerKey' | 'ratePerKey' | 'jobsPerKey'
 >
+
+/** `backoff`: under order by key, an earlier job is in one. */
+export type KeyStop = 'paused' | 'hold' | 'rate' | 'running' | 'backoff'
 
 /** A limit that is left out is that of the queue, and 0 is none. */
 export type OwnLimits = {
