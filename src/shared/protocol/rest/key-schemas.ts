@@ -48,7 +48,9 @@ export const KEY_ORDERS = ['largest', 'oldest', 'settings'] as const
 export const KeysAsked = Type.Object({
   key: Type.Optional(Key),
   by: Type.Optional(
-    Type.Enum([...KEY_ORDERS], {
+    Type.Unsafe<(typeof KEY_ORDERS)[number]>({
+      type: 'string',
+      enum: KEY_ORDERS,
       description:
         'largest, oldest: the keys with waiting jobs, by their backlogs. settings: those that are paused or held, or have their own settings. Left out: largest',
     }),
