@@ -70,14 +70,15 @@ function whyNotDone({ phase, reason }: FlowJob, queue: QueueRow | null): string 
 }
 
 export function unsentFlows(queue: QueueRow): Finding[] {
-  return (queue.ofStatuses?.flows?.unsent ?? []).map(({ queue: other, count, reason }) =>
-    finding(
-      'FLOW_WAITS',
-      `flows wait for the queue ${other}: ${shownName(queue)} cannot tell it of ${counted(count, 'job')}`,
-      {
-        because: [finding('CHILD_WAITS', reason)],
-        remedy: `they go on when it is served: dmq explain queue ${shellWord(other)}. If it was deleted: dmq queue create ${shellWord(other)} --direct`,
-      },
-    ),
-  )
+  return (queue.ofStatuses?.flows?.unsent ?? []).map(({ queue: other, count, reason }) => {
+    const untold = `${shownName(queue)} cannot tell it of ${counted(count, 'job')}`
+    if (other === null || reason === null)
+      return finding('FLOW_WAITS', `flows wait for a queue that the caller may not see: ${untold}`, {
+        remedy: `ask an administrator to run: ${command('explain queue', queue)}`,
+      })
+    return finding('FLOW_WAITS', `flows wait for the queue ${other}: ${untold}`, {
+      because: [finding('CHILD_WAITS', reason)],
+      remedy: `they go on when it is served: dmq explain queue ${shellWord(other)}. If it was deleted: dmq queue create ${shellWord(other)} --direct`,
+    })
+  })
 }

@@ -302,9 +302,11 @@ export const FlowCounts = Type.Object(
     oldestParentMs: count('how long the first of them has waited'),
     unsent: Type.Array(
       Type.Object({
-        queue: Type.String({ description: 'the other queue' }),
+        queue: Nullable(
+          Type.String({ description: 'the other queue. Null: the caller lacks DESCRIBE on its topic' }),
+        ),
         count: count('children for it, and ends of children whose parents are there'),
-        reason: Type.String({ description: 'why it does not take them' }),
+        reason: Nullable(Type.String({ description: 'why it does not take them. Null if queue is null' })),
       }),
       { description: 'up to 10 queues that hold up flows of this one' },
     ),

@@ -5,7 +5,7 @@
 
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
 import { phaseCountsOf, totalsOf } from '../../protocol/rest/queue-counts.ts'
-import type { QueueRow, QueueView } from '../../protocol/rest/queue-schemas.ts'
+import type { FlowCounts, QueueRow, QueueView } from '../../protocol/rest/queue-schemas.ts'
 import type { TransactionView } from '../../protocol/rest/transaction-schemas.ts'
 import type { Access } from '../../security/access.ts'
 import { onCluster, onGroup, onTopic, onTransaction } from '../../security/acl.ts'
@@ -32,8 +32,10 @@ export function visibleGroup(access: Access, group: GroupAnswer): GroupAnswer {
 /** The figures of a row cannot be taken apart, so it has them only for those who may know of all its topics. */
 export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row): Row {
   const sees = (topic: string): boolean => access.sees(onTopic('DESCRIBE', topic))
+  const { ofStatuses } = row
   const visible = {
     ...row,
+    ...(ofStatuses?.flows && { ofStatuses: { ...ofStatuses, flows: visibleFlows(ofStatuses.flows, sees) } }),
     ...(!row.topics.every(sees) && {
       ...totalsOf([]),
       topics: row.topics.filter(sees),
@@ -45,6 +47,14 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
     ...(row.schedule !== null && !sees(row.schedule.topic) && { schedule: null }),
   }
   return { ...visible, phases: phaseCountsOf(visible) }
+}
+
+/** That flows are held up is a fact of this queue. The name and the state of the other one are not. */
+function visibleFlows(flows: FlowCounts, sees: (queue: string) => boolean): FlowCounts {
+  const unsent = flows.unsent.map(one =>
+    one.queue === null || sees(one.queue) ? one : { queue: null, count: one.count, reason: null },
+  )
+  return { ...flows, unsent }
 }
 
 export function visibleQueue(access: Access, queue: QueueView): QueueView {

@@ -73,7 +73,7 @@ export function requireSearch(
   const searched = new Set(
     phases.flatMap(phase => {
       if (phase === 'dead') return ofDead === null ? topics : [ofDead]
-      return phase === 'running' || phase === 'blocked' || schedule === null ? topics : [...topics, schedule]
+      return phase === 'running' || schedule === null ? topics : [...topics, schedule]
     }),
   )
   const needs = Array.from(searched, ({ name }) => onTopic('READ', name))

@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict'
+import { after, afterEach, before, describe, test } from 'node:test'
+import { until } from '../../harness/until.ts'
+import { failureOf, Scene } from '../queue-client/scene.ts'
+
+const password = 'secret'
+const users = {
+  root: { password, roles: ['admin'] },
+  operator: { password, roles: ['operator'] },
+  application: { password, send: ['upper', 'lower'], work: ['upper'] },
+  manager: { password, send: ['upper'], work: ['upper'], manage: ['upper'] },
+} as const
+type User = keyof typeof users
+
+describe('rights on flows', () => {
+  let scene: Scene
+  before(async () => {
+    scene = await Scene.start({ security: { users } })
+    for (const name of ['upper', 'lower', 'hidden']) await scene.cluster.createQueue(name, { direct: true })
+  })
+  afterEach(() => scene.clear())
+  after(() => scene?.[Symbol.asyncDispose]())
+
+  const as = (user: User, queue = 'upper') => scene.connect({ user, password }).queue<unknown>(queue)
+  async function ask(user: User, method: string, path: string, body?: object): Promise<any> {
+    const url = path.startsWith('storage') ? scene.cluster.urls[0] : scene.cluster.restUrl
+    const authorization = `Basic ${btoa(`${user}:${password}`)}`
+    const response = await fetch(`${url}/api/v1/${path}`, {
+      method,
+      headers: { authorization, ...(body && { 'content-type': 'application/json' }) },
+      body: body === undefined ? null : JSON.stringify(body),
+    })
+    return response.status === 204 ? null : response.json()
+  }
+
+  test('a search of blocked jobs needs READ on the schedule, which has the parents', async () => {
+    await as('application').send('card 4711', { id: 'searched', children: [{ queue: 'lower', value: 0 }] })
+    const search = async (user: User) => as(user).jobs({ state: 'blocked', search: '4711' })
+    assert.match((await failureOf(search('application'))).message, /READ.*upper\.scheduled/)
+    assert.deepEqual(
+      (await search('manager')).map(({ id }) => id),
+      ['searched'],
+    )
+    await as('root').remove('searched')
+  })
+
+  test("a child's result is read with the lock of its parent or with READ on the schedule", async () => {
+    as('root', 'lower').work(() => 'private')
+    await as('application').send(0, { id: 'read', delay: '1d', children: [{ queue: 'lower', value: 0 }] })
+    const read = (user: User, more = {}) =>
+      ask(user, 'POST', 'storage/queues/upper/tracked/children', { id: 'read', ...more })
+    await until('the result is there', async () => (await read('manager')).children[0].result === '"private"')
+    assert.partialDeepStrictEqual((await read('operator')).children, [{ state: 'completed', result: null }])
+    assert.equal((await read('application')).error?.code, 'TOPIC_AUTHORIZATION_FAILED')
+    assert.equal((await read('application', { lock: 1 })).error?.code, 'LOCK_LOST')
+  })
+
+  test('a sender cannot adopt a job, whose result it would get', async () => {
+    const descendants = [{ queue: 'lower', id: 'of-another', value: '0', adopts: {} }]
+    const { error } = await ask('application', 'POST', 'storage/queues/upper/tracked/change', {
+      changes: [{ add: { id: 'adopting', value: '0', descendants } }],
+    })
+    assert.match(`${error?.message}`, /READ.*lower\.scheduled/)
+  })
+
+  test('a removal spares what a handler has added to a queue that the caller may not manage', async () => {
+    const [upper, lower] = [as('root'), as('root', 'lower')]
+    await upper.send(0, { id: 'top', children: [{ id: 'middle', value: 0, delay: '1d' }] })
+    await until('the child is there', () => upper.job('middle'))
+    const descendants = ['upper', 'lower'].map(queue => ({ queue, id: 'below', value: '0' }))
+    await ask('root', 'POST', 'storage/queues/upper/tracked/change', {
+      changes: [{ attach: { id: 'middle', descendants } }],
+    })
+    await as('manager').remove('top')
+    await until(
+      'its descendant in the same queue is gone',
+      async () => (await ask('root', 'GET', 'metadata/queues/upper')).tracked.waiting === 0,
+    )
+    assert.deepEqual([await upper.job('below'), (await lower.job('below'))?.phase], [null, 'available'])
+  })
+
+  test('a queue that holds up flows is named only to those who may know of it', async () => {
+    await as('root').send(0, { children: [{ queue: 'hidden', value: 0 }] })
+    await ask('root', 'DELETE', 'metadata/topics/hidden.scheduled')
+    const unsent = async (user: User) =>
+      (await ask(user, 'GET', 'metadata/queues/upper')).ofStatuses?.flows?.unsent
+    await until('it holds them up', async () => (await unsent('root'))?.[0]?.queue === 'hidden')
+    assert.deepEqual(await unsent('manager'), [{ queue: null, count: 1, reason: null }])
+    const explained = JSON.stringify(await ask('manager', 'GET', 'metadata/explain/group/upper'))
+    assert.match(explained, /flows wait for a queue that the caller may not see/)
+    assert.doesNotMatch(explained, /hidden/)
+  })
+})
