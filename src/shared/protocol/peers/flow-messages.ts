@@ -20,14 +20,16 @@ const parent = Type.Object({
   awaitsRetry: Type.Boolean(),
   resultBytesMax: number,
   bullmqQueue: optional(text),
+  branch: optional(text),
 })
 
-/** `jobs`: the child, and then its descendants. Left out: it is thought to be there. */
+/** `jobs`: the child, and then its descendants. Left out: it is thought to be there. `isOrphan`: its parent is gone. */
 const Add = Type.Object({
   type: Type.Literal('add'),
   id: text,
   parent,
   jobs: optional(Type.Array(Descendant)),
+  isOrphan: optional(Type.Boolean()),
 })
 const Order = Type.Object({
   type: Type.Enum(['remove', 'cancel', 'removeWaiting']),

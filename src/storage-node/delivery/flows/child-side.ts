@@ -3,7 +3,7 @@
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { ChangeError, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { ChildOrder, Link, Parent, Probe } from '../../queues/tracked/family.ts'
-import { mayAdopt, PROBE_HOPS_MAX } from '../../queues/tracked/family.ts'
+import { isAddedAgain, mayAdopt, PROBE_HOPS_MAX } from '../../queues/tracked/family.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { isFinished } from '../../queues/tracked/status.ts'
 import { add } from '../tracked/add.ts'
@@ -36,6 +36,10 @@ export async function takeChild(
   const parent: Parent = { ...item.parent, queue: from }
   const known = await transaction.status(id)
   if (isChildOf(known, from, parent.token)) return meetAgain(transaction, known, parent)
+  const other: Status | undefined = known
+  // A link of the parent that is gone may still be on its way, and must not take the child back.
+  if (other !== undefined && !item.isOrphan && isAddedAgain(other.parent, parent))
+    return meetAgain(transaction, { ...other, parent }, parent, true)
 
   // A report counts as its job, which need not be kept.
   const reported = await transaction.row<StoredReport>('report', reportName({ parent, id }))
@@ -47,7 +51,6 @@ export async function takeChild(
   if (jobs === undefined) return 'missing'
 
   const [{ adopts, ...job }, ...descendants] = jobs as [Descendant, ...Descendant[]]
-  const other: Status | undefined = known
   if (other !== undefined && adopts !== undefined && mayAdopt(other, adopts.link))
     return adopt(transaction, { ...other, parent }, job.bullmqQueue, descendants, means)
   const { error, duplicateOf } = await add(transaction, { ...job, descendants }, means, parent)
@@ -115,8 +118,8 @@ async function meetAgain(
   transaction: Transaction,
   before: Status & { readonly parent: Parent },
   parent: Parent,
+  isRetry = parent.round > before.parent.round,
 ): Promise<'done'> {
-  const isRetry = parent.round > before.parent.round
   const status = isRetry ? { ...before, parent } : before
   if (isRetry && (status.list === 'failed' || status.list === 'blocked')) {
     leaveLetter(transaction, status)

@@ -4,6 +4,7 @@ import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Link } from '../../queues/tracked/family.ts'
+import { branchBelow } from '../../queues/tracked/family.ts'
 import type { Means, NewParent, Staged } from '../tracked/children.ts'
 import type { StoredLink } from '../tracked/flow-rows.ts'
 import { isUnborn, linkName } from '../tracked/flow-rows.ts'
@@ -104,10 +105,17 @@ export class Inbox {
       }
       await takeEach(small)
       small = []
+      const above = (item as Item<'add'>).parent
       const parent = async (transaction: Transaction): Promise<NewParent | undefined> =>
-        isChildOf(await transaction.status(item.id), from, (item as Item<'add'>).parent.token)
+        isChildOf(await transaction.status(item.id), from, above.token)
           ? undefined
-          : { id: item.id, key: job!.key, bullmqQueue: job!.bullmqQueue, children: undefined }
+          : {
+              id: item.id,
+              key: job!.key,
+              bullmqQueue: job!.bullmqQueue,
+              branch: branchBelow(above),
+              children: undefined,
+            }
       await staging.with({ descendants, parent }, staged => takeEach([item], staged))
     }
     await takeEach(small)

@@ -3,7 +3,16 @@
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import type { StoredLink, StoredReport } from '../tracked/flow-rows.ts'
-import { dropLink, isLive, jobsOf, putLink, reportName, resultOf, sendLink } from '../tracked/flow-rows.ts'
+import {
+  dropLink,
+  isLive,
+  isOrphaned,
+  jobsOf,
+  putLink,
+  reportName,
+  resultOf,
+  sendLink,
+} from '../tracked/flow-rows.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { settleLink } from './settle-link.ts'
@@ -16,7 +25,7 @@ export async function itemOfLink(
 ): Promise<FlowItem | undefined> {
   const link = isLive(row) ? await store.valueAt<StoredLink>(row) : undefined
   if (link === undefined) return undefined
-  const { id, token, order, reach, parentId, parentBullmqQueue, family, round, ifFailed } = link
+  const { id, token, order, reach, parentId, parentBullmqQueue, family, round, ifFailed, branch } = link
   if (order !== undefined) return { type: order, id, token, ...(reach && { reach: [...reach] }) }
   const parent = {
     id: parentId,
@@ -26,9 +35,22 @@ export async function itemOfLink(
     awaitsRetry: ifFailed === 'wait',
     resultBytesMax: store.jobBytesMax,
     ...(parentBullmqQueue !== undefined && { bullmqQueue: parentBullmqQueue }),
+    ...(branch !== undefined && { branch }),
   }
-  const jobs = withJobs ? await jobsOf(store, link) : undefined
-  return { type: 'add', id, parent, ...(jobs && { jobs: [...jobs] }) }
+  const jobs = withJobs && !isRenamed(store, link) ? await jobsOf(store, link) : undefined
+  const isOrphan = isOrphaned(store, link)
+  return { type: 'add', id, parent, ...(jobs && { jobs: [...jobs] }), ...(isOrphan && { isOrphan }) }
+}
+
+/** The queues that the link of such a copy names belong to the original, whose children must not run once more. */
+function isRenamed({ queue }: Store, { parentQueue }: StoredLink): boolean {
+  return parentQueue !== queue
+}
+
+function whyMissing(store: Store, link: StoredLink): string {
+  return isRenamed(store, link)
+    ? `its flow was sent to ${link.parentQueue}, of which ${store.queue} is a renamed copy. To go on with it, restore that queue under that name`
+    : 'its queue has it no longer'
 }
 
 export async function itemOfReport(store: Store, row: Row): Promise<FlowItem | undefined> {
@@ -64,7 +86,13 @@ export async function afterResponse(
   result: FlowResult,
 ): Promise<'needsJobs' | undefined> {
   const isMissing = result === 'missing' && link.state !== 'completed' && !link.isGone
-  if (isMissing && item.type === 'add' && (await jobsOf(transaction.store, link)) !== undefined)
+  const { store } = transaction
+  if (
+    isMissing &&
+    item.type === 'add' &&
+    !isRenamed(store, link) &&
+    (await jobsOf(store, link)) !== undefined
+  )
     return 'needsJobs'
   if (link.state === 'leaving') return void dropLink(transaction, link)
   const plain = { ...link, order: undefined, reach: undefined }
@@ -75,7 +103,7 @@ export async function afterResponse(
       transaction,
       plain,
       item.type === 'add'
-        ? { outcome: 'lost', reason: 'its queue has it no longer' }
+        ? { outcome: 'lost', reason: whyMissing(store, link) }
         : { outcome: 'removed', reason: 'it was removed' },
     )
   // Only the response to an add tells whether its child has finished meanwhile.

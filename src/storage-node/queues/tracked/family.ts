@@ -45,6 +45,8 @@ export type Parent = {
   readonly awaitsRetry: boolean
   readonly resultBytesMax: number
   readonly bullmqQueue?: string | undefined
+  /** The token of the topmost link above its own, which outlasts the jobs below it. Left out: its parent is a root. */
+  readonly branch?: string | undefined
 }
 
 /** `removeWaiting` spares the jobs that run or have failed. */
@@ -53,6 +55,9 @@ export type ChildOrder = 'remove' | 'cancel' | 'removeWaiting'
 /** `leaving`: its parent is gone, and its child has yet to hear something. */
 export type Link = ChildName & {
   readonly parentId: string
+  /** The queue of its parent when it was made. `dmq copy --rename` may have given that another name. */
+  readonly parentQueue: string
+  readonly branch?: string | undefined
   readonly parentBullmqQueue?: string | undefined
   readonly family: number
   readonly index: number
@@ -142,6 +147,16 @@ export function familyAfter(family: Family, before: Link, after: Link | null): F
     return next.failed === 0 && !isOfBullmq(next) ? { ...next, failure: undefined } : next
   const { queue, id, bullmqQueue } = after
   return { ...next, failure: { queue, id, bullmqQueue } }
+}
+
+/** Returns the `branch` for the children of a job with this parent. */
+export function branchBelow(parent: Pick<Parent, 'branch' | 'token'> | undefined): string | undefined {
+  return parent?.branch ?? parent?.token
+}
+
+/** True if the second is the first, which was gone and has been added again by a retry or after a restore. */
+export function isAddedAgain(before: Parent | undefined, { queue, id, branch }: Parent): boolean {
+  return branch !== undefined && before?.branch === branch && before.queue === queue && before.id === id
 }
 
 /** True if a job with this id may become the child of a new link. */

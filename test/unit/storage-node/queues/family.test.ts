@@ -11,12 +11,16 @@ import {
   retriedLink,
 } from '../../../../src/storage-node/queues/tracked/family.ts'
 import { minutesAfter } from '../../../../src/storage-node/queues/tracked/minutes.ts'
+import { afterLinkChange, afterReopening } from '../../../../src/storage-node/queues/tracked/parent-steps.ts'
+import type { Status } from '../../../../src/storage-node/queues/tracked/status.ts'
+import type { Moment } from '../../../../src/storage-node/queues/tracked/step.ts'
 
 const linkWith = (ifFailed: IfFailed, bullmqQueue?: string): Link => ({
   queue: 'q',
   id: 'c',
   bullmqQueue,
   parentId: 'p',
+  parentQueue: 'above',
   family: 1,
   index: 0,
   token: 't',
@@ -46,6 +50,16 @@ test('a retry opens each link but a completed one, in a new round, and its paren
   assert.equal(familyAfter(family, failed, again).failure, undefined)
   assert.equal(retriedLink({ ...open, state: 'completed' }), null)
   assert.throws(() => familyAfter(newFamily(1, 'e'), open, failed), /has counted each of its links/)
+})
+
+test('a parent that is retried does not run before all its failed links are open again', () => {
+  const children = { ...newFamily(1, 'e'), open: 1, ignored: 1, isRetrying: true }
+  const parent = { id: 'p', list: 'blocked', priority: 0, run: 'e.1', children } as Status
+  const moment = { now: 0, sequence: 2, run: 'e.2' } as Moment
+  const before = linkWith('ignore')
+  const after = linkAfter(before, { outcome: 'completed' })
+  const { status } = afterLinkChange(parent, { type: 'linkChange', before, after }, moment)
+  assert.deepEqual([status.list, afterReopening(status, moment).status.list], ['blocked', 'ready'])
 })
 
 test('a descendant comes after its parent, and the queues of a flow are limited', () => {
