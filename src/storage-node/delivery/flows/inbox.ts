@@ -116,7 +116,7 @@ export class Inbox {
               branch: branchBelow(above),
               children: undefined,
             }
-      await staging.with({ descendants, parent }, staged => takeEach([item], staged))
+      await staging.with({ descendants, parent, spareRows: SPARE_ROWS }, staged => takeEach([item], staged))
     }
     await takeEach(small)
   }

@@ -28,10 +28,11 @@ const LINK_BYTES = 600
 const PART_LENGTH_MAX = 128 * 1024
 const DISCARDS_AT_ONCE = 500
 
-/** `parent` resolves with undefined if nothing is to be stored. */
+/** `parent` resolves with undefined if nothing is to be stored. `spareRows`: by so many the links may pass the node's limit. */
 export type Brood = {
   readonly descendants: readonly Descendant[]
   readonly bullmqQueue?: string | undefined
+  readonly spareRows?: number
   readonly parent: (transaction: Transaction) => Soon<NewParent | Status | undefined>
 }
 
@@ -72,12 +73,19 @@ export class Staging {
     return this.#turns.run(() => this.#discardAll())
   }
 
-  async #stage({ descendants, bullmqQueue, parent: parentOf }: Brood): Promise<Staged | undefined> {
+  async #stage({
+    descendants,
+    bullmqQueue,
+    spareRows = 0,
+    parent: parentOf,
+  }: Brood): Promise<Staged | undefined> {
     const store = this.#store
     const begun = await store.write(async transaction => {
       const found = await parentOf(transaction)
-      if (found === undefined || store.broker.writeFault !== null || this.#room() <= descendants.length)
-        return undefined
+      if (found === undefined || store.broker.writeFault !== null) return undefined
+      // It counts as the change does. If that found room for links that are not staged, it would refuse them as too large.
+      const rows = descendants.filter(({ under }) => under === undefined).length + Number(!('list' in found))
+      if (this.#room() + spareRows < rows) return undefined
       const parent = 'list' in found ? await asParent(transaction, found, bullmqQueue) : found
       const before = familyFor(transaction, parent)
       const links = linksTo(transaction, parent, before, descendants)
