@@ -130,6 +130,13 @@ const FAILURES: Record<string, (queue: Queue<any>) => Promise<unknown>> = {
   'is removed': async queue =>
     Promise.all((await queue.jobs({ state: 'available' })).map(job => queue.remove(job.id!))),
   'is purged': queue => queue.purge({ state: 'available' }),
+  'is refused by the schema of its worker': async ({ name }) => {
+    const parse = () => assert.fail('not the expected shape')
+    scene
+      .connect()
+      .queue(name, { parse })
+      .work(() => {}, QUIETLY)
+  },
   'returns too much': async queue => void queue.work(() => 'x'.repeat(600_000), QUIETLY),
   async 'loses its lock'(queue) {
     const asked = await fetch(`${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/receive`, {
@@ -161,6 +168,28 @@ for (const [what, fail] of Object.entries(FAILURES))
     await untilStates(again!, 'wait', ['failed', 'completed'])
     assert.equal(await phaseOf(again!, 'wait'), 'blocked')
   })
+
+test('a child whose own flow is cancelled follows ifFailed, also after keepFailed has trimmed it', async () => {
+  const [parents, steps] = await newQueues()
+  const rules = Object.keys(PARENT_AFTER) as (keyof typeof PARENT_AFTER)[]
+  const later = { queue: steps, value: 0, delayMs: HOUR_MS }
+  for (const ifFailed of rules) {
+    const step = {
+      queue: steps,
+      id: ifFailed,
+      value: 0,
+      ifFailed,
+      keepFailed: { count: 1 },
+      children: [later],
+    }
+    await parents.send(1, { id: ifFailed, children: [step, later] })
+    await untilPhase(steps, ifFailed, 'blocked')
+    await steps.cancelFlow(ifFailed)
+  }
+  for (const id of rules.slice(0, -1)) await untilPhase(steps, id, undefined)
+  for (const id of rules) await untilStates(parents, id, ['failed', 'unfinished'])
+  assert.deepEqual(await Promise.all(rules.map(id => phaseOf(parents, id))), Object.values(PARENT_AFTER))
+})
 
 test('a failed child that is not kept never counts as a success, and a retry of its parent adds it again', async () => {
   const [parents, steps] = await newQueues()

@@ -32,6 +32,8 @@ describe('the messages of a flow', () => {
       add: (...descendants: object[]) =>
         upper!.change([{ add: { id: 'p', value: 'p', descendants: descendants as never } }]),
       runChild: async () => shared.scene.accept(below, await shared.scene.take(below, 1)),
+      untilOrdered: () =>
+        until('the order is carried out', async () => upper!.tracked().store.table.count('orders') === 0),
       untilTidy: () => until('no row of the flow is left', async () => rowsOf(upper) + rowsOf(lower) === 0),
     }
   }
@@ -44,6 +46,24 @@ describe('the messages of a flow', () => {
       const send = () => carryFlows(schedule, request)
       return request.items.length === 0 ? send() : fate(request, send)
     })
+  }
+
+  /** Keeps back the first request `about` links or reports until it is released: before it is sent, or else its response. */
+  function hold(t: TestContext, about: 'links' | 'reports', what: 'request' | 'response') {
+    const [heard, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    intercept(t, async (request, send) => {
+      if (request.about !== about) return send()
+      const response = what === 'response' ? await send() : undefined
+      heard.resolve()
+      await released.promise
+      return response ?? send()
+    })
+    return { heard: heard.promise, release: released.resolve }
+  }
+
+  async function reject(queue: string): Promise<void> {
+    const [job] = await shared.scene.take(queue, 1)
+    await shared.scene.acknowledge(queue, { reject: [{ receipt: job!.receipt, reason: 'no' }] })
   }
 
   const bounce = async (...queues: string[]) => {
@@ -95,22 +115,173 @@ describe('the messages of a flow', () => {
   test('the response to a report does not delete a later report of its child', async t => {
     const { above, below, upper, lower, add, child } = await newFlow()
     await add({ ...child('c'), ifFailed: 'wait' })
-    const heard = Promise.withResolvers<void>()
-    const released = Promise.withResolvers<void>()
-    intercept(t, async ({ about }, send) => {
-      const response = await send()
-      if (about === 'reports') heard.resolve()
-      if (about === 'reports') await released.promise
-      return response
-    })
-    const [job] = await shared.scene.take(below, 1)
-    await shared.scene.acknowledge(below, { reject: [{ receipt: job!.receipt, reason: 'no' }] })
-    await heard.promise
+    const { heard, release } = hold(t, 'reports', 'response')
+    await reject(below)
+    await heard
     await lower.change([{ move: { id: 'c' } }])
     await shared.scene.accept(below, await shared.scene.take(below, 1))
-    released.resolve()
+    release()
     await upper.until({ p: 'waiting' })
     assert.equal((await shared.scene.take(above, 1))[0]!.status!.children!.completed, 1)
+  })
+
+  test('the response to an add does not confirm what has become of its link since', async t => {
+    const { upper, lower, add, child, untilOrdered } = await newFlow()
+    const { heard, release } = hold(t, 'links', 'response')
+    const adding = add(child('c'))
+    await heard
+    const cancelling = upper.change([{ cancel: { id: 'p' } }])
+    await upper.until({ p: 'failed' })
+    await untilOrdered()
+    release()
+    await Promise.all([adding, cancelling])
+    await lower.until({ c: undefined })
+  })
+
+  test('a failure from before a retry does not fail the parent', async t => {
+    const { below, upper, lower, add, child } = await newFlow()
+    await add(child('c'))
+    const late = Promise.withResolvers<void>()
+    let sent = 0
+    // The report that follows, of the retry, never arrives.
+    intercept(t, async ({ about }, send) => {
+      if (about === 'links') return send()
+      if (++sent > 1) return UNKNOWN
+      await late.promise
+      return send()
+    })
+    const rejecting = reject(below)
+    await until('the report is on its way', async () => sent === 1)
+    await upper.change([{ move: { id: 'p' } }])
+    await lower.until({ c: 'waiting' })
+    await upper.tracked().flows.delivered()
+    late.resolve()
+    await rejecting
+    await until('it has had its response', async () => sent > 1)
+    assert.deepEqual(await upper.states('p'), ['delayed'])
+  })
+
+  test('the report of another job with the id of a child, and an order from a copy of its parent, change nothing', async () => {
+    const { above, below, upper, lower, add, child } = await newFlow()
+    await add(child('c'))
+    const { store, flows } = lower.tracked()
+    const { family, token } = (await store.statusAt(store.rowOf('status', 'c')))!.parent!
+    const message = { session: 'other', replaces: '', sequence: 1 }
+    const report = { type: 'report', id: 'c', family, round: 0, outcome: 'completed' } as const
+    const reported = await upper.tracked().flows.inbox.take({
+      ...message,
+      from: below,
+      about: 'reports',
+      items: [{ ...report, token: `${token}0` }],
+    })
+    const removed = await flows.inbox.take({
+      ...message,
+      from: `copy-of-${above}`,
+      about: 'links',
+      items: [{ type: 'remove', id: 'c', token }],
+    })
+    assert.deepEqual([reported.results, await upper.states('p')], [['done'], ['delayed']])
+    assert.deepEqual([removed.results, await lower.states('c')], [['missing'], ['waiting']])
+  })
+
+  test('a parent that is added again keeps the children that it had, whatever their states', async () => {
+    const { above, below, upper, lower, add, child, runChild } = await newFlow()
+    const leaves = ['done', 'dead', 'waits'].map(id => ({
+      queue: below,
+      id,
+      value: id,
+      under: 1,
+      ifFailed: 'wait',
+    }))
+    const between = (id: string) => ({ ...child(id), queue: above })
+    await add(between('top'), { ...between('middle'), under: 0 }, ...leaves)
+    await lower.until({ waits: 'waiting' })
+    await runChild()
+    await reject(below)
+    await upper.change([{ remove: { id: 'top' } }, { remove: { id: 'middle' } }])
+    await upper.until({ p: 'failed' })
+    await upper.change([{ move: { id: 'p' } }])
+    await until(
+      'the dead one is retried, or the flow has failed',
+      async () => (await lower.states('dead'))[0] === 'waiting' || (await upper.states('p'))[0] === 'failed',
+    )
+    assert.deepEqual(await lower.states('done', 'dead', 'waits'), ['completed', 'waiting', 'waiting'])
+    await runChild()
+    await runChild()
+    await upper.until({ middle: 'waiting' })
+  })
+
+  test('the link of a parent that is gone does not take its child back from the one that was added again', async t => {
+    const { above, upper, lower, add, child, runChild } = await newFlow()
+    const links: any[] = []
+    const watching = intercept(t, ({ about, items }, send) => {
+      if (about === 'links') links.push(...items.filter(({ id }: any) => id === 'leaf'))
+      return items.some(({ id }: any) => id === 'leaf') ? send().then(() => UNKNOWN) : send()
+    })
+    await add({ ...child('middle'), queue: above }, { ...child('leaf'), under: 0 })
+    await lower.until({ leaf: 'waiting' })
+    await upper.change([{ remove: { id: 'middle' } }])
+    await upper.until({ p: 'failed' })
+    const sentBefore = links.length
+    await until('the link is sent without its parent', async () => links.length > sentBefore + 1)
+    const late = links.at(-1)
+    watching.mock.restore()
+    await upper.change([{ move: { id: 'p' } }])
+    const linkOfLeaf = async () => (await lower.read({ ids: ['leaf'] })).jobs[0]!.parent!.link
+    await until('it has its new parent', async () => (await linkOfLeaf()) !== late.parent.token)
+    const { inbox } = lower.tracked().flows
+    const message = { from: above, about: 'links', session: 'other', sequence: 1 } as const
+    const { session } = await inbox.take({ ...message, items: [] })
+    assert.notEqual((await inbox.take({ ...message, replaces: session, items: [late] })).results, null)
+    assert.notEqual(await linkOfLeaf(), late.parent.token)
+    await runChild()
+    await upper.until({ middle: 'waiting' })
+  })
+
+  test("a result that is too large for the parent's queue by now fails its link", async () => {
+    const { above, below, upper, lower, add, child } = await newFlow()
+    await add(child('c'))
+    await shared.scene.known(
+      shared.scene.write('PATCH', `/topics/${above}`, { config: { 'max.message.bytes': '50000' } }),
+    )
+    const [job] = await shared.scene.take(below, 1)
+    await lower.change([
+      { end: { id: 'c', lock: job!.status!.lock!, outcome: 'completed', result: 'x'.repeat(55_000) } },
+    ])
+    await until('the parent has heard', async () => (await upper.states('p'))[0] !== 'delayed')
+    const [parent] = (await upper.read({ ids: ['p'] })).jobs
+    assert.match(`${parent!.failures.at(-1)?.reason}`, /the result for its parent.*55000/)
+  })
+
+  test('a child that the schema of its queue refuses leaves nothing of its flow', async () => {
+    const { upper, lower, add, child, rowsOf } = await newFlow()
+    const topicConfig = { 'confluent.value.schema.validation': 'true' }
+    await directQueueIn(shared.scene, 'validated', { topicConfig })
+    const [{ error }] = await add(child('c'), { ...child('odd'), queue: 'validated', under: 0 })
+    assert.match(
+      `${error?.code} ${error?.message}`,
+      /^INVALID_RECORD .* "odd" for validated: the value names no schema/,
+    )
+    assert.deepEqual(
+      [await upper.states('p'), await lower.states('c'), rowsOf(upper)],
+      [[undefined], [undefined], 0],
+    )
+  })
+
+  test('a large flow needs room only for the links of each parent, and one without that is told so', async t => {
+    const { above, upper, lower, add, child } = await newFlow()
+    await Promise.all([upper.add('first'), lower.add('first')])
+    const many = (count: number, more = {}) =>
+      Array.from({ length: count }, (_, i) => ({ ...child(`c${i}`, 'x'.repeat(30_000)), ...more }))
+    shared.scene.leaveRoom(t, `${above}.scheduled`, 20)
+    assert.equal((await add(...many(60)))[0].error?.code, 'SCHEDULE_FULL')
+    // A child may pass the limit of its node.
+    assert.deepEqual(await add(child('middle'), ...many(60, { under: 0 })), [{ id: 'p' }])
+    await until(
+      'the last is there, or the flow has failed',
+      async () => (await lower.states('c59'))[0] === 'waiting' || (await upper.states('p'))[0] === 'failed',
+    )
+    assert.deepEqual(await upper.states('p'), ['delayed'])
   })
 
   test('a new leader sends the open links again, and the child of a report that was lost reports again', async t => {
@@ -152,11 +323,11 @@ describe('the messages of a flow', () => {
   })
 
   test('the children of a parent that is removed before they were sent still run, once', async t => {
-    const { upper, lower, add, child, runChild, untilTidy } = await newFlow()
+    const { upper, lower, add, child, runChild, untilOrdered, untilTidy } = await newFlow()
     const cut = intercept(t, () => UNKNOWN)
     await add(child('c'))
     await upper.change([{ remove: { id: 'p' } }])
-    await until('the order is carried out', async () => upper.tracked().store.table.count('orders') === 0)
+    await untilOrdered()
     cut.mock.restore()
     await runChild()
     await untilTidy()
@@ -190,8 +361,7 @@ describe('the messages of a flow', () => {
   test('the dead letter of a parent does not run it without its children when its status is gone', async () => {
     const { above, below, upper, add, child } = await newFlow({ historyMs: 1 })
     await add(child('c'))
-    const [job] = await shared.scene.take(below, 1)
-    await shared.scene.acknowledge(below, { reject: [{ receipt: job!.receipt, reason: 'no' }] })
+    await reject(below)
     await shared.scene.untilDead(above, 1)
     await shared.scene.advance(120_000)
     await upper.until({ p: undefined })
