@@ -1,4 +1,6 @@
-import type { Mutation } from './mutation.ts'
+import { foundByTest, type Mutation } from './mutation.ts'
+
+const TEST = 'test/queues/flows.test.ts'
 
 function mutation(id: string, file: string, find: string, replace: string): Mutation {
   const edits = [{ file: `src/storage-node/${file}`, find, replace }]
@@ -7,11 +9,14 @@ function mutation(id: string, file: string, find: string, replace: string): Muta
 
 /** At least one for each rule by which the leaders of a flow's queues agree. */
 export const FLOWS_BUGS: readonly Mutation[] = [
-  mutation(
-    'a late request is carried out after a later one',
-    'delivery/flows/inbox.ts',
-    "if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))",
-    'if (false)',
+  foundByTest(
+    TEST,
+    mutation(
+      'a late request is carried out after a later one',
+      'delivery/flows/inbox.ts',
+      "if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))",
+      'if (false)',
+    ),
   ),
   mutation(
     'the response to an earlier add confirms a link',
@@ -19,11 +24,14 @@ export const FLOWS_BUGS: readonly Mutation[] = [
     'else if (isLatest(sent)) this.#due.delete(sent.high)',
     'else this.#due.delete(sent.high)',
   ),
-  mutation(
-    'a report is taken for a link that is not confirmed',
-    'delivery/flows/inbox.ts',
-    "if (!this.#parts.isConfirmed(link, transaction)) return 'later'",
-    "if (false) return 'later'",
+  foundByTest(
+    TEST,
+    mutation(
+      'a report is taken for a link that is not confirmed',
+      'delivery/flows/inbox.ts',
+      "if (!this.#parts.isConfirmed(link, transaction)) return 'later'",
+      "if (false) return 'later'",
+    ),
   ),
   mutation(
     'a repeated add brings back a child that has reported',
