@@ -61,6 +61,71 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await scene.write('DELETE', '/queues/reports')
   })
 
+  test('the page of a parent draws its flow, retries what has failed in it, and cancels the rest', async () => {
+    await using connection = connect({ urls: cluster.storage[0]!.url })
+    const books = await connection.createQueue('books', { direct: true })
+    const pages = await connection.createQueue('pages', { direct: true, attempts: 1 })
+    const torn = { queue: pages, id: 'torn', name: MARKUP, value: 1, ifFailed: 'wait' } as const
+    const children = [
+      { id: 'chapter', value: 0, children: [torn, { queue: pages, id: 'fine', value: 2 }] },
+      { id: MARKUP, value: 3 },
+    ]
+    await books.send(0, { id: 'book', children })
+    const worker = pages.work(job => job.id === 'torn' && Promise.reject(new Error(MARKUP)), { onError() {} })
+    await using visit = await Visit.open(browser, cluster.url, 'queues/books?job=book&by=id')
+    await visit.sees(
+      /^book in books blocked by 2 children\n├─ chapter in books blocked by 1 child\n│ {2}├─ torn <img src=x.* in pages\s+dead\s+Error: <img [^>]*>\n│ {2}└─ fine in pages completed\n└─ <img src=x.* in books available$/,
+      '.flow',
+    )
+    await visit.isAccessible()
+    await worker.stop()
+
+    await visit.press('Retry failed descendants')
+    await visit.press('Retry')
+    await visit.sees(/torn .* in pages available.*\n.*fine in pages completed/, '.flow')
+    await visit.press('Cancel flow')
+    await visit.press('Cancel flow')
+    await visit.sees(
+      /^book in books\s+dead\s+its flow was cancelled\n.*torn [^\n]* removed\n.* removed$/s,
+      '.flow',
+    )
+    assert.equal(await visit.page.getByRole('button', { name: 'Cancel flow' }).count(), 0)
+    for (const name of ['books', 'pages']) await scene.write('DELETE', `/queues/${name}`)
+  })
+
+  test('the keys of a direct queue are listed by their backlogs; one is paused and limited, and leads to its jobs', async () => {
+    await using connection = connect({ urls: cluster.storage[0]!.url })
+    const queue = await connection.createQueue('tenants', { direct: true, fair: true })
+    await queue.sendMany([MARKUP, MARKUP, MARKUP, 'bakery', 'bakery'].map((key, value) => ({ key, value })))
+    await queue.send(5)
+    await using visit = await Visit.open(browser, cluster.url, 'queues/tenants')
+    await visit.page.getByRole('link', { name: 'Keys', exact: true }).click()
+    const keys = await visit.records('Keys', rows => rows.length === 3)
+    assert.deepEqual(
+      keys.map(({ Key, Available }) => `${Key}: ${Available}`),
+      [`${MARKUP}: 3`, 'bakery: 2', 'no key: 1'],
+    )
+    await visit.isAccessible()
+
+    await visit.press(`Change ${MARKUP}`)
+    await visit.choose('Its jobs', 'pause')
+    await visit.fill({ Weight: '3', Rate: '0' })
+    await visit.sees(/dmq queue set-key tenants --key '<img.*' --pause --reset --weight 3 --rate ''/)
+    await visit.isAccessible()
+    await visit.press('Save')
+    await visit.page.getByRole('link', { name: 'Paused, held or with settings' }).click()
+    const [paused] = await visit.records('Keys', rows => rows.length === 1)
+    assert.deepEqual(
+      [paused!.Blocked, paused!.State, paused!.Settings],
+      ['3', 'paused', 'weight 3, rate unlimited'],
+    )
+    await visit.page.getByRole('link', { name: MARKUP }).click()
+    await visit.records('Jobs', jobs => jobs.map(({ Data }) => Data).join() === '0,1,2')
+    await visit.sees(/blocked 3/, '.states')
+    assert.doesNotMatch(await visit.page.locator('main').innerText(), /Oldest blocked/)
+    await scene.write('DELETE', '/queues/tenants')
+  })
+
   test('old links lead to their filter, or to the page of their job', async () => {
     await using visit = await Visit.open(browser, cluster.url, 'queues')
     for (const [link, state, ids] of [

@@ -35,6 +35,12 @@ export function Keys({ queue, mayChange }: { readonly queue: string; readonly ma
       ...view,
       name: typeof view.key === 'string' ? `=${view.key}` : `${i}`,
     })) ?? []
+  const actionsOf = (view: KeyView): VNode | false =>
+    typeof view.key === 'string' && (
+      <Opener label="Change" name={view.key}>
+        {close => <ChangeKey queue={queue} view={view} close={close} />}
+      </Opener>
+    )
   return (
     <>
       <nav class="states" aria-label="Order of keys">
@@ -64,16 +70,7 @@ export function Keys({ queue, mayChange }: { readonly queue: string; readonly ma
             { title: 'Oldest', is: 'number wide', cell: one => span(one.oldestMs) },
             { title: 'State', cell: one => keyStopText(one) },
             { title: 'Settings', is: 'wide', cell: one => keySettingsText(one.settings) },
-            {
-              title: '',
-              cell: one =>
-                mayChange &&
-                typeof one.key === 'string' && (
-                  <Opener label="Change">
-                    {close => <ChangeKey queue={queue} view={one} close={close} />}
-                  </Opener>
-                ),
-            },
+            ...(mayChange ? [{ title: 'Actions', cell: actionsOf }] : []),
           ]}
         />
       )}

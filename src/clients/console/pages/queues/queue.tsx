@@ -87,7 +87,7 @@ export function QueuePage({
               Workers: <a href={href(['queues', name, 'workers'])}>{count(queue.workers.length)}</a>,
               ...(queue.available > 0 && { 'Oldest available': span(queue.oldestAvailableMs) }),
               ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
-              ...(queue.blocked > 0 && { 'Oldest blocked': span(queue.oldestBlockedMs ?? 0) }),
+              ...(queue.oldestBlockedMs && { 'Oldest blocked': span(queue.oldestBlockedMs) }),
               ...limitFacts(queue.settings),
             }}
           />

@@ -3,6 +3,7 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../../shared/base/printable.ts'
 import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/flow-text.ts'
+import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../../../shared/protocol/rest/tracked-schemas.ts'
 import { ofGroup, typedRequest, write } from '../../../api/client.ts'
@@ -11,6 +12,8 @@ import { Mark, Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../../parts/dialog.tsx'
 import { href } from '../../../state/route.ts'
 import { count } from '../../../text/numbers.ts'
+
+const ENDED = ['completed', 'dead', 'removed']
 
 type Props = { readonly queue: string; readonly status: JobStatus; readonly onDone: () => void }
 
@@ -21,7 +24,12 @@ export function Flow({ mayChange, ...props }: Props & { readonly mayChange: bool
   const { data, error } = useRead(typedRequest(routes.showFlow, { params, query: { ...query, id } }), 'pulse')
   const jobs = data?.jobs ?? []
   const hasFailed = jobs.some(({ level, phase }) => level > 0 && (phase === 'dead' || phase === 'removed'))
-  const isUnfinished = jobs.some(({ openChildren }) => openChildren > 0)
+  // A dead parent still counts its removed children as open.
+  const isUnfinished = jobs.some(
+    ({ level, phase, openChildren, children, shownChildren }) =>
+      (openChildren > 0 && (phase !== 'dead' || children > shownChildren)) ||
+      (level > 0 && !ENDED.includes(phase)),
+  )
   return (
     <>
       <div class="title">
@@ -50,7 +58,9 @@ export function Flow({ mayChange, ...props }: Props & { readonly mayChange: bool
             <span class="faint">in {printable(job.displayName)}</span>{' '}
             {job.phase === 'dead' ? <Mark look="AT_RISK">dead</Mark> : flowStateText(job)}
             {hidden > 0 && <span class="faint"> ({count(hidden)} of its children not shown)</span>}
-            {job.reason && <span class="faint"> {printable(job.reason.split('\n', 1)[0]!)}</span>}
+            {job.reason && job.phase !== 'removed' && (
+              <span class="faint"> {printable(withoutStack(job.reason).split('\n', 1)[0]!)}</span>
+            )}
           </li>
         ))}
       </ul>
