@@ -9,6 +9,7 @@ import { type INestApplication, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import { BROKERS, Orders } from './orders.js'
 import { Receipts } from './receipts.js'
+import { Statements } from './statements.js'
 
 type Settings = { brokers: string[]; port: number }
 
@@ -17,10 +18,13 @@ export async function startShop({ brokers, port }: Settings): Promise<INestAppli
     imports: [
       BullModule.forRoot({ connection: {} }),
       BullModule.registerQueue({ name: 'receipts' }),
+      BullModule.registerQueue({ name: 'statements' }),
+      BullModule.registerFlowProducer({ name: 'flows' }),
       BullBoardModule.forRoot({ route: '/queues', adapter: ExpressAdapter }),
       BullBoardModule.forFeature({ name: 'receipts', adapter: BullMQAdapter }),
+      BullBoardModule.forFeature({ name: 'statements', adapter: BullMQAdapter }),
     ],
-    providers: [Orders, Receipts, { provide: BROKERS, useValue: brokers }],
+    providers: [Orders, Receipts, Statements, { provide: BROKERS, useValue: brokers }],
   })
   class Shop {}
 
