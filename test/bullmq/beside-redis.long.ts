@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { inspect, isDeepStrictEqual } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { Chance } from '../../harness/chance.ts'
 import { peerClient } from '../../harness/queue-peers.ts'
@@ -14,9 +15,11 @@ import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
+import { RandomFlows } from './random-flows.ts'
 
 const SEEDS = Number(process.env.DMQ_TEST_SEEDS ?? 24)
 const STEPS = 150
+const FLOW_STEPS = 80
 const STATES = ['waiting', 'prioritized', 'delayed', 'active', 'completed', 'failed'] as const
 const EVENTS = [
   'added',
@@ -252,3 +255,37 @@ for (const [version, direct] of [
         assert.deepEqual(ours!.events, theirs!.events)
       })
   })
+
+describe('flows do the same on Redis and in direct queues', () => {
+  for (let seed = 1; seed <= Math.ceil(SEEDS / 4); seed++)
+    test(`flows of seed ${seed}`, async t => {
+      const bullmq = peerClient('bullmq')
+      const { urls } = scene.cluster
+      const apps = [
+        new Application(bullmq, undefined, { connection: redis.connection }),
+        new Application(
+          bullmq,
+          dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs, newQueues: { direct: true } }),
+        ),
+      ]
+      t.after(() => Promise.all(apps.map(app => app.close())))
+      const [theirs, ours] = apps.map(app => new RandomFlows(app, `flows-${seed}`, seed))
+      const calls: unknown[] = []
+      const history = () => `after these calls:\n${calls.join('\n')}`
+      for (let step = 0; step < FLOW_STEPS; step++) {
+        const [expected, outcome] = await Promise.all([theirs!.step(), ours!.step()])
+        assert.deepEqual(outcome, expected, `${inspect([outcome, expected], { depth: 5 })} ${history()}`)
+        calls.push(expected)
+        const jobs = await theirs!.jobs()
+        let found: unknown
+        // A parent hears of a child in another queue after the call has returned.
+        await until(
+          () => `${inspect(jobs)} in place of ${inspect(found)} ${history()}`,
+          async () => {
+            found = await ours!.jobs()
+            return isDeepStrictEqual(found, jobs)
+          },
+        )
+      }
+    })
+})
