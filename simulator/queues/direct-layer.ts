@@ -4,6 +4,7 @@ import { QUEUES_CAN_BE_DIRECT, supports } from '../../src/shared/metadata/featur
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../src/shared/metadata/internal-topics.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { DIRECT } from '../../src/shared/metadata/share-config.ts'
+import { BROKER_LIMITS } from '../../src/storage-node/broker/limits.ts'
 import type { Layer } from '../brokers/layer.ts'
 import { COMPACTED } from '../brokers/operator.ts'
 import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
@@ -45,7 +46,17 @@ export abstract class DirectLayer implements Layer {
 
   plan(plan: BrokerPlan): BrokerPlan {
     const controller = { ...plan.controller, foundingLevels: { 'metadata.version': NEWEST } }
-    return { ...plan, controller, allowsLoss: false, careful: true, minIsr: 2 }
+    // A schedule grows by megabytes, which a new replica could not copy in time with the smallest fetches.
+    const { fetchBytes, fetchPartitionBytes } = BROKER_LIMITS
+    const broker = { ...plan.limits.broker, fetchBytes, fetchPartitionBytes }
+    return {
+      ...plan,
+      controller,
+      limits: { ...plan.limits, broker },
+      allowsLoss: false,
+      careful: true,
+      minIsr: 2,
+    }
   }
 
   attach(run: BrokerRun): void {
