@@ -13,8 +13,11 @@ import { CHILDREN, checked, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
 import { addOf, checkedJob } from '../job-lines.ts'
 import type { Child, ChildList, NewChild } from '../types.ts'
+import { Retry } from '../verdicts.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 import { parsed } from './tracked-jobs.ts'
+
+const FULL_MS = 5_000
 
 const PAGE = 500
 
@@ -140,7 +143,10 @@ export class OwnChildren {
 
   async #change(change: Change): Promise<ChangeResult> {
     const result = await this.#calls.tryChange(change, 'waits', this.#abort.signal)
-    if (result.error !== undefined) throw new QueueError(result.error.code, result.error.message)
-    return result
+    if (result.error === undefined) return result
+    const cause = new QueueError(result.error.code, result.error.message)
+    // The job is not at fault, and must free its slot for those whose ends make room.
+    const isFull = cause.code === 'KAFKA_STORAGE_ERROR' || cause.code === 'SCHEDULE_FULL'
+    throw isFull ? new Retry(cause.message, { delayMs: FULL_MS, counts: false, cause }) : cause
   }
 }
