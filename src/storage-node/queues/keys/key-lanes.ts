@@ -26,6 +26,9 @@ export class Lane {
   due = 0
   servedAt = 0
   heldUntil = 0
+  /** The state of its rate as its row has it, since when it has had that, and as its present rate could have left it then. */
+  storedAtUs = 0
+  storedSince = 0
   allowedAtUs = 0
   own: OwnLimits | null = null
   stop: KeyStop | null = null
@@ -131,8 +134,10 @@ export class KeyLanes implements Watcher {
     else if (kind === 'delayed') lane[marksIn(turn) & MARKS.retrying ? 'retrying' : 'scheduled'] += by
     else if (kind !== 'own') lane[kind] += by
     else if (list === 'keyHolds') lane.heldUntil = by > 0 ? sortKey : 0
-    else if (list === 'keyRates') lane.allowedAtUs = by > 0 ? turn : 0
-    else {
+    else if (list === 'keyRates') {
+      lane.storedAtUs = by > 0 ? turn : 0
+      lane.storedSince = Number.POSITIVE_INFINITY
+    } else {
       lane.own = by > 0 ? unpacked(sortKey, turn) : null
       lane.weight = lane.own?.weight ?? 1
     }
@@ -200,10 +205,11 @@ export class KeyLanes implements Watcher {
   #settle(lane: Lane): void {
     const { rules } = this
     this.version += 1
-    const isTimed = lane.heldUntil > 0 || lane.allowedAtUs > 0
+    const isTimed = lane.heldUntil > 0 || lane.storedAtUs > 0
     const now = isTimed ? this.#now() : 0
-    if (lane.allowedAtUs > 0)
-      lane.allowedAtUs = Math.max(1, withinRate(rateOf(rules, lane), lane.allowedAtUs, now))
+    // The stored state stays whole, since a lane lacks its own rate for a moment when it is built or gets other settings.
+    lane.storedSince = Math.min(lane.storedSince, now)
+    lane.allowedAtUs = lane.storedAtUs && withinRate(rateOf(rules, lane), lane.storedAtUs, lane.storedSince)
     const stop = stopOf(rules, lane, now)
     if (stop === null && lane.stop !== null && lane.waiting > 0) lane.openedAt = this.#now()
     lane.stop = stop

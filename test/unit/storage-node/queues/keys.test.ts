@@ -141,6 +141,32 @@ test('a faster rate holds at once for a key that has used a slow one', () => {
   assert.equal(queue.take(3).length, 1)
 })
 
+for (const rate of ['', '100/s'])
+  test(`a key's own rate holds at a new leader, and through a change of its weight, if its queue has the rate '${rate}'`, () => {
+    const queue = newQueue({ 'dmq.share.rate.per.key': rate })
+    queue.ofKey('keySettings', 1, packed({ weight: 1, intervalUs: 60e6 }))
+    times(3, () => queue.add(1))
+    assert.equal(queue.take(3).length, 1)
+    const takenAfter = (ms: number) => {
+      queue.clock.now += ms
+      return queue.take(3).length
+    }
+    queue.rebuild()
+    assert.equal(takenAfter(1_000), 0)
+    queue.ofKey('keySettings', 1, packed({ weight: 2, intervalUs: 60e6 }))
+    assert.deepEqual([takenAfter(58_999), takenAfter(1)], [0, 1])
+  })
+
+test('a clock that is set back stops a key for no longer than its rate', () => {
+  const queue = newQueue({ 'dmq.share.rate.per.key': '1/s' })
+  queue.add(1)
+  queue.take(1)
+  queue.clock.now -= 500_000
+  queue.add(1)
+  queue.clock.now += 1_000
+  assert.equal(queue.take(1).length, 1)
+})
+
 test('the limits of a key fit into the two numbers of its row', () => {
   const none = { weight: 1, maxRunning: undefined, maxJobs: undefined, intervalUs: undefined }
   const most = { weight: 1_000, maxRunning: 1_000, maxJobs: 1e7, intervalUs: 9_999 * 864e8 }
