@@ -56,6 +56,15 @@ export function directFault(group: string, config: Config): string | null {
   return `${setting} needs a direct queue, and ${group} would be none. Leave it out, or make the queue direct with: dmq queue create ${group} --direct`
 }
 
+/** Returns why a group cannot change its delivery. The topic and the schedule each know only the jobs of a key that they have. */
+export function switchFault(group: string, before: Config, after: Config): string | null {
+  const isDirect = after[DIRECT] === 'true'
+  const isOrdered = [before, after].every(config => config['dmq.share.order'] === 'key')
+  if (!isOrdered || isDirect === (before[DIRECT] === 'true')) return null
+  const create = `dmq queue create ${group}`
+  return `${group} has order by key, which would not hold while it changes ${isDirect ? 'to' : 'from'} direct delivery. Stop its senders and let its jobs finish. Then run: ${create} --order none && ${create} --${isDirect ? '' : 'no-'}direct --order key`
+}
+
 /** Returns why a topic cannot grow to this many partitions. Null: no queue that is known to read it has a limit. */
 export function limitedTopicFault(image: Image, { name, config }: Topic, partitions: number): string | null {
   const faults = [name, config[RETENTION_WAITS_FOR] ?? name].map(group =>

@@ -10,7 +10,7 @@ import { LIMITS_ARE_SHARED_OUT, levelOf, supports, TOPICS_ARE_QUEUES } from '../
 import { heartbeatFault } from '../group-timing.ts'
 import type { Image } from '../image.ts'
 import { checkOwnConfig } from '../own-config.ts'
-import { directFault, LIMIT_CONFIGS, queueLimitFault, queueLimitIn } from '../queue-limits.ts'
+import { directFault, LIMIT_CONFIGS, queueLimitFault, queueLimitIn, switchFault } from '../queue-limits.ts'
 import { DIRECT } from '../share-config.ts'
 
 /**
@@ -51,7 +51,7 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   const unfit = isChecked
     ? queueLimitFault(image, { name, config: after }, name, image.topic(name)?.rows.length ?? 0)
     : null
-  const fault = unfit ?? directFault(name, after)
+  const fault = unfit ?? directFault(name, after) ?? switchFault(name, before, after)
   if (fault !== null) return reject('INVALID_CONFIG', fault)
 
   // Sorted, so that all nodes hash the same state.
