@@ -8,7 +8,7 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { DirectoryStore } from '../../src/clients/copy/folder/directory-store.ts'
 import { FolderTarget } from '../../src/clients/copy/folder/folder-target.ts'
-import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { connect, type Queue, Reject, Retry } from '../../src/clients/queue-library/index.ts'
 import { nodeAsyncDisk } from '../../src/shared/io/node-async-disk.ts'
 import { nodeClock } from '../../src/shared/io/node-clock.ts'
 import { HOUR_MS, QueueScene } from '../queues/queue-scene.ts'
@@ -38,6 +38,46 @@ async function run(queue: Queue<unknown>, count: number): Promise<unknown[]> {
 describe('dmq copy of tracked jobs', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-copy-tracked-'))
   after(() => rmSync(folder, { recursive: true }))
+
+  test('a backup of a fair queue restores its limits, and the settings, pauses, holds and rates of its keys', async () => {
+    await using cluster = await InnerCluster.start()
+    await using connection = connect({ urls: cluster.url, timeoutMs: 120_000 })
+    const limits = { fair: true, maxJobsPerKey: 2 }
+    const hooks = await connection.createQueue('hooks', { direct: true, partitions: 1, ...limits })
+    await hooks.setKey('paused', { isPaused: true, weight: 3 })
+    await hooks.setKey('rated', { rate: '1/1d' })
+    await hooks.sendMany(['paused', 'held', 'held', 'rated', 'rated'].map(key => ({ key, value: key })))
+    {
+      await using _worker = hooks.work(
+        ({ key }) => {
+          if (key === 'held') throw new Retry('429', { delayMs: HOUR_MS, holdsKey: true })
+        },
+        { concurrency: 1, prefetch: 0, onError() {} },
+      )
+      await until('each key is stopped', async () => {
+        const { completed, retrying, blocked } = await hooks.counts()
+        return completed === 1 && retrying === 1 && blocked === 3
+      })
+    }
+    await hooks.send('free', { key: 'free' })
+
+    const backup = join(folder, 'fair')
+    await copy(`--from kafka://localhost:${cluster.kafkaPorts[0]} --to ${backup}`)
+    await copy(`--from ${backup} --to ${cluster.url} --finish --topic hooks --rename hooks=then`)
+    const then = connection.queue('then')
+    assert.deepEqual(await run(then, 1), ['free'])
+    const keys = await Promise.all(['paused', 'held', 'rated'].map(key => then.key(key)))
+    assert.deepEqual(
+      keys.map(({ limitedBy, blocked, settings }) => [limitedBy, blocked, settings]),
+      [
+        ['paused', 1, { weight: 3 }],
+        ['hold', 1, {}],
+        ['rate', 1, { rate: '1/1d' }],
+      ],
+    )
+    assert.partialDeepStrictEqual((await new QueueScene(cluster).describe('then')).settings, limits)
+    await assert.rejects(then.send('more', { key: 'held' }), { code: 'KEY_IS_FULL' })
+  })
 
   for (const [kind, settings] of Object.entries(KINDS)) {
     test(`--keep: the backup of a busy ${kind} queue shrinks to its live jobs, and restores them`, async t => {

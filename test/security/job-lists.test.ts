@@ -141,6 +141,23 @@ describe('rights on the list of all jobs, and on changes of many', () => {
     assert.deepEqual(await deadIds('reader'), ['letter/id'])
   })
 
+  test('the keys of a direct queue are shown only to a user who may read its schedule', async () => {
+    const acls = [
+      ...applicationAcls('User:both', { send: ['hooks'], work: ['hooks'] }),
+      ...applicationAcls('User:manager', { manage: ['hooks'] }),
+    ]
+    await done('admin', '/security/acls', { acls })
+    await done('admin', '/queues', { name: 'hooks', partitions: 1, direct: true })
+    await cluster.caughtUp()
+    const path = '/queues/hooks/keys'
+    await done('operator', path, { key: 'acme', isPaused: true })
+    const keysOf = async (user: string): Promise<unknown[]> =>
+      (await done(user, `${path}?by=settings`)).keys.map(({ key }: { key: unknown }) => key)
+    assert.deepEqual([await keysOf('manager'), await keysOf('operator')], [['acme'], [null]])
+    await lacks(/READ.*hooks.scheduled/, 'both', path)
+    await lacks(/READ.*hooks.scheduled/, 'both', path, { key: 'acme', isPaused: false })
+  })
+
   test('a change of many jobs needs the rights of a purge, and with a filter those of its search', async () => {
     for (const path of ['/queues/mails/change-jobs', `${QUEUE}/change-jobs`])
       for (const action of ['retry', 'remove']) {
