@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import { NEXT_RUN } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
@@ -152,6 +153,99 @@ describe('the keys of a direct queue', () => {
     })
     await shared.scene.configure('old', { 'dmq.share.max.running.per.key': '1' })
     assert.equal(keysOf(await queue.receive()), 'ab')
+  })
+
+  test('jobs whose statuses lack the hashes of their keys keep the pause of their key', async () => {
+    const queue = await newQueue('oldPaused')
+    await queue.send('ab')
+    await queue.tracked().store.write(async transaction => {
+      for (const id of ['a0', 'b1'])
+        transaction.put({ ...(await transaction.status(id))!, keyHash: undefined })
+    })
+    await queue.set('a', { isPaused: true })
+    assert.equal(keysOf(await queue.receive()), 'b')
+  })
+
+  test("a key's own rate outlasts a leader, and a repeat of its settings", async () => {
+    const queue = await newQueue('ownRate')
+    await queue.set('a', { rate: '1/1h' })
+    await queue.send('aa')
+    assert.equal(keysOf(await queue.receive()), 'a')
+    await queue.bounce()
+    assert.deepEqual(await queue.receive(), [])
+    await queue.set('a', { rate: '1/1h' })
+    assert.deepEqual(await queue.receive(), [])
+  })
+
+  test('a full key does not end a job scheduler of BullMQ', async () => {
+    const queue = await newQueue('scheduler', { maxJobsPerKey: 1 })
+    await queue.send('a')
+    const add = { id: 'next', key: 'a', value: 'a', delayMs: HOUR_MS, fields: { [NEXT_RUN]: '1' } }
+    assert.deepEqual(await queue.change([{ add }]), [{ id: 'next' }])
+  })
+
+  test('the children of earlier flows in a bulk count towards the limit of their key', async () => {
+    const queue = await newQueue('bulk', { maxJobsPerKey: 7 })
+    const flowOf = (id: string) => {
+      const descendants = [1, 2].map(i => ({ queue: 'bulk', id: `${id}${i}`, value: id }))
+      return { add: { id, key: 'k', value: id, descendants } }
+    }
+    const results = await queue.change([...'abcd'].map(flowOf))
+    assert.deepEqual(
+      results.map(({ id, error }: any) => error?.code ?? id),
+      ['a', 'b', 'KEY_IS_FULL', 'KEY_IS_FULL'],
+    )
+  })
+
+  test('order by key holds through an expired lock, and for the records of Kafka', async () => {
+    const { scene } = shared
+    const queue = await newQueue('ordered', { order: 'key' })
+    await scene.send(
+      'ordered',
+      ['0', '1', '2'].map(value => ({ key: 'a', value })),
+    )
+    const ran = await scene.take('ordered', 1, { lockMs: 1_000 })
+    await until('all are taken in', async () => (await queue.keys('?key=a'))[0].blocked === 2)
+    await scene.advance(2_000)
+    while (ran.length < 4) {
+      ran.push(...(await scene.take('ordered', 1)))
+      await scene.accept('ordered', ran.slice(-1))
+    }
+    assert.equal(ran.map(({ value }) => value).join(''), '0012')
+  })
+
+  test("a handler's hold shortens no longer one, ends no pause, and needs its time", async () => {
+    const { scene } = shared
+    const queue = await newQueue('holds')
+    await queue.send('aap')
+    const jobs = await queue.receive()
+    const hold = (index: number, delayMs?: number) =>
+      scene.acknowledge('holds', { release: [{ receipt: jobs[index]!.receipt, delayMs, holdsKey: true }] })
+    await assert.rejects(hold(0), /holdsKey needs delayMs/)
+    await hold(0, 2 * HOUR_MS)
+    const [{ until: end }] = await queue.keys('?key=a')
+    await hold(1, HOUR_MS)
+    await queue.set('p', { isPaused: true })
+    await hold(2, HOUR_MS)
+    const [[held], [paused]] = await Promise.all([queue.keys('?key=a'), queue.keys('?key=p')])
+    assert.deepEqual([held.until, paused.limitedBy], [end, 'paused'])
+  })
+
+  test('settings of a key add to its earlier ones unless they reset those, and order by key refuses maxRunning', async () => {
+    const queue = await newQueue('settings', { order: 'key' })
+    await queue.set('a', { weight: 2 })
+    assert.deepEqual((await queue.set('a', { maxJobs: 3 })).settings, { weight: 2, maxJobs: 3 })
+    assert.deepEqual((await queue.set('a', { resets: true, maxJobs: 4 })).settings, { maxJobs: 4 })
+    await assert.rejects(queue.set('a', { maxRunning: 2 }), /maxRunning is 2, and order by key/)
+  })
+
+  test('a full key lets a job replace another, and a parent get only as many children as its limit', async () => {
+    const queue = await newQueue('full', { maxJobsPerKey: 1 })
+    const add = { id: 'job', key: 'a', value: 'a', delayMs: HOUR_MS, replaces: ['delayed' as const] }
+    for (let i = 0; i < 2; i++) assert.deepEqual(await queue.change([{ add }]), [{ id: 'job' }])
+    const descendants = ['x', 'y'].map(id => ({ queue: 'full', id, value: id }))
+    const [{ error }] = await queue.change([{ attach: { id: 'job', descendants } }])
+    assert.match(error.message, /the flow has 2 jobs with the key "a"/)
   })
 
   test('a suspect that one worker has no room for goes to the next, and no later job of its key passes it', async () => {

@@ -2,7 +2,8 @@
 
 import { shareRulesOf } from '../../../../shared/metadata/share-config.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
-import type { ChangeResult, Descendant } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import { NEXT_RUN } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, ChangeResult, Descendant } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { jobsMaxOf } from '../../../queues/keys/lane.ts'
 import { isFinished, type Status } from '../../../queues/tracked/status.ts'
 import { keyHashOf, refusal } from '../steps.ts'
@@ -12,30 +13,50 @@ const KEY_SHOWN = 200
 
 type Part = { readonly queue: string; readonly key: Content; jobs: number }
 
-/** Returns why a job cannot be added with these descendants; null: it can. `replaced`: the job whose place it takes. */
+/** Children are added after the commit of their root. So these are the descendants in each transaction, by key and by the id of their root. */
+const UNBORN = new WeakMap<Transaction, Map<number, Map<string, number>>>()
+
+/** Returns why a job cannot be added with its descendants; null: it can. `replaced`: the job whose place it takes. */
 export function sendFault(
   transaction: Transaction,
-  key: Content | undefined,
-  descendants: readonly Descendant[] | undefined,
+  id: string,
+  { key, descendants = [], fields }: ChangeOf<'add'>,
   replaced: Status | undefined,
 ): ChangeResult | null {
   const { queue, keys } = transaction.store
-  if (descendants === undefined && (key == null || keys.lanes === null)) return null
-  const all = partsOf(key, descendants ?? [], queue)
-  for (const part of all) {
+  if (descendants.length === 0 && (key == null || keys.lanes === null)) return null
+  // A job scheduler of BullMQ would end if its next run were refused.
+  if (fields?.[NEXT_RUN]) return null
+  const unborn: [keyHash: number, count: number][] = []
+  for (const part of partsOf(key, descendants, queue)) {
     const keyHash = keyHashOf(part.key)!
     const max = maxFor(transaction, part)
     if (part.jobs > max) return tooLarge(part, max)
     if (part.queue !== queue || max === Number.POSITIVE_INFINITY) continue
     const freed = Number(replaced?.keyHash === keyHash && !isFinished(replaced))
-    const count = unfinishedOf(transaction, keyHash, max - part.jobs) - freed
+    const coming = unbornOf(transaction, keyHash)
+    const count = unfinishedOf(transaction, keyHash, max - part.jobs - coming) + coming - freed
     if (count + part.jobs > max)
       return refusal(
         'KEY_IS_FULL',
         `the key ${shown(part.key)} has ${count} unfinished jobs in ${queue}, and may have ${max}. Send again when some have finished, or raise maxJobsPerKey`,
       )
+    const below = part.jobs - Number(keyHash === keyHashOf(key))
+    if (below > 0) unborn.push([keyHash, below])
+  }
+  for (const [keyHash, count] of unborn) {
+    const byKey = UNBORN.get(transaction) ?? new Map<number, Map<string, number>>()
+    UNBORN.set(transaction, byKey.set(keyHash, (byKey.get(keyHash) ?? new Map()).set(id, count)))
   }
   return null
+}
+
+/** A root that was refused for another reason is not in the transaction. */
+function unbornOf(transaction: Transaction, keyHash: number): number {
+  let sum = 0
+  for (const [id, count] of UNBORN.get(transaction)?.get(keyHash) ?? [])
+    if (transaction.latest.get(id)?.list === 'blocked') sum += count
+  return sum
 }
 
 /** The same for the children that a job gets later. Only their own number counts. */

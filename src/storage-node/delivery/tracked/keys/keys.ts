@@ -20,10 +20,15 @@ export class Keys {
 
   /** Null: jobs begin whatever their keys are. */
   get lanes(): KeyLanes | null {
+    const { isDirect, isFair, jobsPerKey } = this.#store.rules
+    return isDirect && (isFair || jobsPerKey > 0 || this.canStopJobs) ? this.required : null
+  }
+
+  /** True: a job may have to wait for its key. */
+  get canStopJobs(): boolean {
     const { rules, table } = this.#store
-    if (!rules.isDirect) return null
-    const hasRules = rules.isFair || rules.runningPerKey + rules.jobsPerKey > 0 || rules.ratePerKey !== null
-    return hasRules || table.count('keyHolds') + table.count('keySettings') > 0 ? this.required : null
+    const hasLimits = rules.runningPerKey > 0 || rules.ratePerKey !== null
+    return hasLimits || table.count('keyHolds') + table.count('keySettings') > 0
   }
 
   get required(): KeyLanes {
