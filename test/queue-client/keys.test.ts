@@ -144,19 +144,6 @@ for (const settings of [{ order: 'key' }, { maxRunningPerKey: 1, maxJobsPerKey: 
     assert.deepEqual(ran, ['a:k', 'b:k', 'c:k', 'b:k', 'root:k'])
   })
 
-test('a queue with order by key changes its delivery only by the commands that its refusal names', async () => {
-  const { name } = await newQueue({ order: 'key' })
-  for (const flag of ['--no-direct', '--direct']) {
-    const { err } = await dmq('queue', 'create', name, flag)
-    const commands = /has order by key.*Then run: (.*--order key)/.exec(err)![1]!.split(' && ')
-    for (const command of commands) await dmq(...command.split(' ').slice(1))
-    await until('it has changed, and has its order', async () => {
-      const { settings } = JSON.parse((await dmq('queue', 'describe', name, '--json')).out)
-      return settings.direct === (flag === '--direct') && settings.order === 'key'
-    })
-  }
-})
-
 test('order by key holds through a backoff and refuses priorities, which a limit for each key takes', async () => {
   const queue = await newQueue({ order: 'key', backoff: 'fixed', backoffMs: 50 })
   await send(queue, 'k', 3)

@@ -219,8 +219,10 @@ describe('the keys of a direct queue', () => {
     const queue = await newQueue('holds')
     await queue.send('aap')
     const jobs = await queue.receive()
-    const hold = (index: number, delayMs?: number) =>
-      scene.acknowledge('holds', { release: [{ receipt: jobs[index]!.receipt, delayMs, holdsKey: true }] })
+    const hold = (index: number, delayMs?: number) => {
+      const release = { receipt: jobs[index]!.receipt, holdsKey: true }
+      return scene.acknowledge('holds', { release: [delayMs ? { ...release, delayMs } : release] })
+    }
     await assert.rejects(hold(0), /holdsKey needs delayMs/)
     await hold(0, 2 * HOUR_MS)
     const [{ until: end }] = await queue.keys('?key=a')
@@ -246,6 +248,19 @@ describe('the keys of a direct queue', () => {
     const descendants = ['x', 'y'].map(id => ({ queue: 'full', id, value: id }))
     const [{ error }] = await queue.change([{ attach: { id: 'job', descendants } }])
     assert.match(error.message, /the flow has 2 jobs with the key "a"/)
+  })
+
+  test('a queue with order by key changes its delivery only by the steps that its refusal names', async () => {
+    const { scene } = shared
+    const name = 'switched'
+    await newQueue(name, { order: 'key' })
+    for (const direct of [false, true]) {
+      const steps = `${name} --order none && dmq queue create ${name} --${direct ? '' : 'no-'}direct --order key`
+      await assert.rejects(scene.create({ name, direct }), new RegExp(`has order by key.*${steps}`))
+      await scene.known(scene.create({ name, order: 'none' }))
+      await scene.known(scene.create({ name, direct, order: 'key' }))
+      assert.partialDeepStrictEqual((await scene.describe(name)).settings, { direct, order: 'key' })
+    }
   })
 
   test('a suspect that one worker has no room for goes to the next, and no later job of its key passes it', async () => {
