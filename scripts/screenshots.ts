@@ -7,12 +7,13 @@ import { Partitioners } from 'kafkajs'
 import { launch, Visit } from '../harness/console/browser.ts'
 import { patientClient } from '../harness/kafka/kafkajs.ts'
 import { createTopic, startKafkaCluster } from '../harness/kafka-cluster.ts'
+import { connect } from '../src/clients/queue-library/index.ts'
 
 const [everyPageIn] = process.argv.slice(2)
 const folder = everyPageIn ?? join('docs', 'images')
 /** The charts have a point every 15 s. */
 const TRAFFIC_MS = everyPageIn === undefined ? 240_000 : 35_000
-const IN_THE_MANUAL = ['broken-now', 'healthy-records', 'healthy-groups', 'broken-timeline']
+const IN_THE_MANUAL = ['broken-now', 'healthy-records', 'healthy-groups', 'healthy-queue', 'broken-timeline']
 
 const LISTS = {
   now: '',
@@ -29,6 +30,7 @@ const DETAILS = {
   partitions: 'topics/clicks/partitions',
   settings: 'topics/orders/settings',
   group: 'groups/analytics',
+  queue: 'queues/webhooks',
   broker: 'brokers/103',
   diff: 'timeline?by=topics&from=12&to=99999',
   replay: 'timeline/replay?step=3',
@@ -46,7 +48,10 @@ async function shoot(state: string, places: Readonly<Record<string, string>>): P
     if (everyPageIn === undefined && !IN_THE_MANUAL.includes(`${state}-${name}`)) continue
     await visit.go(place.replace('99999', (await cluster.read('/cluster/summary')).body.version))
     await sleep(1_200)
-    await page.setViewportSize({ width: 1200, height: name === 'groups' ? 300 : 720 })
+    await page.setViewportSize({
+      width: 1200,
+      height: name === 'groups' ? 300 : name === 'queue' ? 900 : 720,
+    })
     await page.screenshot({ path: join(folder, `${state}-${name}.png`) })
     if (everyPageIn === undefined) continue
     await page.setViewportSize({ width: 360, height: 720 })
@@ -79,6 +84,20 @@ const consumers = await Promise.all(
   }),
 )
 
+await using dmq = connect({ urls: cluster.storage.map(({ url }) => url) })
+const webhooks = await dmq.createQueue<{ order: string }>('webhooks', {
+  direct: true,
+  fair: true,
+  attempts: 2,
+})
+webhooks.work(
+  async ({ value }) => {
+    await sleep(700)
+    if (value.order.endsWith('13')) throw new Error('the receiver has answered 503')
+  },
+  { concurrency: 10, onError: () => {} },
+)
+
 let number = 10_000
 for (const end = Date.now() + TRAFFIC_MS; Date.now() < end; await sleep(250)) {
   const order = () => {
@@ -98,10 +117,15 @@ for (const end = Date.now() + TRAFFIC_MS; Date.now() < end; await sleep(250)) {
     messages: Array.from({ length }, order),
   }))
   await producer.sendBatch({ topicMessages })
+  const paid = topicMessages[0]!.messages.filter((_, i) => i % 2 === 0)
+  await webhooks.sendMany(
+    paid.map(({ key }, i) => ({ name: 'order.paid', key: `shop-${i}`, value: { order: key } })),
+  )
 }
 await shoot('healthy', { ...LISTS, ...DETAILS })
 
 await Promise.all([producer, ...consumers].map(client => client.disconnect()))
+await dmq.close({ graceMs: 0 })
 await controller.end('SIGKILL')
 await cluster.controller()
 await cluster.storage[2]!.end('SIGTERM')

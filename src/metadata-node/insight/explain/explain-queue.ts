@@ -464,7 +464,10 @@ export function withOtherReaders(
   readers: readonly string[],
 ): Finding[] {
   if (queue.settings?.direct !== true) {
-    const mayBeDirect = readers.length === 0 && queue.workers.every(({ protocol }) => protocol === 'http')
+    const mayBeDirect =
+      readers.length === 0 &&
+      queue.settings!.order !== 'key' &&
+      queue.workers.every(({ protocol }) => protocol === 'http')
     const remedy = `nobody else reads its topic, so it can be a direct queue, which is faster: ${command('queue create', queue, ' --direct')}`
     return findings.map(one => (mayBeDirect && one.code === 'HEALTHY' ? { ...one, remedy } : one))
   }
