@@ -35,7 +35,10 @@ test('--skip-damaged: a flipped bit anywhere in a file costs one batch, whose of
     const [from, to] = at < second ? [0, 0] : at < third ? [1, 2] : [3, 3]
     const { records, notes, faults } = await restored(flip(disk.killed(), FILE, at), { skipsDamaged: true })
     assert.deepEqual([records, faults], [ALL.toSpliced(from, to - from + 1), []], `byte ${at}`)
-    assert.match(notes.join(), new RegExp(`^t-0: the offsets ${from} to ${to} are lost: .*0\\.log is damaged`))
+    assert.match(
+      notes.join(),
+      new RegExp(`^t-0: the offsets ${from} to ${to} are lost: .*0\\.log is damaged`),
+    )
   }
 })
 
