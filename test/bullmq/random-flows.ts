@@ -62,7 +62,8 @@ export class RandomFlows {
       return job.id
     }
     const retryFailed = async () => {
-      const failed = await chance.pick(this.#queues).getFailed()
+      // Whether a retry keeps its priority on Redis depends on the version of BullMQ.
+      const failed = (await chance.pick(this.#queues).getFailed()).filter((job: any) => !job.priority)
       const job = chance.pick(failed.sort((a: any, b: any) => a.id.localeCompare(b.id))) as any
       return [job?.id, await job?.retry()]
     }
