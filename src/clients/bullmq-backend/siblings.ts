@@ -25,7 +25,7 @@ export class Siblings {
 
   /** Called when a backend closes. Nothing follows unless that is the owner. */
   async release(backend: IQueueBackend): Promise<void> {
-    if (this.#all.values().some(one => one === backend)) return
+    if ([...this.#all.values()].includes(backend)) return
     this.#isClosed = true
     await Promise.all(Array.from(this.#all.values(), one => one.close()))
   }

@@ -82,7 +82,7 @@ async function prepared(
   if (fault !== null) throw new QueueError('INVALID_ARGUMENT', fault)
   await Promise.all([
     link.requireFlows('flows need', id),
-    ...new Set(all.map(node => linkTo(node.queueKey))).values().map(one => one.ready()),
+    ...Array.from(new Set(all.map(node => linkTo(node.queueKey))), one => one.ready()),
   ])
 
   const adoptions = await Promise.all(
