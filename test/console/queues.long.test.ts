@@ -32,6 +32,87 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
   })
   after(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]))
 
+  // The tests of `mails` come first: a minute after its jobs were sent, that queue is shown as behind.
+  test('old links lead to their filter, or to the page of their job', async () => {
+    await using visit = await Visit.open(browser, cluster.url, 'queues')
+    for (const [link, state, ids] of [
+      ['dead?search=address&before=0:9', 'dead', '0-0'],
+      ['jobs?state=waiting', 'retrying', '0-2'],
+      ['scheduled?id=remind-ada', 'scheduled', 'remind-ada'],
+      ['tracked', 'running', '0-1'],
+      ['jobs?state=dying', 'dead', '0-0'],
+      ['tracked?state=prioritized&skip=100', 'available', '0-3'],
+      ['tracked?state=failed', 'dead', '0-0'],
+      ['tracked?state=delayed', 'scheduled', 'remind-ada,remind-bob,0-2'],
+    ]) {
+      await visit.go(`queues/mails/${link}`)
+      await visit.sees(new RegExp(`^${state} `), '.states [aria-current]')
+      await visit.records('Jobs', jobs => jobs.map(({ Id }) => Id).join() === ids)
+    }
+    await visit.go('queues/mails/dead?job=0:0&letter=0:1')
+    await visit.sees(/dead.*Last failure\s+no address\n<img src=x/s, '.job')
+    await visit.go('queues/mails/scheduled?job=remind-bob')
+    await visit.sees(/scheduled.*remind-bob/s, '.job')
+  })
+
+  test('a queue shows its jobs by state, and a dead one with its reason; it is paused, and its dead job retried', async () => {
+    await using visit = await Visit.open(browser, cluster.url, 'queues')
+    await visit.rows('Queues', ([row]) => row!.slice(0, 9).join() === 'mails,has dead jobs,2,1,1,1,0,0,1')
+    await visit.isAccessible()
+
+    await visit.go('queues/mails')
+    await visit.sees(/^Jobs\s+Repeating\s+Workers\s+Partitions$/, 'main .tabs')
+    await visit.sees(
+      /^all 6\s+scheduled 2\s+available 1\s+running 1\s+retrying 1\s+blocked 0\s+completed 0\s+dead 1$/,
+      '.states',
+    )
+    const jobs = await visit.records('Jobs', all => all.length === 6)
+    assert.deepEqual(
+      jobs.map(({ State, Data, Latest, When }) => [State, Data, Latest, When!.split(' ')[0]]),
+      [
+        ['running', 'running', 'mailer-7', 'began'],
+        ['available', 'available', '', 'sent'],
+        ['retrying', 'waiting', 'busy', 'due'],
+        ['scheduled', 'remind-ada', '', 'due'],
+        ['scheduled', 'remind-bob', '', 'due'],
+        ['dead', MARKUP, `no address\\n${MARKUP}`, 'died'],
+      ],
+    )
+    await visit.sees(/oldest unfinished job is/)
+    await visit.isAccessible()
+
+    await visit.page.getByRole('link', { name: 'dead 1' }).click()
+    await visit.press('Pause')
+    await visit.sees(/dmq queue pause mails/)
+    await visit.press('Pause')
+    await visit.sees(/a queue is paused.*the button Resume/s)
+
+    await visit.press('Retry all')
+    await visit.sees(/This takes 1 dead job\..*dmq job retry mails --state dead/s, 'dialog')
+    await visit.isAccessible()
+    await visit.press('Retry')
+    await visit.sees(/1 job retried/)
+    await visit.sees(/No job is dead/)
+    const { isPaused, available } = await scene.describe('mails')
+    assert.deepEqual([isPaused, available], [true, 2])
+  })
+
+  test('a scheduled job is found by its id, and removed', async () => {
+    await using visit = await Visit.open(browser, cluster.url, 'queues/mails?state=scheduled')
+    await visit.rows('Jobs', rows => rows.length === 2)
+    await visit.fill({ 'Search jobs': 'remind-bob' })
+    await visit.press('Search')
+    await visit.rows('Jobs', rows => rows.length === 1)
+    await visit.press('Remove remind-bob')
+    await visit.isAccessible()
+    await visit.press('Remove')
+    await visit.sees(/1 job removed.*No job matches/s)
+    assert.equal((await scene.describe('mails')).schedule!.count, 1)
+
+    await visit.go('groups/mails')
+    await visit.sees(/This is a share group/)
+  })
+
   test('a tracked job is followed from its progress to its result, and all that it tells stays text', async () => {
     await using connection = connect({ urls: cluster.storage[0]!.url })
     const queue = await connection.createQueue('reports', { backoff: 'off', track: true })
@@ -124,86 +205,6 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.sees(/blocked 3/, '.states')
     assert.doesNotMatch(await visit.page.locator('main').innerText(), /Oldest blocked/)
     await scene.write('DELETE', '/queues/tenants')
-  })
-
-  test('old links lead to their filter, or to the page of their job', async () => {
-    await using visit = await Visit.open(browser, cluster.url, 'queues')
-    for (const [link, state, ids] of [
-      ['dead?search=address&before=0:9', 'dead', '0-0'],
-      ['jobs?state=waiting', 'retrying', '0-2'],
-      ['scheduled?id=remind-ada', 'scheduled', 'remind-ada'],
-      ['tracked', 'running', '0-1'],
-      ['jobs?state=dying', 'dead', '0-0'],
-      ['tracked?state=prioritized&skip=100', 'available', '0-3'],
-      ['tracked?state=failed', 'dead', '0-0'],
-      ['tracked?state=delayed', 'scheduled', 'remind-ada,remind-bob,0-2'],
-    ]) {
-      await visit.go(`queues/mails/${link}`)
-      await visit.sees(new RegExp(`^${state} `), '.states [aria-current]')
-      await visit.records('Jobs', jobs => jobs.map(({ Id }) => Id).join() === ids)
-    }
-    await visit.go('queues/mails/dead?job=0:0&letter=0:1')
-    await visit.sees(/dead.*Last failure\s+no address\n<img src=x/s, '.job')
-    await visit.go('queues/mails/scheduled?job=remind-bob')
-    await visit.sees(/scheduled.*remind-bob/s, '.job')
-  })
-
-  test('a queue shows its jobs by state, and a dead one with its reason; it is paused, and its dead job retried', async () => {
-    await using visit = await Visit.open(browser, cluster.url, 'queues')
-    await visit.rows('Queues', ([row]) => row!.slice(0, 9).join() === 'mails,has dead jobs,2,1,1,1,0,0,1')
-    await visit.isAccessible()
-
-    await visit.go('queues/mails')
-    await visit.sees(/^Jobs\s+Repeating\s+Workers\s+Partitions$/, 'main .tabs')
-    await visit.sees(
-      /^all 6\s+scheduled 2\s+available 1\s+running 1\s+retrying 1\s+blocked 0\s+completed 0\s+dead 1$/,
-      '.states',
-    )
-    const jobs = await visit.records('Jobs', all => all.length === 6)
-    assert.deepEqual(
-      jobs.map(({ State, Data, Latest, When }) => [State, Data, Latest, When!.split(' ')[0]]),
-      [
-        ['running', 'running', 'mailer-7', 'began'],
-        ['available', 'available', '', 'sent'],
-        ['retrying', 'waiting', 'busy', 'due'],
-        ['scheduled', 'remind-ada', '', 'due'],
-        ['scheduled', 'remind-bob', '', 'due'],
-        ['dead', MARKUP, `no address\\n${MARKUP}`, 'died'],
-      ],
-    )
-    await visit.sees(/oldest unfinished job is/)
-    await visit.isAccessible()
-
-    await visit.page.getByRole('link', { name: 'dead 1' }).click()
-    await visit.press('Pause')
-    await visit.sees(/dmq queue pause mails/)
-    await visit.press('Pause')
-    await visit.sees(/a queue is paused.*the button Resume/s)
-
-    await visit.press('Retry all')
-    await visit.sees(/This takes 1 dead job\..*dmq job retry mails --state dead/s, 'dialog')
-    await visit.isAccessible()
-    await visit.press('Retry')
-    await visit.sees(/1 job retried/)
-    await visit.sees(/No job is dead/)
-    const { isPaused, available } = await scene.describe('mails')
-    assert.deepEqual([isPaused, available], [true, 2])
-  })
-
-  test('a scheduled job is found by its id, and removed', async () => {
-    await using visit = await Visit.open(browser, cluster.url, 'queues/mails?state=scheduled')
-    await visit.rows('Jobs', rows => rows.length === 2)
-    await visit.fill({ 'Search jobs': 'remind-bob' })
-    await visit.press('Search')
-    await visit.rows('Jobs', rows => rows.length === 1)
-    await visit.press('Remove remind-bob')
-    await visit.isAccessible()
-    await visit.press('Remove')
-    await visit.sees(/1 job removed.*No job matches/s)
-    assert.equal((await scene.describe('mails')).schedule!.count, 1)
-
-    await visit.go('groups/mails')
-    await visit.sees(/This is a share group/)
   })
 
   test('one job is found among 5,000 dead ones, and only that one runs again', async () => {
