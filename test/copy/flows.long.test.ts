@@ -95,6 +95,8 @@ describe('dmq copy of the queues of a flow', () => {
         await restore(cluster, ofLower, '--topic lower')
       }
       lower.work(it.handler)
+      // In a queue that was restored empty, the child exists only once its parent has sent it again.
+      await until('the side is there', () => lower.job('side'))
       // So the leaf is still as it was restored when its parent asks for it.
       await lower.result('side')
       await until('no link is unsent', async () => (await upper.flow('root')).length === 4)
