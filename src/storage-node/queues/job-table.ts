@@ -117,6 +117,13 @@ export class JobTable {
     if (this.#newEnds !== 'all') this.#newEnds.add(end, offset)
   }
 
+  rememberTakenIn(schedule: string, offset: number): void {
+    const range = { first: offset, end: offset + 1 }
+    this.state.ends.addTakenIn(schedule, range)
+    this.#newEnds ??= new ConsumerEnds()
+    if (this.#newEnds !== 'all') this.#newEnds.addTakenIn(schedule, range)
+  }
+
   /** Forgets the ends from an offset on, where the log has other records now. */
   cutEnds(offset: number): void {
     this.#storeAllEnds()

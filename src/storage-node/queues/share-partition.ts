@@ -437,6 +437,11 @@ export class SharePartition {
     this.#table.rememberEnd(end, offset)
   }
 
+  /** Notes that a record has become a job in this schedule, which a restore may set back to a time before that. */
+  noteTakenIn(schedule: string, offset: number): void {
+    this.#table.rememberTakenIn(schedule, offset)
+  }
+
   #endWithAttempt(offset: number, job: AcquiredJob, cause: FinalCause): void {
     this.#table.set(offset, acquiredJob({ ...job, cause, reason: '' }, job.owner, job.lockExpiresAt))
   }

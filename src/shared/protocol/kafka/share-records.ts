@@ -45,7 +45,16 @@ export const shareChange = {
   deaths: optional(struct({ forgottenLock: i64, added: list(struct({ offset: i64, lock: i64 })) }))
     .tagged(0, 0)
     .omissible(),
-  ends: optional(struct({ isWhole: bool, accepted: offsetRanges, dead: offsetRanges }))
+  ends: optional(
+    struct({
+      isWhole: bool,
+      accepted: offsetRanges,
+      dead: offsetRanges,
+      takenIn: optional(struct({ schedule: uuid, ranges: offsetRanges }))
+        .tagged(0, 0)
+        .omissible(),
+    }),
+  )
     .tagged(1, 0)
     .omissible(),
 }

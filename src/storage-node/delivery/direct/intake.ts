@@ -17,8 +17,10 @@ import { beginningAt } from '../runs/run-record.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
-import { type Acknowledgement, askFinished, type Leaders } from '../workers/leaders.ts'
+import { type Acknowledgement, askFinished, type JobPosition, type Leaders } from '../workers/leaders.ts'
 import type { Receiver } from '../workers/receiver.ts'
+import { type Entry, IntakeRow } from './intake-row.ts'
+import { findLost, type LostRecords, reopenLost } from './lost-jobs.ts'
 
 /** It pauses while so many of its jobs could run. So the backlog of a topic takes no memory. */
 export const TAKEN_IN_MAX = 1_000
@@ -27,14 +29,10 @@ const PASSED_MAX = 100_000
 const AT_ONCE = 200
 const WAIT_MS = 5_000
 const RETRY_MS = 250
-const ROW = { list: 'counters', sortKey: 1, turn: 0 } as const
 /** It goes on for so long after a worker has asked. */
 const WANTED_MS = 10_000
 /** A deposed leader may lock records after its successor has given back all, and then die. */
 const SETTLE_MS = 30_000
-
-/** A record that has had its status, and is not known to be accepted. Its time tells it from another at its offset. */
-type Entry = readonly [partition: number, offset: number, timestamp: number]
 
 export type IntakeParts = {
   readonly store: Store
@@ -54,10 +52,9 @@ export class Intake {
   readonly routine: Routine
   readonly #parts: IntakeParts
   readonly #left = new Ending()
-  /** By partition and offset. Null: they are not loaded yet. */
-  #entries: Map<string, Entry> | null = null
-  /** The entries of a transaction that is not appended yet. */
-  readonly #listedBy = new WeakMap<Transaction, readonly Entry[]>()
+  #row: IntakeRow | null = null
+  /** Records whose jobs a restore has lost, and that the group has still to hand out again. Null: this leader has not asked yet. */
+  #lost: LostRecords[] | null = null
   /** True: records may be locked that no round will acknowledge. */
   #mayHoldRecords = true
   #settledAt = 0
@@ -104,32 +101,20 @@ export class Intake {
 
   /** Resolves with a test for the records that have had their statuses. */
   async takenIn(): Promise<(job: Beginning) => boolean> {
-    const entries = await this.#load()
-    return ({ partition, offset, record }) =>
-      entries.size > 0 &&
-      record !== undefined &&
-      entries.get(`${partition} ${offset}`)?.[2] === record.timestamp
+    const row = await this.#load()
+    return job => row.has(job)
   }
 
-  async #load(): Promise<Map<string, Entry>> {
-    const { store } = this.#parts
-    const stored = this.#entries === null ? await store.valueAt<Entry[]>(store.rowOf('intake')) : undefined
-    this.#entries ??= new Map(stored?.map(entry => [`${entry[0]} ${entry[1]}`, entry]))
-    return this.#entries
+  async #load(): Promise<IntakeRow> {
+    const loaded = this.#row ?? (await IntakeRow.load(this.#parts.store))
+    this.#row ??= loaded
+    return this.#row
   }
 
   /** For a job that is locked while the record which it was made of still waits. The removal of that record may get lost. */
   async passOver(transaction: Transaction, { position, addedAt }: Queued | Active): Promise<void> {
-    this.#list(transaction, await this.#load(), [[position.partition, position.offset, addedAt]])
-  }
-
-  #list(transaction: Transaction, entries: Map<string, Entry>, more: readonly Entry[]): void {
-    const listed = [...(this.#listedBy.get(transaction) ?? []), ...more]
-    this.#listedBy.set(transaction, listed)
-    transaction.addRow('intake', '', [...entries.values(), ...listed], ROW)
-    transaction.onEnd.push(isStored => {
-      for (const entry of isStored ? more : []) entries.set(`${entry[0]} ${entry[1]}`, entry)
-    })
+    const row = await this.#load()
+    row.write(transaction, { entries: [[position.partition, position.offset, addedAt]] })
   }
 
   async #run(): Promise<number> {
@@ -158,6 +143,7 @@ export class Intake {
       const { target } = store
       this.#mayHoldRecords ||= broker.clock.monotonic() > this.#settledAt + SETTLE_MS
       if (this.#mayHoldRecords && !(await this.#settle(target))) return RETRY_MS
+      if (this.#lost!.length > 0) this.#lost = await reopenLost(store, await this.#load(), this.#lost!)
       if (!store.rules.isDirect || (broker.clock.monotonic() > this.#wantedUntil && !hasWorkers())) break
       if (this.#room <= 0) {
         this.#state = 'full'
@@ -176,35 +162,39 @@ export class Intake {
   }
 
   /** Gives back what the intake holds, and forgets the records that are accepted. Resolves with whether that is done. */
-  async #settle({ id: topicId, rows }: Topic): Promise<boolean> {
+  async #settle(target: Topic): Promise<boolean> {
     const { store, leaders } = this.#parts
+    const { id: topicId, rows } = target
     const group = store.queue
-    const entries = await this.#load()
+    const row = await this.#load()
+    const lost = this.#lost ?? (await findLost(store, target, row, TAKEN_IN_MAX))
+    if (lost === UNKNOWN) return false
+    this.#lost = lost
     // With this row, each later leader knows that it has to do the same.
     if (store.rowOf('intake') === undefined)
-      await store.write(transaction => this.#list(transaction, entries, []))
+      await store.write(transaction =>
+        row.write(transaction, { ends: lost.map(({ partition, first }) => [partition, first]) }),
+      )
     await store.confirmed(store.schedule.held.end)
     if (
       (await leaders().giveBack({ group, topicId, worker: INTAKE_WORKER, call: null }, [...rows.keys()])) ===
       UNKNOWN
     )
       return false
-    const asked = [...entries].map(([name, [partition, offset]]) => ({ name, topicId, partition, offset }))
+    const asked = row.entries.map(([partition, offset]) => ({ topicId, partition, offset }))
     const known = asked.filter(({ partition }) => partition < rows.length)
     const results = await askFinished(store.broker.peerClient, group, known)
-    await this.#forget(
-      asked.filter(one => (results[known.indexOf(one)] ?? 'finished') === 'finished').map(({ name }) => name),
-    )
+    await this.#forget(asked.filter(one => (results[known.indexOf(one)] ?? 'finished') === 'finished'))
     this.#mayHoldRecords = false
     this.#settledAt = store.broker.clock.monotonic()
     return true
   }
 
-  async #forget(names: readonly string[]): Promise<void> {
-    if (names.length === 0) return
-    const entries = await this.#load()
-    for (const name of names) entries.delete(name)
-    await this.#parts.store.write(transaction => this.#list(transaction, entries, []), true)
+  async #forget(accepted: readonly JobPosition[]): Promise<void> {
+    if (accepted.length === 0) return
+    const row = await this.#load()
+    row.forget(accepted)
+    await this.#parts.store.write(transaction => row.write(transaction), true)
   }
 
   #receive({ id: topicId }: Topic, max: number, waitMs: number): Promise<DeliveredJob[]> {
@@ -233,7 +223,7 @@ export class Intake {
       // If this node leads no more, it runs no other round.
       void leaders().acknowledge(
         store.queue,
-        jobs.map(job => acknowledgementOf(target.id, job, undefined)),
+        jobs.map(job => acknowledgementOf(store, target.id, job, undefined)),
       )
       throw error
     }
@@ -243,7 +233,7 @@ export class Intake {
   async #takeIn({ id: topicId }: Topic, jobs: readonly DeliveredJob[], room: number): Promise<boolean> {
     const { store, leaders, times } = this.#parts
     this.#mayHoldRecords = true
-    const entries = await this.#load()
+    const row = await this.#load()
     const beginner = {
       worker: null,
       window: undefined,
@@ -257,7 +247,7 @@ export class Intake {
     while (left.length > 0)
       await store.write(async transaction => {
         const taken: Entry[] = []
-        transaction.reserve(ENTRY_BYTES * (entries.size + left.length))
+        transaction.reserve(row.bytesWith(left.length))
         do {
           const job = left[0]!
           let begun: Begun = 'untracked'
@@ -268,26 +258,24 @@ export class Intake {
           results.set(left.shift()!, fits ? begun : 'untracked')
           if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
         } while (left.length > 0)
-        this.#list(transaction, entries, taken)
+        row.write(transaction, { entries: taken, ends: taken.map(([partition, offset]) => [partition, offset + 1]) })
       })
     await store.confirmed(since)
 
-    const acknowledgements = jobs.map(job => acknowledgementOf(topicId, job, results.get(job)))
+    const acknowledgements = jobs.map(job => acknowledgementOf(store, topicId, job, results.get(job)))
     const applied = await leaders().acknowledge(store.queue, acknowledgements)
     const accepted = acknowledgements.filter(({ type }, i) => type === 'accept' && applied[i] === 'applied')
-    await this.#forget(accepted.map(({ partition, offset }) => `${partition} ${offset}`))
+    await this.#forget(accepted)
     this.#mayHoldRecords = applied.some(result => result !== 'applied')
     return results.size === jobs.length && !applied.includes(UNKNOWN)
   }
 }
 
-const ENTRY_BYTES = 48
-
-function acknowledgementOf(topicId: string, job: DeliveredJob, begun: Begun | undefined): Acknowledgement {
+function acknowledgementOf({ schedule }: Store, topicId: string, job: DeliveredJob, begun: Begun | undefined): Acknowledgement {
   const { partition, offset, stateEpoch, lock } = job
   const claim = { topicId, partition, offset, stateEpoch, lock }
   if (begun === undefined) return { ...claim, type: 'giveBack' }
-  if (begun === 'accept') return { ...claim, type: 'accept', countsAs: 'none' }
+  if (begun === 'accept') return { ...claim, type: 'accept', countsAs: 'none', takenInBy: schedule.held.topicId }
   const reason =
     begun === 'reject'
       ? 'its last attempt has failed; its status has the reason'

@@ -1,9 +1,7 @@
 /** What the leader of a partition does with single jobs, for operators and for the leader of a schedule. */
 
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
-import { keyHash, recordOf } from '../shares/acquisition.ts'
+import { reopenRecord } from '../shares/reopen-record.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { inShares } from '../shares/in-shares.ts'
 import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
@@ -68,14 +66,8 @@ async function reopen(
   offset: number,
   leaderEpoch: number,
 ): Promise<ReopenResult> {
-  const { log, partition } = share
-  if (offset >= log.end || log.epochAt(offset) !== leaderEpoch) return 'deleted'
-  const record = await recordOf(share, offset)
-  if (record === null) return UNKNOWN
-  if (typeof record === 'string' || offset < log.start) return 'deleted'
-  const key = partition.rules.runningPerKey > 0 ? keyHash(record.key) : 0
-  const isTracked = record.headers.some(({ name }) => name === RUN_HEADER) || partition.rules.tracksAll
-  return partition.reopen(offset, key, isTracked) === 'reopened' ? 'reopened' : UNKNOWN
+  const { log } = share
+  return offset >= log.end || log.epochAt(offset) !== leaderEpoch ? 'deleted' : reopenRecord(share, offset, true)
 }
 
 /** A job whose record is gone will never run: retention has deleted it, or its topic was created again. */

@@ -15,7 +15,12 @@ import type { Outcome } from '../../queues/acknowledgements.ts'
 import type { Receipt } from './receipt.ts'
 
 export type Acknowledgement = Receipt &
-  Outcome & { readonly type: (typeof OUTCOMES)[number]; readonly holdsQueue?: true }
+  Outcome & {
+    readonly type: (typeof OUTCOMES)[number]
+    readonly holdsQueue?: true
+    /** The topic id of the schedule in which the accepted record has become a job. */
+    readonly takenInBy?: string | undefined
+  }
 export type AcknowledgeResult = (typeof ACKNOWLEDGE_RESULTS)[number]
 export type ReopenResult = (typeof REOPEN_RESULTS)[number]
 export type JobAction = (typeof JOB_ACTIONS)[number]
@@ -145,6 +150,7 @@ function wireFormOf({
   delayMs = -1,
   reason = '',
   countsAs,
+  takenInBy,
 }: Acknowledgement) {
-  return { topicId, partition, offset, stateEpoch, lock, type, delayMs, reason, countsAs }
+  return { topicId, partition, offset, stateEpoch, lock, type, delayMs, reason, countsAs, takenInBy }
 }
