@@ -5,6 +5,8 @@ import { describe, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { until } from '../../harness/until.ts'
 import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
+import { LETTERS_AT_ONCE } from '../../src/storage-node/delivery/shares/dead-letters.ts'
+import { LetterSource } from '../../src/storage-node/jobs/sources/letter-source.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -137,6 +139,26 @@ describe('races in a direct queue', () => {
       })
       assert.ok(isRunningIn(await scene.atStorage('GET', `/queues/${name}${path}`)))
     })
+
+  test('jobs are counted as dead once, however many batches of dead letters are written during the count', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'perishing')
+    const node = scene.cluster.nodes.running[0]!.jobs
+    const send = t.mock.method(node.delivery.letters, 'send', async () => 'it is away')
+    for (const half of 'ab') {
+      await queue.add(...Array.from({ length: LETTERS_AT_ONCE - 1 }, (_, i) => `${half}${i}`))
+      const jobs = await scene.take('perishing', LETTERS_AT_ONCE - 1)
+      await scene.acknowledge('perishing', { reject: jobs.map(({ receipt }) => ({ receipt })) })
+    }
+    const { count } = LetterSource.prototype
+    t.mock.method(LetterSource.prototype, 'count', async function (this: LetterSource, dying: never) {
+      send.mock.restore()
+      await scene.advance(1_000)
+      await until('all are written', async () => queue.tracked().direct.letters.count === 0)
+      return count.call(this, dying)
+    })
+    assert.equal((await scene.describe('perishing')).phases!.dead, 2 * (LETTERS_AT_ONCE - 1))
+  })
 
   test('the leader hears of a change of the queue, and on the way back sends its jobs to the topic', async t => {
     const { scene } = shared

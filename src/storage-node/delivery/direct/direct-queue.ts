@@ -29,6 +29,8 @@ import { countRunnable } from './next-jobs.ts'
 const LOOK_MS = 1_000
 /** So long a worker that does not wait lets the intake look at the topic. */
 const INTAKE_MS = 2_000
+/** Several batches of dead letters may be written before whoever asks has counted those. */
+const DYING_TOLD_MAX = 20 * LETTERS_AT_ONCE
 
 export type DirectParts = Pick<IntakeParts, 'leaders' | 'receiver' | 'makeRoom'> & {
   readonly letters: DeadLetters
@@ -237,7 +239,7 @@ export class DirectQueue {
       running: table.count('active') + this.locks.droppedCount,
       available: store.keys.lanes?.sums.available ?? countRunnable(table),
     }
-    const due = this.letters.due().slice(0, LETTERS_AT_ONCE)
+    const due = this.letters.due().slice(0, DYING_TOLD_MAX)
     const offsets = due.map(({ turn }) => Math.floor(turn)).sort((a, b) => a - b)
     return {
       counts: {

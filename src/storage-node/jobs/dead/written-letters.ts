@@ -7,8 +7,8 @@ import type { RecordAccess } from '../record-access.ts'
 import { type DeadSearch, isInRanges, searchDead } from './dead-jobs.ts'
 import type { Letter } from './letter.ts'
 
-/** Counts are asked for every few seconds. The letters that are meant are the newest, so this is rarely used up. */
-const BUDGET: SearchBudget = { bytes: 32 * 1024 * 1024, ms: 2_000 }
+/** The letters that are meant are the newest, so this is rarely used up. A limit of time would make a busy node count them twice. */
+const BUDGET: SearchBudget = { bytes: 32 * 1024 * 1024, ms: Number.POSITIVE_INFINITY }
 /** A new leader may write the letter of a death that another has timed. */
 const CLOCKS_MS = 250
 
