@@ -15,6 +15,21 @@ type Upgrade = {
   readonly beforeUpgrade?: (connection: present.Connection) => Promise<void>
 }
 
+/** Starts one node after the other with the present program, and kills every third for that. `goesOn` waits for the load in between. */
+export async function restartEach(cluster: Cluster, goesOn: () => Promise<void>): Promise<void> {
+  const isSafe = async (): Promise<void> => {
+    await goesOn()
+    await cluster.dmq('wait', 'safe-to-roll', '--timeout', '2m')
+  }
+  for (const [i, node] of cluster.metadata.flatMap((one, i) => [cluster.storage[i]!, one]).entries()) {
+    await isSafe()
+    await node.end(i % 3 === 2 ? 'SIGKILL' : 'SIGTERM')
+    node.start()
+    await cluster.ready()
+  }
+  await isSafe()
+}
+
 /** Upgrades a cluster node by node, while programs of both releases send jobs, run them, and register schemas. */
 export async function upgradeUnderLoad(upgrade: Upgrade): Promise<void> {
   const { program, library, laterCalls, beforeUpgrade } = upgrade
@@ -58,15 +73,8 @@ export async function upgradeUnderLoad(upgrade: Upgrade): Promise<void> {
       'all work goes on',
       async () => sent.length > before[0]! + 40 && schemaIds.size > before[1]! + 2,
     )
-    await cluster.dmq('wait', 'safe-to-roll', '--timeout', '2m')
   }
-  for (const [i, node] of cluster.metadata.flatMap((one, i) => [cluster.storage[i]!, one]).entries()) {
-    await goesOn()
-    await node.end(i % 3 === 2 ? 'SIGKILL' : 'SIGTERM')
-    node.start()
-    await cluster.ready()
-  }
-  await goesOn()
+  await restartEach(cluster, goesOn)
   const fresh = laterCalls(connections[1]!)
   for (const use of fresh) await assert.rejects(use, /metadata\.version \d+/)
   await cluster.dmq('features', 'upgrade', '--timeout', '2m')
