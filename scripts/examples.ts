@@ -106,8 +106,10 @@ writeFileSync(join(runtimes, 'package.json'), '{}')
 
 async function runWith([program, ...args]: readonly string[], file: string, url = ''): Promise<string> {
   const env = { ...process.env, DMQ_URL: url, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
-  return (await promisify(execFile)(program!, [...args, file], { cwd: runtimes, env, timeout: 300_000 }))
-    .stdout
+  const options = { cwd: runtimes, env, timeout: 300_000 }
+  const { stdout, stderr } = await promisify(execFile)(program!, [...args, file], options)
+  assert.doesNotMatch(stderr, /dmq-bullmq\/register/)
+  return stdout
 }
 
 const others = (`${process.platform}-${process.arch}` === 'linux-x64' ? [BUN, DENO] : []).map(

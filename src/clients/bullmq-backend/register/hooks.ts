@@ -27,7 +27,8 @@ const shared = globalThis as { [FACTORY]?: BackendFactory }
 if (shared[FACTORY] === undefined) {
   shared[FACTORY] = dmqBackend(optionsIn(process.env))
   for (const loaded of Object.values(createRequire(process.execPath).cache ?? {}))
-    if (loaded?.loaded) serveFile(loaded, true)
+    // Bun loads all imported CommonJS before it runs any ES module, so there the order of the imports cannot be told.
+    if (loaded?.loaded) serveFile(loaded, process.versions.bun === undefined)
   afterEachLoad(loaded => serveFile(loaded, false))
 }
 
