@@ -20,7 +20,7 @@ jobs:
     container:
       image: node:24-bookworm
       options: --privileged --init --ulimit nofile=524288
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:

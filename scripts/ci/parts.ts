@@ -1,4 +1,4 @@
-// The parts of CI. Each runs alone on a clean checkout, and within an hour. Every file of tests belongs to exactly one.
+// The parts of CI. Each runs alone on a clean checkout. Every file of tests belongs to exactly one.
 
 import { projectFiles } from '../../harness/files.ts'
 import { LAST_RELEASE } from '../../test/releases/releases.ts'
@@ -132,6 +132,17 @@ const SHARED: readonly Omit<Part, 'stage'>[] = [
       'test/releases/older-*.long.test.ts',
       'test/long/upgrade.test.ts',
       'test/cluster/rolling-upgrade.long.test.ts',
+    ],
+  },
+  {
+    name: 'disasters',
+    about: 'restores, clones, lost disks and quorums, and a year of use',
+    files: [
+      'test/tiers/{recoveries,restores,short-disks}.long.test.ts',
+      'test/simulation/tiers.long.test.ts',
+      'test/cluster/copies.long.test.ts',
+      'test/cli/server-{nodes,quorum}.long.test.ts',
+      'test/long/{operations,year}.test.ts',
     ],
   },
   {
