@@ -1,14 +1,17 @@
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { availableParallelism, cpus, totalmem } from 'node:os'
+import { syncedWriteMs } from './limits.ts'
 
-/** Describes the machine, the Node version and the commit. A figure without them means nothing. */
+/** Describes the machine, its disk, the Node version and the commit. A figure without them means nothing. */
 export function machineLine(): string {
   const commit = execFileSync('git', ['rev-parse', '--short', 'HEAD']).toString().trim()
   const dirty =
     execFileSync('git', ['status', '--porcelain', '-uno']).toString() === '' ? '' : ' (with changes)'
   const memory = Math.round(totalmem() / 2 ** 30)
-  return `${cpus()[0]?.model}, ${availableParallelism()} cores, ${memory} GiB; Node ${process.versions.node}; commit ${commit}${dirty}`
+  mkdirSync('.dmq', { recursive: true })
+  const syncMs = syncedWriteMs('.dmq').toFixed(2)
+  return `${cpus()[0]?.model}, ${availableParallelism()} cores, ${memory} GiB, ${syncMs} ms for a synced write; Node ${process.versions.node}; commit ${commit}${dirty}`
 }
 
 /** CPU seconds a process has used so far, user and system (Linux). */
