@@ -251,7 +251,7 @@ export class TrackedJobs {
       }
       return refusal(
         'SCHEDULE_FULL',
-        `the leader of the schedule of ${this.store.queue} has no room for another tracked job, and forgets no unfinished one. Let workers catch up, send jobs without tracking, or raise its --memory`,
+        `the leader of the schedule of ${this.store.queue} has no room for another tracked job, and forgets no unfinished one. Let workers catch up, ${this.store.rules.isDirect ? '' : 'send jobs without tracking, '}or raise its --memory`,
       )
     }
   }
