@@ -29,12 +29,15 @@ describe('a direct queue whose schedule is restored', () => {
 
   async function newQueue(name: string) {
     const { scene } = shared
-    const queue = await directQueueIn(scene, name, { historyMax: 0 })
+    const queue = await directQueueIn(scene, name)
     const store = () => queue.tracked().store
     /** Runs so many jobs, of which nothing is kept. */
     const run = async (count: number) => {
       const jobs = await scene.take(name, count)
-      for (let i = 0; i < jobs.length; i += 500) await scene.accept(name, jobs.slice(i, i + 500))
+      const ends = jobs.map(({ status }) => ({
+        end: { id: status!.id, lock: status!.lock!, outcome: 'completed' as const, keep: { count: 0 } },
+      }))
+      while (ends.length > 0) await queue.change(ends.splice(0, 500))
       await scene.drained(name)
       await until('the intake is at rest', async () => (await IntakeRow.load(store())).entries.length === 0)
       return valuesOf(jobs)

@@ -19,8 +19,20 @@ test('a rolling upgrade from 0.6 and a switch to direct delivery lose no job, an
 }, async () => {
   await using cluster = await (await Cluster.prepare({ metadata: 3, storage: 3 })).startAll(program)
   for (const name of QUEUES)
-    await cluster.dmq('queue', 'create', name, '--track', '--partitions', '3', '--attempts', '20', '--timeout', '2m')
-  const released = (library: string) => import(join(dirname(program), '..', 'src/clients', library, 'index.ts'))
+    await cluster.dmq(
+      'queue',
+      'create',
+      name,
+      '--track',
+      '--partitions',
+      '3',
+      '--attempts',
+      '20',
+      '--timeout',
+      '2m',
+    )
+  const released = (library: string) =>
+    import(join(dirname(program), '..', 'src/clients', library, 'index.ts'))
   const options = { urls: cluster.storage.map(({ url }) => url), timeoutMs: 150_000 }
   const old = ((await released('queue-library')) as typeof present).connect(options)
   const factory = ((await released('bullmq-backend')) as typeof backend).dmqBackend(options)

@@ -26,8 +26,8 @@ type Loadable = Pick<NodeJS.Module, 'filename' | 'exports'> & { load(filename: s
 const shared = globalThis as { [FACTORY]?: BackendFactory }
 if (shared[FACTORY] === undefined) {
   shared[FACTORY] = dmqBackend(optionsIn(process.env))
+  // Bun loads all imported CommonJS before it runs any ES module, so there the order of the imports cannot be told.
   for (const loaded of Object.values(createRequire(process.execPath).cache ?? {}))
-    // Bun loads all imported CommonJS before it runs any ES module, so there the order of the imports cannot be told.
     if (loaded?.loaded) serveFile(loaded, process.versions.bun === undefined)
   afterEachLoad(loaded => serveFile(loaded, false))
 }

@@ -258,7 +258,10 @@ export class Intake {
           results.set(left.shift()!, fits ? begun : 'untracked')
           if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
         } while (left.length > 0)
-        row.write(transaction, { entries: taken, ends: taken.map(([partition, offset]) => [partition, offset + 1]) })
+        row.write(transaction, {
+          entries: taken,
+          ends: taken.map(([partition, offset]) => [partition, offset + 1]),
+        })
       })
     await store.confirmed(since)
 
@@ -271,11 +274,17 @@ export class Intake {
   }
 }
 
-function acknowledgementOf({ schedule }: Store, topicId: string, job: DeliveredJob, begun: Begun | undefined): Acknowledgement {
+function acknowledgementOf(
+  { schedule }: Store,
+  topicId: string,
+  job: DeliveredJob,
+  begun: Begun | undefined,
+): Acknowledgement {
   const { partition, offset, stateEpoch, lock } = job
   const claim = { topicId, partition, offset, stateEpoch, lock }
   if (begun === undefined) return { ...claim, type: 'giveBack' }
-  if (begun === 'accept') return { ...claim, type: 'accept', countsAs: 'none', takenInBy: schedule.held.topicId }
+  if (begun === 'accept')
+    return { ...claim, type: 'accept', countsAs: 'none', takenInBy: schedule.held.topicId }
   const reason =
     begun === 'reject'
       ? 'its last attempt has failed; its status has the reason'

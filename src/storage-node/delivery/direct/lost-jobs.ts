@@ -91,7 +91,11 @@ export function serveLostJobs(delivery: Delivery): void {
 async function reopen(share: SharePartitionLeader, schedule: string, asked: OffsetRange): Promise<number> {
   let count = 0
   for (const { first, end } of share.partition.state.ends.takenInBy(schedule))
-    for (let offset = Math.max(first, asked.first, share.log.start); offset < Math.min(end, asked.end); offset++)
+    for (
+      let offset = Math.max(first, asked.first, share.log.start);
+      offset < Math.min(end, asked.end);
+      offset++
+    )
       if (++count > REOPENED_AT_ONCE || (await reopenRecord(share, offset, false)) === UNKNOWN) return offset
   return asked.end
 }

@@ -1,9 +1,9 @@
 /** What the leader of a partition does with single jobs, for operators and for the leader of a schedule. */
 
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import { reopenRecord } from '../shares/reopen-record.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { inShares } from '../shares/in-shares.ts'
+import { reopenRecord } from '../shares/reopen-record.ts'
 import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
 import { changeJob } from '../workers/change-job.ts'
 import type { ChangeResult, FinishedResult, JobPosition, ReopenResult } from '../workers/leaders.ts'
@@ -67,7 +67,9 @@ async function reopen(
   leaderEpoch: number,
 ): Promise<ReopenResult> {
   const { log } = share
-  return offset >= log.end || log.epochAt(offset) !== leaderEpoch ? 'deleted' : reopenRecord(share, offset, true)
+  return offset >= log.end || log.epochAt(offset) !== leaderEpoch
+    ? 'deleted'
+    : reopenRecord(share, offset, true)
 }
 
 /** A job whose record is gone will never run: retention has deleted it, or its topic was created again. */
