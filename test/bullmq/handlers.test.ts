@@ -380,3 +380,16 @@ test('an idle worker only waits, and asks nothing between two waits', async () =
   assert.deepEqual(new Set(waits().slice(waits().indexOf(true))), new Set([true]))
   await worker.close()
 })
+
+test('job.retry() keeps the priority of a job, and retryJobs lets it wait among those without one', async () => {
+  const name = newName()
+  const [queue, worker] = [app.queue(name), byHand(name)]
+  const job = await queue.add('mail', {}, { priority: 3 })
+  const fail = async () => (await next(worker)).moveToFailed(new Error('no'), 'token', false)
+  await fail()
+  await job.retry()
+  assert.equal(await job.getState(), 'prioritized')
+  await fail()
+  await queue.retryJobs()
+  assert.equal(await job.getState(), 'waiting')
+})

@@ -62,8 +62,7 @@ export class RandomFlows {
       return job.id
     }
     const retryFailed = async () => {
-      // Whether a retry keeps its priority on Redis depends on the version of BullMQ.
-      const failed = (await chance.pick(this.#queues).getFailed()).filter((job: any) => !job.priority)
+      const failed = await chance.pick(this.#queues).getFailed()
       const job = chance.pick(failed.sort((a: any, b: any) => a.id.localeCompare(b.id))) as any
       return [job?.id, await job?.retry()]
     }

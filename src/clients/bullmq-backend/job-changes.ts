@@ -24,13 +24,15 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
         : notInState(id, from![0]!, command)
   }
 
-  /** On Redis, a job that is retried by hand waits among those without a priority, and a parent runs without its failed children. */
-  async function unranked(): Promise<{ skipsPriority?: true; leavesChildren?: true }> {
-    return (await link.jobBytesMax()) === null ? {} : { skipsPriority: true, leavesChildren: true }
+  /** A cluster below `metadata.version` 20 would refuse these fields. */
+  async function ifKnown<Fields>(fields: Fields): Promise<Fields | undefined> {
+    return (await link.jobBytesMax()) === null ? undefined : fields
   }
 
+  /** On Redis, jobs that are moved together wait among those without a priority, and a parent runs without its failed children. */
   async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
-    return (await link.change('manage', { moveAll: { ...given, ...(await unranked()) } })).count! > 0 ? 1 : 0
+    const asOnRedis = await ifKnown({ skipsPriority: true, leavesChildren: true })
+    return (await link.change('manage', { moveAll: { ...given, ...asOnRedis } })).count! > 0 ? 1 : 0
   }
 
   return {
@@ -60,7 +62,7 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
         resets,
         fields: RETRIED[state],
         ...(opts.lifo && !opts.priority && !opts.delay && { lifo: true }),
-        ...(await unranked()),
+        ...(await ifKnown({ leavesChildren: true })),
       })
     },
 
