@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test'
 import { copy } from '../../harness/copying.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { connect, type Job, type Queue } from '../../src/clients/queue-library/index.ts'
+import { connect, type Job, type Queue, WaitFor } from '../../src/clients/queue-library/index.ts'
 
 /** The flow is `root` and `leaf` in the queue upper, and between them `middle` and `side` in the queue lower. */
 const RESULT = 'root(middle(leaf()),side())'
@@ -132,4 +132,41 @@ describe('dmq copy of the queues of a flow', () => {
       'completed',
     ])
   })
+})
+
+test('a root that is restored to a time before its WaitFor gets the children that it had added', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'dmq-copy-flows-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const leaf = { id: 'leaf', value: 0 }
+  const children = [
+    { queue: 'lower', id: 'done', value: 0 },
+    { queue: 'lower', id: 'waits', value: 0, delay: '1d' },
+    { queue: 'lower', id: 'blocked', value: 0, children: [{ ...leaf, delay: '1d' }] },
+  ]
+  const work = ({ upper, lower, handler }: Awaited<ReturnType<typeof start>>) => {
+    upper.work(job => (job.waits > 0 ? handler(job) : Promise.reject(new WaitFor(children))))
+    lower.work(handler)
+  }
+  {
+    await using it = await start()
+    const backUp = (name: string) =>
+      copy(`--from kafka://localhost:${it.cluster.kafkaPorts[0]} --to ${join(folder, name)} --topic ${name}`)
+    for (const name of ['upper', 'lower'])
+      await it.connection.createQueue(name, { direct: true, partitions: 1 })
+    await it.upper.send(0, { id: 'root' })
+    await backUp('upper')
+    work(it)
+    await until('the leaf is there', () => it.lower.job('leaf'))
+    await it.lower.result('done')
+    await backUp('lower')
+  }
+
+  await using it = await start()
+  for (const name of ['upper', 'lower'])
+    await copy(`--from ${join(folder, name)} --to ${it.cluster.url} --finish`)
+  work(it)
+  await until('the root has heard', async () => /^completed/.test(await statesOf(it.upper, 'root')))
+  for (const id of ['waits', 'leaf']) await it.lower.retry(id)
+  assert.equal(await it.upper.result('root'), 'root(done(),waits(),blocked(leaf()))')
+  assert.deepEqual(it.ran.sort(), ['blocked', 'leaf', 'root', 'waits'])
 })

@@ -119,6 +119,19 @@ test('a child whose id another job has fails its link', async () => {
   assert.equal((await steps.job('taken'))!.value, 'stranger')
 })
 
+test('the handler of a later root does not get the child of an earlier one with its id', async () => {
+  const [parents, steps] = await newQueues()
+  parents.work(({ value }) => {
+    throw new WaitFor([{ queue: steps, id: 'taken', value }])
+  })
+  await parents.send('earlier', { id: 'root' })
+  await untilPhase(steps, 'taken', 'available')
+  await parents.purge({ state: 'blocked' })
+  await scene.cluster.advance(1)
+  await parents.send('later', { id: 'root' })
+  assert.match((await failureOf(parents.result('root'))).message, /another job of .* has its id/)
+})
+
 const PARENT_AFTER = {
   failParent: 'dead',
   wait: 'blocked',

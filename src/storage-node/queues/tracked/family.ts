@@ -45,7 +45,7 @@ export type Parent = {
   readonly awaitsRetry: boolean
   readonly resultBytesMax: number
   readonly bullmqQueue?: string | undefined
-  /** The token of the topmost link above its own, which outlasts the jobs below it. Left out: its parent is a root. */
+  /** Names the topmost link above its own, or the root whose handler has added that. Left out: it was sent as the child of a root. */
   readonly branch?: string | undefined
 }
 
@@ -154,7 +154,7 @@ export function branchBelow(parent: Pick<Parent, 'branch' | 'token'> | undefined
   return parent?.branch ?? parent?.token
 }
 
-/** True if the second is the first, which was gone and has been added again by a retry or after a restore. */
+/** True if the second is the first, which has been added again by a retry or after a restore, or was restored to a time before this link. */
 export function isAddedAgain(before: Parent | undefined, { queue, id, branch }: Parent): boolean {
   return branch !== undefined && before?.branch === branch && before.queue === queue && before.id === id
 }
