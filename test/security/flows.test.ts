@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
+import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
+import { PIECES, piecesBytes } from '../../src/shared/protocol/rest/copy-schemas.ts'
+import { type Kind, rowRecord } from '../../src/storage-node/delivery/schedule/tracked-keys.ts'
+import { linkName, linkSortKey, queueHashOf } from '../../src/storage-node/delivery/tracked/flow-rows.ts'
 import { failureOf, Scene } from '../queue-client/scene.ts'
 
 const password = 'secret'
@@ -9,6 +14,14 @@ const users = {
   operator: { password, roles: ['operator'] },
   application: { password, send: ['upper', 'lower'], work: ['upper'] },
   manager: { password, send: ['upper'], work: ['upper'], manage: ['upper'] },
+  team: {
+    password,
+    acls: [
+      { operation: 'ALL', topic: 'own*' },
+      { operation: 'ALL', topic: 'dlq.own*' },
+      { operation: 'ALL', group: 'own*' },
+    ],
+  },
 } as const
 type User = keyof typeof users
 
@@ -25,10 +38,11 @@ describe('rights on flows', () => {
   async function ask(user: User, method: string, path: string, body?: object): Promise<any> {
     const url = path.startsWith('storage') ? scene.cluster.urls[0] : scene.cluster.restUrl
     const authorization = `Basic ${btoa(`${user}:${password}`)}`
+    const isRaw = Buffer.isBuffer(body)
     const response = await fetch(`${url}/api/v1/${path}`, {
       method,
-      headers: { authorization, ...(body && { 'content-type': 'application/json' }) },
-      body: body === undefined ? null : JSON.stringify(body),
+      headers: { authorization, ...(body && { 'content-type': isRaw ? PIECES : 'application/json' }) },
+      body: isRaw ? (body as Buffer<ArrayBuffer>) : body === undefined ? null : JSON.stringify(body),
     })
     return response.status === 204 ? null : response.json()
   }
@@ -77,6 +91,73 @@ describe('rights on flows', () => {
       async () => (await ask('root', 'GET', 'metadata/queues/upper')).tracked.waiting === 0,
     )
     assert.deepEqual([await upper.job('below'), (await lower.job('below'))?.phase], [null, 'available'])
+  })
+
+  /** Restores a schedule with one record, of this kind, that is a link to a child in the queue lower. Resolves with the refusal. */
+  async function restoreLink(user: User, queue: string, kind: Kind): Promise<any> {
+    const topicName = `${queue}.scheduled`
+    const config = { ...scheduleTopicConfig(queue), 'dmq.copy.of': 'backup' }
+    await ask(user, 'POST', 'metadata/topics', { topicName, numPartitions: 1, replicationFactor: 1, config })
+    const child = { queue: 'lower', id: `of-${queue}` }
+    const link = { ...child, parentId: 'p', parentQueue: queue, family: 900, index: 0, token: 't', round: 0 }
+    const json = JSON.stringify({
+      ...link,
+      ifFailed: 'ignore',
+      state: 'open',
+      jobs: [{ ...child, value: '0' }],
+    })
+    const record = rowRecord(kind, linkName(link), json, {
+      list: 'links',
+      sortKey: linkSortKey(link.family, 'open'),
+      turn: 0,
+      keyHash: queueHashOf(child.queue),
+    })
+    const batches = [batchWith([record], { timestamp: Date.now() })]
+    const body = piecesBytes([{ partition: 0, at: 0, start: 0, batches }])
+    const { error } = await until('the node leads the schedule', async () => {
+      const answer = await ask(user, 'POST', `storage/copies/${topicName}?of=backup`, body)
+      return (answer.partitions?.[0].end === 1 || /AUTHORIZATION/.test(answer.error?.code)) && answer
+    })
+    await ask(user, 'PATCH', `metadata/topics/${topicName}`, { config: { 'dmq.copy.of': null } })
+    await scene.connect({ user, password }).createQueue(queue, { direct: true })
+    return error
+  }
+
+  test('only a user who manages all queues restores a schedule with flows', async () => {
+    assert.equal(await restoreLink('root', 'own-1', 'link'), undefined)
+    await until('its child is added', () => as('root', 'lower').job('of-own-1'))
+    assert.partialDeepStrictEqual(await restoreLink('team', 'own-2', 'link'), {
+      code: 'TOPIC_AUTHORIZATION_FAILED',
+    })
+  })
+
+  test('a restored record of another kind does not pass for a link', async () => {
+    assert.equal(await restoreLink('team', 'own-3', 'note'), undefined)
+    const [own, lower] = [as('root', 'own-3'), as('root', 'lower')]
+    lower.work(() => {})
+    own.work(() => {})
+    await own.result(await own.send(0, { children: [{ queue: 'lower', value: 0 }] }))
+    assert.equal(await lower.job('of-own-3'), null)
+  })
+
+  test('only a user who manages all queues makes a topic that exists the schedule of its queue', async () => {
+    await scene.connect({ user: 'team', password }).createQueue('own-4')
+    const setTarget = async (user: User, target: string | null) =>
+      (
+        await ask(user, 'PATCH', 'metadata/topics/own-4.scheduled', {
+          config: { 'dmq.schedule.target': target },
+        })
+      ).error?.message
+    assert.deepEqual(
+      [await setTarget('team', 'own-4'), await setTarget('team', null)],
+      [undefined, undefined],
+    )
+    const refusal = /forged flows.*ALTER on the cluster, or READ and WRITE on all topics/
+    assert.match(await setTarget('team', ' own-4'), refusal)
+    const topicConfig = { 'dmq.schedule.target': 'own-4' }
+    const queue = { name: 'own-5', topic: 'own-4.scheduled', topicConfig }
+    assert.match((await ask('team', 'POST', 'metadata/queues', queue)).error?.message, refusal)
+    assert.equal(await setTarget('root', 'own-4'), undefined)
   })
 
   test('a queue that holds up flows is named only to those who may know of it', async () => {

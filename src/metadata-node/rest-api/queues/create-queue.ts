@@ -21,6 +21,7 @@ import type { ServedQueue } from '../../controller/controller.ts'
 import type { Intent, Write } from '../../controller/proposer.ts'
 import { askAll, askStorage } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { checkScheduleTarget } from '../topics/becomes-schedule.ts'
 import { unkeyedWriteOf } from '../write.ts'
 import { planQueue, type QueuePlan } from './queue-plan.ts'
 import { QUEUE_MS_MAX, queueOf, topicsOf } from './views.ts'
@@ -44,6 +45,8 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
   const planWith = (topics: readonly string[]): QueuePlan => {
     const plan = planQueue(metadata.image, call.body, topics)
     requireAll(access, needsOf(access, plan))
+    for (const { topicName, config } of plan.changedTopics)
+      checkScheduleTarget(access, metadata.image, topicName, config)
     return plan
   }
 

@@ -9,6 +9,7 @@ import { minIsrNotesOf } from '../../controller/moves/replica-moves.ts'
 import { configTexts } from '../config-texts.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
+import { checkScheduleTarget } from './becomes-schedule.ts'
 import { checkBuckets } from './bucket.ts'
 import { topicText } from './texts.ts'
 
@@ -28,13 +29,16 @@ export const handleUpdateTopic = metadataEndpoint(routes.updateTopic, async (con
 
   if (config !== undefined && TIERED in config)
     await checkBuckets(context, name, configOf(config), validateOnly)
-  if (config !== undefined) await topics.updateConfig(name, configOf(config), validateOnly ? null : write)
-  if (replicationFactor === undefined)
-    return new TextParts(topicText(context.security.accessOf(call.caller), context.metadata.image, name))
+  const access = context.security.accessOf(call.caller)
+  if (config !== undefined) {
+    const update = checkScheduleTarget(access, context.metadata.image, name, configOf(config))
+    await topics.updateConfig(name, update, validateOnly ? null : write)
+  }
+  if (replicationFactor === undefined) return new TextParts(topicText(access, context.metadata.image, name))
 
   const notes = resizeNotes(context.metadata.image, name, replicationFactor)
   await moves.setReplicationFactor(name, replicationFactor, write)
-  return new TextParts(topicText(context.security.accessOf(call.caller), context.metadata.image, name, notes))
+  return new TextParts(topicText(access, context.metadata.image, name, notes))
 })
 
 function resizeNotes(image: Image, topic: string, replicas: number): string[] {

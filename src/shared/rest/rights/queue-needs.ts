@@ -1,3 +1,4 @@
+import { DmqError } from '../../base/errors.ts'
 import type { Access } from '../../security/access.ts'
 import { type Need, onCluster, onTopic } from '../../security/acl.ts'
 import { refusal } from './judge.ts'
@@ -15,4 +16,24 @@ export function onJobs(access: Access, operation: 'READ' | 'WRITE', topic: strin
 /** The right on the cluster will do as well, as in Kafka. */
 export function onTopicOrCluster(access: Access, operation: 'CREATE' | 'DELETE', topic: string): Need {
   return access.isGranted(onCluster(operation)) ? onCluster(operation) : onTopic(operation, topic)
+}
+
+export function managesAllQueues(access: Access): boolean {
+  const sees = (need: Need): boolean => access.sees(need)
+  return sees(onCluster('ALTER')) || needsOnAllTopics(access).every(sees)
+}
+
+function needsOnAllTopics(access: Access): Need[] {
+  return [...access.needsOnAll('READ', 'TOPIC'), ...access.needsOnAll('WRITE', 'TOPIC')]
+}
+
+/** The flows in a schedule add jobs to any queue, and their rights were checked when they were sent. So their records are not for all to write. */
+export function requireAllQueues(access: Access, why: string): void {
+  if (managesAllQueues(access)) return
+  const lacking = needsOnAllTopics(access).find(need => !access.may(need))!
+  const { code, message } = refusal(access.caller, lacking)
+  throw new DmqError(
+    code,
+    `${why}, which could add jobs to any queue. So this takes ALTER on the cluster, or READ and WRITE on all topics: ${message}`,
+  )
 }

@@ -23,7 +23,7 @@ export async function itemOfLink(
   row: Row,
   { withJobs }: { readonly withJobs: boolean },
 ): Promise<FlowItem | undefined> {
-  const link = isLive(row) ? await store.valueAt<StoredLink>(row) : undefined
+  const link = isLive(row) ? await store.valueAt<StoredLink>(row, 'link') : undefined
   if (link === undefined) return undefined
   const { id, token, order, reach, parentId, parentBullmqQueue, family, round, ifFailed, branch } = link
   if (order !== undefined) return { type: order, id, token, ...(reach && { reach: [...reach] }) }
@@ -54,7 +54,7 @@ function whyMissing(store: Store, link: StoredLink): string {
 }
 
 export async function itemOfReport(store: Store, row: Row): Promise<FlowItem | undefined> {
-  const stored = await store.valueAt<StoredReport>(row)
+  const stored = await store.valueAt<StoredReport>(row, 'report')
   if (stored === undefined) return undefined
   const { id, parent, outcome, reason, takesParent, probe } = stored
   const result = await resultOf(store, reportName(stored), stored)

@@ -19,7 +19,7 @@ export async function carryOutOrders(store: Store, isConfirmed: (link: Link) => 
     await store.write(async transaction => {
       const families = new Set<number>()
       for (const row of table.slice('orders', 0, ORDERS_AT_ONCE)) {
-        const order = await store.valueAt<StoredOrder>(row)
+        const order = await store.valueAt<StoredOrder>(row, 'order')
         if (order === undefined) continue
         // The lists of the table lack what an order has just done.
         if (families.has(order.family) || transaction.isHalfFull) return
@@ -50,7 +50,7 @@ async function goOn(
       from = Math.floor(row.turn)
       break
     }
-    const link = await store.valueAt<StoredLink>(row)
+    const link = await store.valueAt<StoredLink>(row, 'link')
     if (link === undefined || isUnborn(store.table, link.family, link.index)) continue
     if (order.type !== 'retry') passOn(transaction, order, link, isConfirmed(link))
     const retried = family && retriedLink(link)

@@ -181,7 +181,8 @@ export class Outbox {
       const row = store.table.withHighHalf(sent.high)
       // A later version has yet to be sent.
       if (row?.offset !== sent.offset) return
-      const stored = await store.valueAt<StoredLink | StoredReport>(row)
+      const kind = this.#about === 'links' ? 'link' : 'report'
+      const stored = await store.valueAt<StoredLink | StoredReport>(row, kind)
       if (stored === undefined) return
       if ('outcome' in stored) dropReport(transaction, stored)
       else if ((await afterResponse(transaction, stored, sent.item, result)) === 'needsJobs')

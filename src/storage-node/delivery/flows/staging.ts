@@ -145,7 +145,7 @@ export class Staging {
         )
         if (rows.length === 0) transaction.deleteRow('unborn', `${family} ${from}`)
         for (const row of rows) {
-          const link = await store.valueAt<StoredLink>(row)
+          const link = await store.valueAt<StoredLink>(row, 'link')
           if (link !== undefined) dropLink(transaction, link)
           if (transaction.isHalfFull) return
         }

@@ -1,5 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import {
@@ -12,8 +13,10 @@ import { baseOffsetOf, lastOffsetOf } from '../../../shared/protocol/kafka/recor
 import { type CopiedGroup, type Piece, piecesIn } from '../../../shared/protocol/rest/copy-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
+import { requireAllQueues } from '../../../shared/rest/rights/queue-needs.ts'
 import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
+import { mayHaveFlows } from '../../delivery/schedule/tracked-keys.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { awaitQuota } from './quota.ts'
 
@@ -43,8 +46,12 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   if (query.of === '' || topic.config[COPY_OF] !== query.of)
     throw new DmqError('NO_COPY', `${topic.name} is not a copy of that source, or has been promoted`)
 
+  const access = context.security.accessOf(caller)
+  if (scheduleTargetOf(topic) !== null && pieces.some(({ batches }) => batches.some(mayHaveFlows)))
+    requireAllQueues(access, `${topic.name} has records of flows`)
+
   // A checksum would tell a short record.
-  const mayRead = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
+  const mayRead = access.sees(onTopic('READ', topic.name))
   const answers = pieces.map(async piece => {
     const led = broker.led(topic, piece.partition)
     const outcome: Outcome =

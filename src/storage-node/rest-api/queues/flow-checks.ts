@@ -5,8 +5,7 @@ import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { flowFault, needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
 import { needsOfKind } from '../../../shared/protocol/rest/tracked-needs.ts'
 import type { Change, ChangeError, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import type { Need } from '../../../shared/security/acl.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
+import { managesAllQueues } from '../../../shared/rest/rights/queue-needs.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { newJobFault } from '../../delivery/tracked/add.ts'
 import { jobBytesMaxOf } from '../../delivery/tracked/job-size.ts'
@@ -84,13 +83,8 @@ async function faultOf(
 /** Returns the queues in which a caller may remove the descendants of a job. */
 export function reachOf({ security, node }: StorageContext, caller: Caller): Reach {
   const access = security.accessOf(caller)
-  const sees = (need: Need): boolean => access.sees(need)
-  if (
-    sees(onCluster('ALTER')) ||
-    [...access.needsOnAll('READ', 'TOPIC'), ...access.needsOnAll('WRITE', 'TOPIC')].every(sees)
-  )
-    return 'all'
+  if (managesAllQueues(access)) return 'all'
   return node.image.topicNames
     .flatMap(name => scheduleTargetOf(node.image.topic(name)!) ?? [])
-    .filter(queue => needsOfKind(access, queue, 'operate').every(sees))
+    .filter(queue => needsOfKind(access, queue, 'operate').every(need => access.sees(need)))
 }
