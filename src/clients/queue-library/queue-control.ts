@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto'
+import { sendSettings } from '../../shared/protocol/rest/newer-settings.ts'
 import { purgeAll, purgeBodyOf, totalOf } from '../../shared/protocol/rest/purge-all.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
+import { QueueError } from './errors.ts'
 import type { Nodes } from './nodes.ts'
 import type { Shared } from './queue.ts'
 import type { PurgeOptions } from './types.ts'
@@ -35,9 +37,12 @@ export async function purge(
   return totalOf(purged)
 }
 
-export async function createQueue(nodes: Nodes, body: CreateQueueBody): Promise<CreatedQueue> {
-  const request = requestOf(routes.createQueueAtStorage, { body })
+export function createQueue(nodes: Nodes, body: CreateQueueBody): Promise<CreatedQueue> {
   // A broker may be fenced for a moment. A replication factor that the cluster cannot have is told at once.
   const passingCode = body.replicationFactor === undefined ? 'NOT_ENOUGH_BROKERS' : undefined
-  return (await nodes.retry(ask => ask(request), CHANGE_MS, undefined, passingCode)).body
+  const send = async (body: CreateQueueBody): Promise<CreatedQueue> => {
+    const request = requestOf(routes.createQueueAtStorage, { body })
+    return (await nodes.retry(ask => ask(request), CHANGE_MS, undefined, passingCode)).body
+  }
+  return sendSettings(body, send, (message, cause) => new QueueError('UNSUPPORTED', message, { cause }))
 }

@@ -9,6 +9,7 @@ import {
 import { keySettingsText, keyStopText } from '../../../shared/protocol/rest/key-text.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
+import { keysNeedUpgrade } from '../queues/older-cluster.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { age, cell, ID_LENGTH } from '../queues/queue-texts.ts'
 import { table } from '../table.ts'
@@ -38,7 +39,9 @@ export function keyCommands(group: Command): void {
     .option('-n, --limit <n>', 'the most keys to list (default: 20)', wholeNumber)
     .action(
       onQueue<KeysAsked>(async ({ client, print }, groupId, { key, by, limit }) => {
-        const list = await client.call(routes.listKeys, { params: { groupId }, query: { key, by, limit } })
+        const list = await client
+          .call(routes.listKeys, { params: { groupId }, query: { key, by, limit } })
+          .catch(keysNeedUpgrade)
         const more = list.total - list.keys.length
         const none = by === 'settings' ? 'no key is paused or held, or has its own settings' : 'no job waits'
         print(list, () =>
@@ -88,7 +91,9 @@ export function keyCommands(group: Command): void {
           command.error(
             'error: give --pause, --resume, --reset, a weight or a limit. dmq queue keys shows the present ones',
           )
-        const view = await client.call(routes.setKey, { params: { groupId }, body: { key, ...changes } })
+        const view = await client
+          .call(routes.setKey, { params: { groupId }, body: { key, ...changes } })
+          .catch(keysNeedUpgrade)
         print(view, () => keysText([view]))
       }),
     )

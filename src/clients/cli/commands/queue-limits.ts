@@ -1,10 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
+import { sendSettings } from '../../../shared/protocol/rest/newer-settings.ts'
 import type { LimitsBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName, wholeNumber } from '../arguments.ts'
+import { tooOld } from '../queues/older-cluster.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 
 type LimitFlags = Omit<LimitsBody, 'isPinned'> & { readonly pin?: true; readonly unpin?: true }
@@ -56,10 +58,15 @@ export function limitCommand(group: Command): void {
             'error: give a limit, such as --rate 10/1m, or --pin or --unpin. dmq queue describe shows the present ones',
           )
         // With a key, a request that arrives after its own repeat does not undo a later command.
-        const { body: answer } = await client.exchange({
-          ...requestOf(routes.limitQueue, { params: { groupId }, body }),
-          headers: { 'idempotency-key': randomUUID() },
-        })
+        const { body: answer } = await sendSettings(
+          body,
+          body =>
+            client.exchange({
+              ...requestOf(routes.limitQueue, { params: { groupId }, body }),
+              headers: { 'idempotency-key': randomUUID() },
+            }),
+          tooOld,
+        )
         const isChanged = Object.values(limits).some(limit => limit !== undefined)
         const lasting = answer.isPinned
           ? 'They are pinned, so createQueue leaves them alone'

@@ -3,10 +3,12 @@ import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { printable } from '../../../shared/base/printable.ts'
+import { sendSettings } from '../../../shared/protocol/rest/newer-settings.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { amount, duration, typedName, wholeNumber } from '../arguments.ts'
+import { tooOld } from '../queues/older-cluster.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
 import { clusterOptions, inSession } from '../session.ts'
@@ -143,7 +145,7 @@ function create(group: Command): void {
           config,
           topicConfig,
         }
-        const created = await client.call(routes.createQueue, { body })
+        const created = await sendSettings(body, body => client.call(routes.createQueue, { body }), tooOld)
         if (flags.direct === true && !created.createdTopics.includes(created.topic))
           note(
             'QUEUE_IS_DIRECT',
