@@ -51,3 +51,24 @@ export class Heap<T = number> {
     }
   }
 }
+
+/** Returns the first `limit` of the items that count, in the order of `before`, and the number of all those. It takes one pass. */
+export function firstOf<T>(
+  items: Iterable<T>,
+  limit: number,
+  before: (a: T, b: T) => boolean,
+  counts: (item: T) => boolean = () => true,
+): { first: T[]; total: number } {
+  const lastFirst = new Heap<T>([], (a, b) => before(b, a))
+  let total = 0
+  for (const item of items) {
+    if (!counts(item)) continue
+    total += 1
+    if (total > limit && !before(item, lastFirst.first)) continue
+    lastFirst.add(item)
+    if (total > limit) lastFirst.removeFirst()
+  }
+  const first: T[] = []
+  for (; lastFirst.size > 0; lastFirst.removeFirst()) first.push(lastFirst.first)
+  return { first: first.reverse(), total }
+}

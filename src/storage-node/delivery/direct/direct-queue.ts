@@ -235,9 +235,11 @@ export class DirectQueue {
     const { now } = schedule
     const running = new Map(this.#idle.namesAt(broker.clock.monotonic()).map(name => [name, 0]))
     for (const { worker } of this.locks.all) running.set(worker, (running.get(worker) ?? 0) + 1)
+    const { lanes } = store.keys
+    lanes?.wake()
     const load = {
       running: table.count('active') + this.locks.droppedCount,
-      available: store.keys.lanes?.sums.available ?? countRunnable(table),
+      available: lanes?.sums.available ?? countRunnable(table),
     }
     const due = this.letters.due().slice(0, DYING_TOLD_MAX)
     const offsets = due.map(({ turn }) => Math.floor(turn)).sort((a, b) => a - b)

@@ -93,7 +93,7 @@ export class KeyLanes implements Watcher {
     return ROWS_PER_LANE * this.#all.size
   }
 
-  get all(): IteratorObject<Lane> {
+  get all(): Iterable<Lane> {
     return this.#all.values()
   }
 

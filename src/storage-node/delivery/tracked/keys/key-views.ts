@@ -1,10 +1,11 @@
 // What those who watch a queue are told of its keys.
 
+import { firstOf } from '../../../../shared/base/heap.ts'
 import type { KeyList, KeysAsked, KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
 import type { KeyCounts } from '../../../../shared/protocol/rest/queue-schemas.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { type KeyLanes, Lane } from '../../../queues/keys/key-lanes.ts'
-import { endOf, isHeld } from '../../../queues/keys/lane.ts'
+import { endOf, isHeld, stopOf } from '../../../queues/keys/lane.ts'
 import type { Row } from '../../../queues/tracked/status-table.ts'
 import { keyHashOf } from '../steps.ts'
 import type { Store } from '../store.ts'
@@ -22,7 +23,7 @@ export async function ageOf(store: Store, row: Row | undefined): Promise<number>
 export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCounts> {
   const { waiting, available, held } = lanes.sums
   const isBlocked = (lane: Lane): boolean => lane.available < lane.waiting && !isHeld(lane.stop)
-  const oldest = waiting - available === held ? undefined : oldestOf(lanes.all.filter(isBlocked))
+  const [oldest] = waiting - available === held ? [] : firstOf(lanes.all, 1, isOlder, isBlocked).first
   const first = oldest && store.table.ofKey(oldest.keyHash, oldest.available)
   return { count: lanes.size, blocked: waiting - available, held, oldestBlockedMs: await ageOf(store, first) }
 }
@@ -33,28 +34,24 @@ export async function oldestAvailableMsOf(
   lanes: KeyLanes,
   oldest: Row | undefined,
 ): Promise<number> {
-  const wasAlwaysOpen = (lane: Lane | undefined): boolean => lane?.stop === null && lane.openedAt === 0
-  if (oldest === undefined || wasAlwaysOpen(lanes.get(oldest.keyHash!))) return ageOf(store, oldest)
+  const own = oldest && lanes.get(oldest.keyHash!)
+  if (oldest === undefined || (own?.stop === null && own.openedAt === 0)) return ageOf(store, oldest)
   const { now } = store.schedule
-  const open = lanes.open.all
-  const sinceStop = open.reduce(
-    (most, { openedAt }) => (openedAt === 0 ? most : Math.max(most, now - openedAt)),
-    0,
-  )
-  const other = oldestOf(open.values().filter(wasAlwaysOpen))
+  let sinceStop = 0
+  let other: Lane | undefined
+  for (const lane of lanes.open.all)
+    if (lane.openedAt > 0) sinceStop = Math.max(sinceStop, now - lane.openedAt)
+    else if (other === undefined || isOlder(lane, other)) other = lane
   return Math.max(Math.round(sinceStop), await ageOf(store, other && store.table.ofKey(other.keyHash, 0)))
 }
 
 /** A job that goes first in its list has the negative of its number. */
-function byAge(a: Lane, b: Lane): number {
-  return Math.abs(a.turn) - Math.abs(b.turn)
+function isOlder(a: Lane, b: Lane): boolean {
+  return Math.abs(a.turn) < Math.abs(b.turn)
 }
 
-function oldestOf(lanes: IteratorObject<Lane>): Lane | undefined {
-  return lanes.reduce<Lane | undefined>(
-    (first, lane) => (first && byAge(first, lane) < 0 ? first : lane),
-    undefined,
-  )
+function isLarger(a: Lane, b: Lane): boolean {
+  return a.unfinished === b.unfinished ? isOlder(a, b) : a.unfinished > b.unfinished
 }
 
 export async function listKeys(
@@ -65,17 +62,12 @@ export async function listKeys(
   const lanes = store.keys.required
   const { now } = store.schedule
   lanes.wake()
-  const all = [
-    ...lanes.all.filter(lane =>
-      by === 'settings' ? lane.own !== null || lane.heldUntil > now : lane.waiting > 0,
-    ),
-  ]
-  const first = all
-    .sort((a, b) => (by === 'oldest' ? 0 : b.unfinished - a.unfinished) || byAge(a, b))
-    .slice(0, limit)
+  const { first, total } = firstOf(lanes.all, limit, by === 'oldest' ? isOlder : isLarger, lane =>
+    by === 'settings' ? lane.own !== null || lane.heldUntil > now : lane.waiting > 0,
+  )
   const keys: KeyView[] = []
   for (const lane of first) keys.push(await viewOf(store, lane))
-  return { keys, total: all.length }
+  return { keys, total }
 }
 
 export function viewOfKey(store: Store, key: string): Promise<KeyView> {
@@ -86,9 +78,11 @@ export function viewOfKey(store: Store, key: string): Promise<KeyView> {
 }
 
 async function viewOf(store: Store, lane: Lane, given?: string): Promise<KeyView> {
-  const { keyHash, scheduled, available, running, retrying, stop } = lane
+  const { keyHash, scheduled, available, running, retrying } = lane
   const counts = { scheduled, available, running, retrying, blocked: lane.waiting - available + lane.parents }
   const { rules, table } = store.keys.required
+  // No time wakes a lane without waiting jobs, so its own stop may have ended.
+  const stop = lane.waiting > 0 ? lane.stop : stopOf(rules, lane, store.schedule.now)
   const until = endOf(stop, rules, lane)
   const first = table.ofKey(keyHash, 0)
   const { key: named, ...settings } =
