@@ -6,6 +6,8 @@ import { until } from '../../harness/until.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { NEXT_RUN } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
+import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
+import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -195,6 +197,63 @@ describe('the keys of a direct queue', () => {
       results.map(({ id, error }: any) => error?.code ?? id),
       ['a', 'b', 'KEY_IS_FULL', 'KEY_IS_FULL'],
     )
+  })
+
+  /** A job of the key k with a child and a grandchild. */
+  function flowIn(queue: string, id: string) {
+    const descendants = [
+      { queue, id: `${id}1`, value: id },
+      { queue, id: `${id}2`, value: id, under: 0 },
+    ]
+    return { add: { id, key: 'k', value: id, descendants } }
+  }
+
+  const outcomesOf = (results: any[]) => results.map(({ id, error }) => error?.code ?? id)
+
+  test('children on their way count towards the limit of their key, also at the next leader, and only once', async t => {
+    const { scene } = shared
+    const queue = await newQueue('coming', { maxJobsPerKey: 7 })
+    const deaf = t.mock.method(Inbox.prototype, 'take', () => Promise.reject(new NotNow()))
+    for (const id of 'ab') assert.deepEqual(await queue.change([flowIn('coming', id)]), [{ id }])
+    assert.deepEqual(outcomesOf(await queue.change([flowIn('coming', 'c')])), ['KEY_IS_FULL'])
+    await queue.bounce()
+    assert.deepEqual(outcomesOf(await queue.send('kk')), ['k0', 'KEY_IS_FULL'])
+    assert.deepEqual(await queue.states('a1', 'b1'), [undefined, undefined])
+
+    deaf.mock.restore()
+    await queue.until({ a2: 'waiting', b2: 'waiting' })
+    await queue.change([{ remove: { id: 'k0' } }])
+    assert.deepEqual(outcomesOf(await queue.send('kk')), ['k2', 'KEY_IS_FULL'])
+    for (let i = 0; i < 7; i++) await scene.accept('coming', await scene.take('coming', 1))
+    await queue.until({ a: 'completed', b: 'completed' })
+  })
+
+  test('descendants that will not come, since a job above them is refused, leave their room to others', async () => {
+    const queue = await newQueue('never', { maxJobsPerKey: 3 })
+    await queue.add('a1')
+    await queue.change([flowIn('never', 'a')])
+    await queue.until({ a: 'failed' })
+    assert.deepEqual(outcomesOf(await queue.send('kkkk')), ['k0', 'k1', 'k2', 'KEY_IS_FULL'])
+  })
+
+  test('a hold and a rate that have ended are not shown, before any upkeep', async t => {
+    const queue = await newQueue('ended', { ratePerKey: '1/1h' })
+    await queue.send('rhh')
+    const [rated, held] = await queue.receive()
+    await shared.scene.accept('ended', [rated!])
+    const release = [{ receipt: held!.receipt, delayMs: 2 * HOUR_MS, holdsKey: true }]
+    await shared.scene.acknowledge('ended', { release })
+    const { store } = queue.tracked()
+    const shown = async () => [
+      (await queue.read({ ids: ['h2'] })).jobs[0]!.waitsForKey,
+      ...(await Promise.all([...'rh'].map(async key => (await queue.keys(`?key=${key}`))[0].limitedBy))),
+    ]
+    assert.deepEqual(await shown(), [true, 'rate', 'hold'])
+    // Nothing is written, so no row expires and no transaction wakes a key.
+    t.mock.method(store, 'write', () => Promise.reject(new NotNow()))
+    const later = store.schedule.now + 3 * HOUR_MS
+    t.mock.getter(store.schedule, 'now', () => later)
+    assert.deepEqual(await shown(), [undefined, null, null])
   })
 
   test('order by key holds through an expired lock, and for the records of Kafka', async () => {

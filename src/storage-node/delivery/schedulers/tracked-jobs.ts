@@ -177,6 +177,8 @@ export class TrackedJobs {
     { call, faults, reach }: Pick<ChangeRequest, 'call' | 'faults' | 'reach'> = {},
   ): Promise<Changed> {
     const request = { body, call, faults, reach }
+    const loading = body.changes.some(({ add }) => add) ? this.store.keys.expected.load() : null
+    if (loading !== null) await loading
     for (let tries = 1; ; tries++)
       try {
         const judging = this.#verdictsFor(body.changes)

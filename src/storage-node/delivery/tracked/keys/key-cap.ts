@@ -8,18 +8,15 @@ import { jobsMaxOf } from '../../../queues/keys/lane.ts'
 import { isFinished, type Status } from '../../../queues/tracked/status.ts'
 import { keyHashOf, refusal } from '../steps.ts'
 import type { Transaction } from '../transaction.ts'
+import { keysBelow } from './expected-children.ts'
 
 const KEY_SHOWN = 200
 
 type Part = { readonly queue: string; readonly key: Content; jobs: number }
 
-/** Children are added after the commit of their root. So these are the descendants in each transaction, by key and by the id of their root. */
-const UNBORN = new WeakMap<Transaction, Map<number, Map<string, number>>>()
-
 /** Returns why a job cannot be added with its descendants; null: it can. `replaced`: the job whose place it takes. */
 export function sendFault(
   transaction: Transaction,
-  id: string,
   { key, descendants = [], fields }: ChangeOf<'add'>,
   replaced: Status | undefined,
 ): ChangeResult | null {
@@ -27,36 +24,20 @@ export function sendFault(
   if (descendants.length === 0 && (key == null || keys.lanes === null)) return null
   // A job scheduler of BullMQ would end if its next run were refused.
   if (fields?.[NEXT_RUN]) return null
-  const unborn: [keyHash: number, count: number][] = []
   for (const part of partsOf(key, descendants, queue)) {
     const keyHash = keyHashOf(part.key)!
     const max = maxFor(transaction, part)
     if (part.jobs > max) return tooLarge(part, max)
     if (part.queue !== queue || max === Number.POSITIVE_INFINITY) continue
     const freed = Number(replaced?.keyHash === keyHash && !isFinished(replaced))
-    const coming = unbornOf(transaction, keyHash)
-    const count = unfinishedOf(transaction, keyHash, max - part.jobs - coming) + coming - freed
+    const count = unfinishedOf(transaction, keyHash, max - part.jobs) - freed
     if (count + part.jobs > max)
       return refusal(
         'KEY_IS_FULL',
         `the key ${shown(part.key)} has ${count} unfinished jobs in ${queue}, and may have ${max}. Send again when some have finished, or raise maxJobsPerKey`,
       )
-    const below = part.jobs - Number(keyHash === keyHashOf(key))
-    if (below > 0) unborn.push([keyHash, below])
-  }
-  for (const [keyHash, count] of unborn) {
-    const byKey = UNBORN.get(transaction) ?? new Map<number, Map<string, number>>()
-    UNBORN.set(transaction, byKey.set(keyHash, (byKey.get(keyHash) ?? new Map()).set(id, count)))
   }
   return null
-}
-
-/** A root that was refused for another reason is not in the transaction. */
-function unbornOf(transaction: Transaction, keyHash: number): number {
-  let sum = 0
-  for (const [id, count] of UNBORN.get(transaction)?.get(keyHash) ?? [])
-    if (transaction.latest.get(id)?.list === 'blocked') sum += count
-  return sum
 }
 
 /** The same for the children that a job gets later. Only their own number counts. */
@@ -79,11 +60,7 @@ function partsOf(key: Content | undefined, descendants: readonly Descendant[], o
     else parts.set(name, { queue, key, jobs: 1 })
   }
   if (ownQueue !== undefined) count(ownQueue, key)
-  const keys: (Content | undefined)[] = []
-  for (const { queue, under, key: own = under === undefined ? key : keys[under] } of descendants) {
-    keys.push(own)
-    count(queue, own)
-  }
+  for (const [i, own] of keysBelow(key, descendants).entries()) count(descendants[i]!.queue, own)
   return [...parts.values()]
 }
 
@@ -96,15 +73,26 @@ function maxFor({ store }: Transaction, { queue, key }: Part): number {
   return max || Number.POSITIVE_INFINITY
 }
 
-/** The lanes lack what a transaction has done. That is looked at only if the count may be above `enough`. */
-function unfinishedOf({ store, latest }: Transaction, keyHash: number, enough: number): number {
+/** Children on their way count too. What the transaction has done is looked at only if the count may be above `enough`. */
+function unfinishedOf(
+  { store, latest, expectedChildren }: Transaction,
+  keyHash: number,
+  enough: number,
+): number {
+  const { expected } = store.keys
   let count = store.keys.required.get(keyHash)?.unfinished ?? 0
-  if (count + latest.size <= enough) return count
+  const most = count + expected.countOf(keyHash) + latest.size + expectedChildren.length
+  if (most <= enough) return most
+  expected.dropSettled()
+  count += expected.countOf(keyHash)
+  for (const child of expectedChildren)
+    if (child.keyHash === keyHash && expected.keyHashOf(child.id) !== keyHash) count += 1
   for (const [id, status] of latest) {
     if (status !== null && status.keyHash !== keyHash) continue
     const row = store.rowOf('status', id)
     const wasCounted = row?.keyHash === keyHash && row.list !== 'completed' && row.list !== 'failed'
-    count += Number(status !== null && !isFinished(status)) - Number(wasCounted)
+    const hasArrived = status?.parent !== undefined && expected.keyHashOf(id) === keyHash
+    count += Number(status !== null && !isFinished(status)) - Number(wasCounted) - Number(hasArrived)
   }
   return count
 }

@@ -1,12 +1,14 @@
 import { KeyLanes } from '../../../queues/keys/key-lanes.ts'
 import type { KeyRules } from '../../../queues/keys/lane.ts'
 import type { Store } from '../store.ts'
+import { ExpectedChildren } from './expected-children.ts'
 
 /** To build the lanes takes a sort of all jobs, so they stay for a while after their last use. */
 const KEPT_MS = 60_000
 
 /** Has the lanes of a schedule's keys while they are needed. A queue whose keys make no difference pays nothing for them. */
 export class Keys {
+  readonly expected: ExpectedChildren
   readonly #store: Store
   #lanes: KeyLanes | null = null
   #isUsed = false
@@ -16,6 +18,7 @@ export class Keys {
 
   constructor(store: Store) {
     this.#store = store
+    this.expected = new ExpectedChildren(store)
   }
 
   /** Null: jobs begin whatever their keys are. */
@@ -51,6 +54,7 @@ export class Keys {
   /** To be called now and then. */
   dropIfUnused(): void {
     const now = this.#store.broker.clock.monotonic()
+    this.expected.dropSettled()
     this.lanes?.wake()
     if (this.#isUsed) this.#usedAt = now
     this.#isUsed = false
