@@ -23,6 +23,8 @@ export type Layer = {
   settle?(): Promise<void>
   detach?(): void
 
+  /** True if it creates queues. One entry of the Raft log may have several of them, and the topic of their groups. */
+  readonly createsQueues?: boolean
   /** True if it changes the cluster until {@link settle}, so that there can be no long silence. */
   readonly keepsWorking?: boolean
   versionSeen?(image: Image, command: Command): void

@@ -40,6 +40,7 @@ import { BrokerWorld } from './world.ts'
 
 const ASK_AGAIN_MS = 2_000
 const ASK_MS = 10_000
+const SEGMENT_BYTES_OF_QUEUES = 16_384
 /** Why a follower may be unable to go on where the bucket ends. */
 const WAITS_FOR_BUCKET = /bucket|upload|the request has failed/
 
@@ -147,8 +148,13 @@ export class BrokerRun extends Run {
     )
   }
 
-  protected override drawPlan(chance: Chance, options: RunOptions): Plan {
-    return calmer(drawPlan(chance, options.nodes), chance, options.nodes)
+  protected override drawPlan(
+    chance: Chance,
+    { nodes, layers }: RunOptions & Pick<BrokerRunOptions, 'layers'>,
+  ): Plan {
+    const plan = calmer(drawPlan(chance, nodes), chance, nodes)
+    const bytesMin = layers?.some(layer => layer.createsQueues) ? SEGMENT_BYTES_OF_QUEUES : 0
+    return { ...plan, segmentBytes: Math.max(plan.segmentBytes, bytesMin) }
   }
 
   protected drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {
