@@ -14,7 +14,6 @@ const ENDS = ['fails', 'fails', 'isLate', 'crashes', ...Array<string>(14).fill('
 
 /** Flows over two direct queues, whose jobs fail, stall, add children, and are retried, cancelled, removed and purged. */
 export class Flowing extends DirectLayer {
-  readonly createsQueues = true
   readonly #judge = new FlowInvariants(() => this.run.timeline.now)
   /** The purges that may still take effect. */
   #purges = 0

@@ -20,7 +20,6 @@ const DRAIN_MS = 180_000
 
 /** A fair queue with limits for each key, and with fewer workers than its senders would need. */
 export class FairQueue extends DirectLayer {
-  readonly createsQueues = true
   readonly #judge = new KeyInvariants(PLAN)
   #truth!: Truth
   #jobs = 0

@@ -27,6 +27,7 @@ const CONFIG = {
 
 /** A layer with direct queues of its own, and with senders, workers and an operator of those. */
 export abstract class DirectLayer implements Layer {
+  readonly createsQueues = true
   protected run!: BrokerRun
   protected chance!: Chance
   protected calls!: QueueCalls
