@@ -74,6 +74,28 @@ describe('the messages of a flow', () => {
     for (const queue of queues) await shared.scene.describe(queue)
   }
 
+  test('a schedule that is not named after its target sends nothing, since any user can make one', async t => {
+    const { scene } = shared
+    const { above, upper, lower, child, add } = await newFlow()
+    const lost = intercept(t, () => UNKNOWN)
+    await add(child('c'))
+    const { flows } = upper.tracked()
+    const setTarget = (target: string) =>
+      scene.known(
+        scene.write('PATCH', `/topics/${above}.scheduled`, { config: { 'dmq.schedule.target': target } }),
+      )
+    await setTarget('elsewhere')
+    lost.mock.restore()
+    const reason = 'only elsewhere.scheduled runs the flows of elsewhere'
+    await until(
+      'the link is sent or held back',
+      async () => (await flows.counts())?.unsent[0]?.reason === reason || (await lower.states('c'))[0],
+    )
+    assert.deepEqual(await lower.states('c'), [undefined])
+    await setTarget(above)
+    await lower.until({ c: 'waiting' })
+  })
+
   test('an add that arrives after a later one does not bring back a child that is gone', async t => {
     const { upper, lower, add, child, runChild, untilTidy } = await newFlow()
     let late: (() => Promise<any>) | undefined

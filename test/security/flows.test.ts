@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { CODECS, recompressed } from '../../src/shared/protocol/kafka/compression.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { PIECES, piecesBytes } from '../../src/shared/protocol/rest/copy-schemas.ts'
 import { type Kind, rowRecord } from '../../src/storage-node/delivery/schedule/tracked-keys.ts'
@@ -94,7 +95,7 @@ describe('rights on flows', () => {
   })
 
   /** Restores a schedule with one record, of this kind, that is a link to a child in the queue lower. Resolves with the refusal. */
-  async function restoreLink(user: User, queue: string, kind: Kind): Promise<any> {
+  async function restoreLink(user: User, queue: string, kind: Kind, codec = 0): Promise<any> {
     const topicName = `${queue}.scheduled`
     const config = { ...scheduleTopicConfig(queue), 'dmq.copy.of': 'backup' }
     await ask(user, 'POST', 'metadata/topics', { topicName, numPartitions: 1, replicationFactor: 1, config })
@@ -112,13 +113,15 @@ describe('rights on flows', () => {
       turn: 0,
       keyHash: queueHashOf(child.queue),
     })
-    const batches = [batchWith([record], { timestamp: Date.now() })]
+    const batches = [await recompressed(batchWith([record], { timestamp: Date.now() }), codec, {})]
     const body = piecesBytes([{ partition: 0, at: 0, start: 0, batches }])
     const { error } = await until('the node leads the schedule', async () => {
       const answer = await ask(user, 'POST', `storage/copies/${topicName}?of=backup`, body)
       return (answer.partitions?.[0].end === 1 || /AUTHORIZATION/.test(answer.error?.code)) && answer
     })
-    await ask(user, 'PATCH', `metadata/topics/${topicName}`, { config: { 'dmq.copy.of': null } })
+    await ask(user, 'PATCH', `metadata/topics/${topicName}`, {
+      config: { 'dmq.copy.of': null },
+    })
     await scene.connect({ user, password }).createQueue(queue, { direct: true })
     return error
   }
@@ -127,6 +130,12 @@ describe('rights on flows', () => {
     assert.equal(await restoreLink('root', 'own-1', 'link'), undefined)
     await until('its child is added', () => as('root', 'lower').job('of-own-1'))
     assert.partialDeepStrictEqual(await restoreLink('team', 'own-2', 'link'), {
+      code: 'TOPIC_AUTHORIZATION_FAILED',
+    })
+  })
+
+  test('a compressed batch does not hide a flow', async () => {
+    assert.partialDeepStrictEqual(await restoreLink('team', 'own-6', 'link', CODECS.gzip), {
       code: 'TOPIC_AUTHORIZATION_FAILED',
     })
   })

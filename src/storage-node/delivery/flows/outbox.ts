@@ -1,3 +1,4 @@
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -109,6 +110,9 @@ export class Outbox {
           ? 'it is a copy, and not promoted yet'
           : 'there is no such queue',
       )
+    // Any user can make a topic of another name a schedule, with the records that it has.
+    if (statusesOf(image, store.queue)?.id !== store.schedule.held.topicId)
+      return this.#failed(`only ${scheduleNameOf(store.queue)} runs the flows of ${store.queue}`)
     const all = this.#replaces === undefined ? [] : await this.#next()
     if (all.length === 0 && this.#replaces !== undefined) return 0
     if (!(await store.schedule.committed())) throw new NotNow()

@@ -36,7 +36,7 @@ export async function readChildren(
   for (const [i, row] of rows.entries()) {
     if (i === limit || bytes >= LISTED_BYTES) return { ...page, next: Math.floor(rows[i - 1]!.turn) }
     // Compaction may remove a record that has been replaced during this read.
-    const link = await store.valueAt<StoredLink>(table.get(row.id))
+    const link = await store.valueAt<StoredLink>(table.get(row.id), 'link')
     if (link === undefined || link.state === 'leaving' || isUnborn(table, link.family, link.index)) continue
     const result = await resultOf(store, linkName(link), link)
     // Without its result it would tell of a handler that has returned nothing.

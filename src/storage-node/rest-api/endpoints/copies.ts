@@ -1,6 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import {
@@ -13,7 +14,7 @@ import { baseOffsetOf, lastOffsetOf } from '../../../shared/protocol/kafka/recor
 import { type CopiedGroup, type Piece, piecesIn } from '../../../shared/protocol/rest/copy-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
-import { requireAllQueues } from '../../../shared/rest/rights/queue-needs.ts'
+import { managesAllQueues, requireAllQueues } from '../../../shared/rest/rights/queue-needs.ts'
 import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { mayHaveFlows } from '../../delivery/schedule/tracked-keys.ts'
@@ -41,14 +42,12 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   }
   const { broker } = context
   await broker.capacity()
-  const topic = context.node.image.topic(params.topic)
-  if (topic === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${params.topic} does not exist`)
-  if (query.of === '' || topic.config[COPY_OF] !== query.of)
-    throw new DmqError('NO_COPY', `${topic.name} is not a copy of that source, or has been promoted`)
-
   const access = context.security.accessOf(caller)
-  if (scheduleTargetOf(topic) !== null && pieces.some(({ batches }) => batches.some(mayHaveFlows)))
-    requireAllQueues(access, `${topic.name} has records of flows`)
+  const isSchedule = scheduleTargetOf(copyNamed(context, params.topic, query.of)) !== null
+  if (isSchedule && !managesAllQueues(access) && (await mayHaveFlows(pieces.flatMap(one => one.batches))))
+    requireAllQueues(access, `${params.topic} has records of flows`)
+  // It may have been promoted meanwhile.
+  const topic = copyNamed(context, params.topic, query.of)
 
   // A checksum would tell a short record.
   const mayRead = access.sees(onTopic('READ', topic.name))
@@ -62,6 +61,14 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   })
   return { partitions: await Promise.all(answers) }
 })
+
+function copyNamed({ node }: StorageContext, name: string, source: string): Topic {
+  const topic = node.image.topic(name)
+  if (topic === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${name} does not exist`)
+  if (source === '' || topic.config[COPY_OF] !== source)
+    throw new DmqError('NO_COPY', `${name} is not a copy of that source, or has been promoted`)
+  return topic
+}
 
 function checked({ bytes, ...piece }: Omit<Piece, 'batches'> & { readonly bytes: Buffer }): Piece {
   const batches: Buffer[] = []

@@ -123,7 +123,7 @@ export class ExpectedChildren {
     const own = queueHashOf(store.queue)
     for (const { id, keyHash } of table.slice('links', 0, table.count('links'))) {
       const row = keyHash === own ? table.get(id) : undefined
-      const link = row !== undefined && isLive(row) ? await store.valueAt<StoredLink>(row) : undefined
+      const link = row !== undefined && isLive(row) ? await store.valueAt<StoredLink>(row, 'link') : undefined
       if (link === undefined || !this.#isOnItsWay(link)) continue
       const [job, ...below] = (await jobsOf(store, link)) ?? []
       if (job === undefined || !this.#isOnItsWay(link)) continue
