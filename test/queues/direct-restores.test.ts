@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
+import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { IntakeRow } from '../../src/storage-node/delivery/direct/intake-row.ts'
 import { findLost } from '../../src/storage-node/delivery/direct/lost-jobs.ts'
@@ -15,32 +16,44 @@ const numbers = (count: number) => Array.from({ length: count }, (_, i) => `${i}
 
 test('a group remembers what the latest schedule has taken in, through its stored changes', () => {
   const [ends, copy] = [new ConsumerEnds(), new ConsumerEnds()]
-  ends.addTakenIn('deleted', { first: 0, end: 5 })
+  ends.addTakenIn({ schedule: 'deleted', round: 9 }, { first: 0, end: 5 })
   copy.apply(ends.asChange(false))
-  ends.addTakenIn('new', { first: 7, end: 9 })
+  ends.addTakenIn({ schedule: 'new', round: 2 }, { first: 8, end: 9 })
+  ends.addTakenIn({ schedule: 'new', round: 1 }, { first: 7, end: 8 })
   copy.apply(ends.asChange(false))
-  assert.deepEqual([copy.takenInBy('deleted'), copy.takenInBy('new')], [[], [{ first: 7, end: 9 }]])
+  assert.deepEqual(
+    [copy.takenInBy('deleted'), copy.takenInBy('new')],
+    [
+      { ranges: [], round: 0 },
+      { ranges: [{ first: 7, end: 9 }], round: 2 },
+    ],
+  )
   copy.cut(8)
-  assert.deepEqual(copy.takenInBy('new'), [{ first: 7, end: 8 }])
+  assert.deepEqual(copy.takenInBy('new').ranges, [{ first: 7, end: 8 }])
 })
 
 describe('a direct queue whose schedule is restored', () => {
   const shared = sharedScene(1)
 
-  async function newQueue(name: string) {
+  async function newQueue(name: string, settings: Partial<CreateQueueBody> = {}) {
     const { scene } = shared
-    const queue = await directQueueIn(scene, name)
+    const queue = await directQueueIn(scene, name, settings)
     const store = () => queue.tracked().store
     /** Runs so many jobs, of which nothing is kept. */
-    const run = async (count: number) => {
+    const finish = async (count: number) => {
       const jobs = await scene.take(name, count)
       const ends = jobs.map(({ status }) => ({
         end: { id: status!.id, lock: status!.lock!, outcome: 'completed' as const, keep: { count: 0 } },
       }))
       while (ends.length > 0) await queue.change(ends.splice(0, 500))
+      return valuesOf(jobs)
+    }
+    /** The same for the last jobs. */
+    const run = async (count: number) => {
+      const values = count === 0 ? [] : await finish(count)
       await scene.drained(name)
       await until('the intake is at rest', async () => (await IntakeRow.load(store())).entries.length === 0)
-      return valuesOf(jobs)
+      return values
     }
     /** Resolves with a function that sets the schedule back to now. Finished jobs have left nothing in it but this row. */
     const snapshot = async () => {
@@ -55,7 +68,7 @@ describe('a direct queue whose schedule is restored', () => {
         await scene.bounce(1, [name, `${name}.scheduled`])
       }
     }
-    return { ...queue, store, run, snapshot, send: (values: string[]) => scene.send(name, values) }
+    return { ...queue, store, finish, run, snapshot, send: (values: string[]) => scene.send(name, values) }
   }
 
   test('the records that were taken in since become jobs again, first and once; the earlier and the purged ones do not', async () => {
@@ -94,6 +107,63 @@ describe('a direct queue whose schedule is restored', () => {
     assert.deepEqual(await queue.run(TAKEN_IN_MAX), values.slice(5))
   })
 
+  test('an ordered queue gets the records again that a later one of another key had passed', async t => {
+    const { scene } = shared
+    const queue = await newQueue('passed', { order: 'key' })
+    await scene.send(
+      'passed',
+      ['a0', 'a1', 'a2', 'b3'].map(value => ({ key: value[0], value })),
+    )
+    // The snapshot has the first round, with one record of each key.
+    const { receiver } = scene.cluster.nodes.running[0]!.jobs
+    const receive = receiver.receive.bind(receiver)
+    const resumed = Promise.withResolvers<void>()
+    let rounds = 0
+    t.mock.method(receiver, 'receive', async (asked: Parameters<typeof receive>[0]) => {
+      if (asked.group === 'passed' && ++rounds > 1) await resumed.promise
+      return receive(asked)
+    })
+    assert.deepEqual(await queue.finish(2), ['a0', 'b3'])
+    await until('the first round is over', async () => rounds > 1)
+    const restore = await queue.snapshot()
+    resumed.resolve()
+    for (const value of ['a1', 'a2']) assert.deepEqual(await queue.finish(1), [value])
+    await queue.run(0)
+
+    await restore()
+    const again: unknown[] = []
+    await scene.send('passed', [{ key: 'a', value: 'a4' }])
+    while (!again.includes('a4')) again.push(...(await queue.finish(1)))
+    // The schedule knows only up to where it has all records.
+    assert.deepEqual(again.sort(), ['a1', 'a2', 'a4', 'b3'])
+    await queue.run(0)
+
+    await scene.send(
+      'passed',
+      ['c5', 'c6', 'd7'].map(value => ({ key: value[0], value })),
+    )
+    await queue.finish(2)
+    await queue.run(1)
+    await scene.bounce(1, ['passed', 'passed.scheduled'])
+    await queue.send(['last'])
+    assert.deepEqual(await queue.run(1), ['last'])
+  })
+
+  test('the records of a topic that was created again are found too', async () => {
+    const { scene } = shared
+    const queue = await newQueue('recreated')
+    await queue.send(numbers(5))
+    await queue.run(5)
+    await scene.known(scene.write('DELETE', '/topics/recreated'))
+    await scene.known(scene.create({ name: 'recreated', partitions: 1 }))
+    const restore = await queue.snapshot()
+    await queue.send(['lost'])
+    await queue.run(1)
+    await restore()
+    await queue.send(['later'])
+    assert.deepEqual(await queue.finish(1), ['lost'])
+  })
+
   test('a deposed leader, which is behind its group too, finds nothing to take in again', async t => {
     const queue = await newQueue('deposed')
     await queue.send(['a'])
@@ -103,7 +173,10 @@ describe('a direct queue whose schedule is restored', () => {
     await queue.send(['b'])
     await queue.run(1)
     const find = () => findLost(store, store.target!, old, TAKEN_IN_MAX)
-    assert.deepEqual(await find(), [{ topicId: store.target!.id, partition: 0, first: 1, end: 2 }])
+    assert.deepEqual(await find(), {
+      ranges: [{ topicId: store.target!.id, partition: 0, first: 1, end: 2 }],
+      round: 2,
+    })
     t.mock.method(store, 'confirmed', () => Promise.reject(new NotNow()))
     await assert.rejects(find(), NotNow)
   })

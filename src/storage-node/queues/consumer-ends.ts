@@ -2,10 +2,12 @@ import { type OffsetRange, OffsetRanges } from './offset-ranges.ts'
 
 /** `dead`: it was rejected, or released in its last attempt. */
 export type ConsumerEnd = 'accepted' | 'dead'
+/** The topic id of a schedule, and the round in which its intake has stored the job of a record. */
+export type TakenInBy = { readonly schedule: string; readonly round: number }
 /** `isWhole`: all others are forgotten. */
 export type EndsChange = Readonly<Record<ConsumerEnd, readonly OffsetRange[]>> & {
   readonly isWhole: boolean
-  readonly takenIn?: { readonly schedule: string; readonly ranges: readonly OffsetRange[] } | null | undefined
+  readonly takenIn?: (TakenInBy & { readonly ranges: readonly OffsetRange[] }) | null | undefined
 }
 
 /**
@@ -15,23 +17,26 @@ export type EndsChange = Readonly<Record<ConsumerEnd, readonly OffsetRange[]>> &
 export class ConsumerEnds {
   readonly accepted = new OffsetRanges()
   readonly dead = new OffsetRanges()
-  /** What the intake of a direct queue has accepted, and the topic id of the schedule that has their jobs. */
+  /** What the intake of a direct queue has accepted, and its last round. */
   readonly #takenIn = new OffsetRanges()
-  #schedule = ''
+  #by: TakenInBy = { schedule: '', round: 0 }
 
   get size(): number {
     return this.accepted.size + this.dead.size + this.#takenIn.size
   }
 
   /** The jobs of an earlier schedule were deleted with it, and are forgotten. */
-  addTakenIn(schedule: string, range: OffsetRange): void {
-    if (schedule !== this.#schedule) this.#takenIn.cut(0)
-    this.#schedule = schedule
+  addTakenIn({ schedule, round }: TakenInBy, range: OffsetRange): void {
+    const isNew = schedule !== this.#by.schedule
+    if (isNew) this.#takenIn.cut(0)
+    if (isNew || round > this.#by.round) this.#by = { schedule, round }
     this.#takenIn.add(range)
   }
 
-  takenInBy(schedule: string): OffsetRange[] {
-    return schedule === this.#schedule ? this.#takenIn.all : []
+  takenInBy(schedule: string): { readonly ranges: OffsetRange[]; readonly round: number } {
+    return schedule === this.#by.schedule
+      ? { ranges: this.#takenIn.all, round: this.#by.round }
+      : { ranges: [], round: 0 }
   }
 
   add(end: ConsumerEnd, offset: number): void {
@@ -49,11 +54,11 @@ export class ConsumerEnds {
     if (isWhole) this.cut(0)
     for (const range of accepted) this.accepted.add(range)
     for (const range of dead) this.dead.add(range)
-    for (const range of takenIn?.ranges ?? []) this.addTakenIn(takenIn!.schedule, range)
+    for (const range of takenIn?.ranges ?? []) this.addTakenIn(takenIn!, range)
   }
 
   asChange(isWhole: boolean): EndsChange {
-    const takenIn = this.#takenIn.size > 0 ? { schedule: this.#schedule, ranges: this.#takenIn.all } : null
+    const takenIn = this.#takenIn.size > 0 ? { ...this.#by, ranges: this.#takenIn.all } : null
     return { isWhole, accepted: this.accepted.all, dead: this.dead.all, takenIn }
   }
 }

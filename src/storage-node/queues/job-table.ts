@@ -1,7 +1,7 @@
 import { assert } from '../../shared/base/assert.ts'
 import { Heap } from '../../shared/base/heap.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
-import { type ConsumerEnd, ConsumerEnds, type EndsChange } from './consumer-ends.ts'
+import { type ConsumerEnd, ConsumerEnds, type EndsChange, type TakenInBy } from './consumer-ends.ts'
 import type { AcquiredJob, AvailableJob } from './job.ts'
 import { type Consumer, isHeldBy, type Job, type LockOwner } from './job.ts'
 import { KeyLines } from './key-lines.ts'
@@ -117,11 +117,11 @@ export class JobTable {
     if (this.#newEnds !== 'all') this.#newEnds.add(end, offset)
   }
 
-  rememberTakenIn(schedule: string, offset: number): void {
+  rememberTakenIn(by: TakenInBy, offset: number): void {
     const range = { first: offset, end: offset + 1 }
-    this.state.ends.addTakenIn(schedule, range)
+    this.state.ends.addTakenIn(by, range)
     this.#newEnds ??= new ConsumerEnds()
-    if (this.#newEnds !== 'all') this.#newEnds.addTakenIn(schedule, range)
+    if (this.#newEnds !== 'all') this.#newEnds.addTakenIn(by, range)
   }
 
   /** Forgets the ends from an offset on, where the log has other records now. */

@@ -2,7 +2,7 @@ import { assert } from '../../shared/base/assert.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { AcceptedEnd, Outcome } from './acknowledgements.ts'
 import { backoffMs } from './backoff.ts'
-import type { ConsumerEnd } from './consumer-ends.ts'
+import type { ConsumerEnd, TakenInBy } from './consumer-ends.ts'
 import {
   type AcquiredJob,
   acquiredJob,
@@ -437,9 +437,9 @@ export class SharePartition {
     this.#table.rememberEnd(end, offset)
   }
 
-  /** Notes that a record has become a job in this schedule, which a restore may set back to a time before that. */
-  noteTakenIn(schedule: string, offset: number): void {
-    this.#table.rememberTakenIn(schedule, offset)
+  /** Notes that a record has become a job in a schedule, which a restore may set back to a time before that. */
+  noteTakenIn(by: TakenInBy, offset: number): void {
+    this.#table.rememberTakenIn(by, offset)
   }
 
   #endWithAttempt(offset: number, job: AcquiredJob, cause: FinalCause): void {

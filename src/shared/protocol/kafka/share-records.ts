@@ -50,7 +50,7 @@ export const shareChange = {
       isWhole: bool,
       accepted: offsetRanges,
       dead: offsetRanges,
-      takenIn: optional(struct({ schedule: uuid, ranges: offsetRanges }))
+      takenIn: optional(struct({ schedule: uuid, ranges: offsetRanges, round: i64.tagged(0, 0) }))
         .tagged(0, 0)
         .omissible(),
     }),

@@ -4,14 +4,17 @@ import type { Transaction } from '../tracked/transaction.ts'
 
 /** A record that has had its status, and is not known to be accepted. Its time tells it from another at its offset. */
 export type Entry = readonly [partition: number, offset: number, timestamp: number]
-/** The offset behind the last record of a partition that the schedule knows. */
+/** The offset of a partition before which the schedule has had all records. In an ordered queue it may have had later ones too. */
 export type End = readonly [partition: number, end: number]
 
-type Stored = { readonly entries: readonly Entry[]; readonly ends: readonly End[] }
+/** `round`: it grows with each round of the intake, and the share group is told it. */
+type Added = { readonly entries: readonly Entry[]; readonly ends: readonly End[]; readonly round: number }
+/** `topicId`: the topic in which the ends are meant. */
+type Stored = Added & { readonly topicId: string }
 
 const ROW = { list: 'counters', sortKey: 1, turn: 0 } as const
 const ENTRY_BYTES = 48
-const NOTHING: Stored = { entries: [], ends: [] }
+const NOTHING: Added = { entries: [], ends: [], round: 0 }
 
 const nameOf = (partition: number, offset: number): string => `${partition} ${offset}`
 
@@ -21,13 +24,17 @@ export class IntakeRow {
   readonly wasStored: boolean
   readonly #entries: Map<string, Entry>
   readonly #ends: Map<number, number>
+  #topicId: string
+  #round: number
   /** What a transaction has added that is not appended yet. */
-  readonly #addedBy = new WeakMap<Transaction, Stored>()
+  readonly #addedBy = new WeakMap<Transaction, Added>()
 
   private constructor(stored: Stored | undefined) {
     this.wasStored = stored !== undefined
     this.#entries = new Map(stored?.entries.map(entry => [nameOf(entry[0], entry[1]), entry]))
     this.#ends = new Map(stored?.ends)
+    this.#topicId = stored?.topicId ?? ''
+    this.#round = stored?.round ?? 0
   }
 
   static async load(store: Store): Promise<IntakeRow> {
@@ -38,8 +45,20 @@ export class IntakeRow {
     return [...this.#entries.values()]
   }
 
+  get round(): number {
+    return this.#round
+  }
+
   endOf(partition: number): number {
     return this.#ends.get(partition) ?? 0
+  }
+
+  /** Takes over how far the share group has come. A topic that was restored or created again has new records at old offsets. */
+  limitEnds(topicId: string, ofGroup: readonly number[]): void {
+    if (topicId !== this.#topicId) this.#ends.clear()
+    this.#topicId = topicId
+    for (const [partition, end] of this.#ends)
+      this.#ends.set(partition, Math.min(end, ofGroup[partition] ?? 0))
   }
 
   has({ partition, offset, record }: Beginning): boolean {
@@ -60,19 +79,26 @@ export class IntakeRow {
     for (const { partition, offset } of all) this.#entries.delete(nameOf(partition, offset))
   }
 
-  write(transaction: Transaction, { entries = [], ends = [] }: Partial<Stored> = {}): void {
+  write(transaction: Transaction, { entries = [], ends = [], round = 0 }: Partial<Added> = {}): void {
     const before = this.#addedBy.get(transaction) ?? NOTHING
-    const added = { entries: [...before.entries, ...entries], ends: [...before.ends, ...ends] }
+    const added = {
+      entries: [...before.entries, ...entries],
+      ends: [...before.ends, ...ends],
+      round: Math.max(before.round, round),
+    }
     this.#addedBy.set(transaction, added)
     const stored: Stored = {
       entries: [...this.#entries.values(), ...added.entries],
       ends: [...raise(new Map(this.#ends), added.ends)],
+      round: Math.max(this.#round, added.round),
+      topicId: this.#topicId,
     }
     transaction.addRow('intake', '', stored, ROW)
     transaction.onEnd.push(isStored => {
       if (!isStored) return
       for (const entry of entries) this.#entries.set(nameOf(entry[0], entry[1]), entry)
       raise(this.#ends, ends)
+      this.#round = Math.max(this.#round, round)
     })
   }
 }

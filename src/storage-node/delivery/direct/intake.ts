@@ -9,6 +9,7 @@ import { INTAKE_WORKER } from '../../../shared/protocol/rest/job-limits.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { TakenInBy } from '../../queues/consumer-ends.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
 import type { Active, Queued } from '../../queues/tracked/status.ts'
@@ -19,8 +20,8 @@ import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { type Acknowledgement, askFinished, type JobPosition, type Leaders } from '../workers/leaders.ts'
 import type { Receiver } from '../workers/receiver.ts'
-import { type Entry, IntakeRow } from './intake-row.ts'
-import { findLost, type LostRecords, reopenLost } from './lost-jobs.ts'
+import { type End, type Entry, IntakeRow } from './intake-row.ts'
+import { findLost, type Lost, reopenLost } from './lost-jobs.ts'
 
 /** It pauses while so many of its jobs could run. So the backlog of a topic takes no memory. */
 export const TAKEN_IN_MAX = 1_000
@@ -54,7 +55,9 @@ export class Intake {
   readonly #left = new Ending()
   #row: IntakeRow | null = null
   /** Records whose jobs a restore has lost, and that the group has still to hand out again. Null: this leader has not asked yet. */
-  #lost: LostRecords[] | null = null
+  #lost: Lost | null = null
+  /** The topic about which it has asked. */
+  #topicId = ''
   /** True: records may be locked that no round will acknowledge. */
   #mayHoldRecords = true
   #settledAt = 0
@@ -141,9 +144,11 @@ export class Intake {
     this.#state = 'busy'
     for (let waitMs = 0; schedule.isOurs && !this.#left.aborted && store.target !== undefined; ) {
       const { target } = store
-      this.#mayHoldRecords ||= broker.clock.monotonic() > this.#settledAt + SETTLE_MS
+      if (target.id !== this.#topicId) this.#lost = null
+      this.#topicId = target.id
+      this.#mayHoldRecords ||= this.#lost === null || broker.clock.monotonic() > this.#settledAt + SETTLE_MS
       if (this.#mayHoldRecords && !(await this.#settle(target))) return RETRY_MS
-      if (this.#lost!.length > 0) this.#lost = await reopenLost(store, await this.#load(), this.#lost!)
+      if (this.#lost!.ranges.length > 0) this.#lost = await reopenLost(store, await this.#load(), this.#lost!)
       if (!store.rules.isDirect || (broker.clock.monotonic() > this.#wantedUntil && !hasWorkers())) break
       if (this.#room <= 0) {
         this.#state = 'full'
@@ -173,7 +178,7 @@ export class Intake {
     // With this row, each later leader knows that it has to do the same.
     if (store.rowOf('intake') === undefined)
       await store.write(transaction =>
-        row.write(transaction, { ends: lost.map(({ partition, first }) => [partition, first]) }),
+        row.write(transaction, { ends: lost.ranges.map(({ partition, first }) => [partition, first]) }),
       )
     await store.confirmed(store.schedule.held.end)
     if (
@@ -223,7 +228,7 @@ export class Intake {
       // If this node leads no more, it runs no other round.
       void leaders().acknowledge(
         store.queue,
-        jobs.map(job => acknowledgementOf(store, target.id, job, undefined)),
+        jobs.map(job => acknowledgementOf(target.id, job, undefined)),
       )
       throw error
     }
@@ -244,6 +249,8 @@ export class Intake {
     const results = new Map<DeliveredJob, Begun>()
     const left = jobs.slice(0, Math.max(0, room))
     const since = store.schedule.held.end
+    // While lost records are left, the group has to stay ahead for the next leader.
+    const round = row.round + Number(this.#lost!.ranges.length === 0)
     while (left.length > 0)
       await store.write(async transaction => {
         const taken: Entry[] = []
@@ -258,14 +265,12 @@ export class Intake {
           results.set(left.shift()!, fits ? begun : 'untracked')
           if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
         } while (left.length > 0)
-        row.write(transaction, {
-          entries: taken,
-          ends: taken.map(([partition, offset]) => [partition, offset + 1]),
-        })
+        row.write(transaction, { entries: taken, ends: endsOf(results.keys(), store.rules.isOrdered), round })
       })
     await store.confirmed(since)
 
-    const acknowledgements = jobs.map(job => acknowledgementOf(store, topicId, job, results.get(job)))
+    const by = { schedule: store.schedule.held.topicId, round }
+    const acknowledgements = jobs.map(job => acknowledgementOf(topicId, job, results.get(job), by))
     const applied = await leaders().acknowledge(store.queue, acknowledgements)
     const accepted = acknowledgements.filter(({ type }, i) => type === 'accept' && applied[i] === 'applied')
     await this.#forget(accepted)
@@ -274,17 +279,24 @@ export class Intake {
   }
 }
 
+/** A round begins with the first unfinished record of a partition. In an ordered queue it leaves out those that wait for their keys. */
+function endsOf(jobs: Iterable<DeliveredJob>, isOrdered: boolean): End[] {
+  const ends = new Map<number, number>()
+  for (const { partition, offset } of jobs)
+    if (!isOrdered || (ends.get(partition) ?? offset) === offset) ends.set(partition, offset + 1)
+  return [...ends]
+}
+
 function acknowledgementOf(
-  { schedule }: Store,
   topicId: string,
   job: DeliveredJob,
   begun: Begun | undefined,
+  takenInBy?: TakenInBy,
 ): Acknowledgement {
   const { partition, offset, stateEpoch, lock } = job
   const claim = { topicId, partition, offset, stateEpoch, lock }
   if (begun === undefined) return { ...claim, type: 'giveBack' }
-  if (begun === 'accept')
-    return { ...claim, type: 'accept', countsAs: 'none', takenInBy: schedule.held.topicId }
+  if (begun === 'accept') return { ...claim, type: 'accept', countsAs: 'none', takenInBy }
   const reason =
     begun === 'reject'
       ? 'its last attempt has failed; its status has the reason'

@@ -1,6 +1,6 @@
 // A schedule that was restored to an earlier moment than its share group lacks the jobs of records that the group has finished.
-// The intake stores how far it has come before it accepts a record, and the group stores what it has accepted. So in a healthy cluster
-// the group is never ahead. If it is, those records are taken in again.
+// The intake stores the number of its round before it accepts a record, and the group stores both. So in a healthy cluster the group
+// is never ahead. If it is, the records from the schedule's offsets on are taken in again.
 
 import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -14,7 +14,14 @@ import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
 import type { Store } from '../tracked/store.ts'
 import type { IntakeRow } from './intake-row.ts'
 
-export type LostRecords = TopicIdPartition & OffsetRange
+type LostRecords = TopicIdPartition & OffsetRange
+/** `round`: the last one that the group knows. */
+export type Lost = { readonly ranges: readonly LostRecords[]; readonly round: number }
+type Reached = { readonly end: number; readonly round: number }
+
+const NOWHERE: Reached = { end: 0, round: 0 }
+/** The offset up to which a topic or a group that is gone has handed out its records again. */
+const ALL = Number.MAX_SAFE_INTEGER
 
 /** Of a partition, in one request. */
 const REOPENED_AT_ONCE = 1_000
@@ -28,69 +35,78 @@ export async function findLost(
   { id: topicId, rows }: Topic,
   row: IntakeRow,
   recentMax: number,
-): Promise<LostRecords[] | Unknown> {
+): Promise<Lost | Unknown> {
   const partitions = Array.from(rows.keys(), partition => ({ topicId, partition }))
-  const ends = await store.broker.peerClient.askLeaders(partitions, {
+  const results = await store.broker.peerClient.askLeaders(partitions, {
     message: messages.findTakenInEnds,
     requestOf: own => ({ group: store.queue, schedule: store.schedule.held.topicId, partitions: own }),
-    resultsOf: knownIn,
-    ifDeleted: 0,
+    resultsOf: ({ ends }) => ends.map(one => (one.end < 0 ? UNKNOWN : one)),
+    ifDeleted: NOWHERE,
   })
-  const lost: LostRecords[] = []
-  for (const [partition, end] of ends.entries()) {
-    if (end === UNKNOWN) return UNKNOWN
+  const reached = results.filter(one => one !== UNKNOWN)
+  if (reached.length < results.length) return UNKNOWN
+  row.limitEnds(
+    topicId,
+    reached.map(({ end }) => end),
+  )
+  const ranges: LostRecords[] = []
+  for (const [partition, { end, round }] of reached.entries()) {
     const first = row.wasStored ? row.endOf(partition) : Math.max(0, end - recentMax)
-    if (first < end) lost.push({ topicId, partition, first, end })
+    if (round > row.round) ranges.push({ topicId, partition, first, end })
   }
   // The group is also ahead of a leader that has been deposed.
-  if (lost.length > 0) await store.confirmed(store.schedule.held.end)
-  return lost
+  if (ranges.length > 0) await store.confirmed(store.schedule.held.end)
+  return { ranges, round: Math.max(...reached.map(({ round }) => round)) }
 }
 
 /** Has the group hand out as many of them again as it has room for. Resolves with the rest. */
-export async function reopenLost(store: Store, row: IntakeRow, all: LostRecords[]): Promise<LostRecords[]> {
-  for (let lost = all; ; ) {
-    const ends = await store.broker.peerClient.askLeaders(lost, {
+export async function reopenLost(store: Store, row: IntakeRow, { ranges, round }: Lost): Promise<Lost> {
+  for (let left = ranges; left.length > 0; ) {
+    const asked = left
+    const ends = await store.broker.peerClient.askLeaders(asked, {
       message: messages.reopenTakenIn,
-      requestOf: ranges => ({ group: store.queue, schedule: store.schedule.held.topicId, ranges }),
-      resultsOf: knownIn,
-      ifDeleted: UNKNOWN,
+      requestOf: own => ({ group: store.queue, schedule: store.schedule.held.topicId, ranges: own }),
+      resultsOf: response => response.ends.map(end => (end < 0 ? UNKNOWN : end)),
+      ifDeleted: ALL,
     })
-    const next = lost.map((one, i) => ({ ...one, first: ends[i] === UNKNOWN ? one.first : ends[i]! }))
-    if (next.every(({ first }, i) => first === lost[i]!.first)) return lost
-    await store.write(transaction =>
-      row.write(transaction, { ends: next.map(({ partition, first }) => [partition, first]) }),
-    )
-    lost = next.filter(({ first, end }) => first < end)
+    const next = asked.map((one, i) => ({ ...one, first: ends[i] === UNKNOWN ? one.first : ends[i]! }))
+    left = next.filter(({ first, end }) => first < end)
+    if (left.length > 0 && next.every(({ first }, i) => first === asked[i]!.first))
+      return { ranges: left, round }
   }
-}
-
-function knownIn({ ends }: { readonly ends: readonly number[] }): (number | Unknown)[] {
-  return ends.map(end => (end < 0 ? UNKNOWN : end))
+  // From now on, later leaders find the group ahead no more.
+  await store.write(transaction => row.write(transaction, { round }))
+  return { ranges: [], round }
 }
 
 /** What the leader of a partition does for both. */
 export function serveLostJobs(delivery: Delivery): void {
   const { peers } = delivery.broker
-  const responseOf = (ends: readonly (number | Unknown)[]): { ends: number[] } => ({
-    ends: ends.map(end => (end === UNKNOWN ? -1 : end)),
+  peers.serve(messages.findTakenInEnds, async ({ group, schedule, partitions: items }) => {
+    const results = await inShares<TopicIdPartition, Reached>(
+      delivery,
+      { group, items, ifGone: NOWHERE },
+      ({ partition }) => {
+        const { ranges, round } = partition.state.ends.takenInBy(schedule)
+        return [{ end: ranges.at(-1)?.end ?? 0, round }]
+      },
+    )
+    return { ends: results.map(one => (one === UNKNOWN ? { end: -1, round: -1 } : one)) }
   })
-  peers.serve(messages.findTakenInEnds, ({ group, schedule, partitions: items }) =>
-    inShares<TopicIdPartition, number>(delivery, { group, items, ifGone: 0 }, ({ partition }) => [
-      partition.state.ends.takenInBy(schedule).at(-1)?.end ?? 0,
-    ]).then(responseOf),
-  )
-  peers.serve(messages.reopenTakenIn, ({ group, schedule, ranges: items }) =>
-    inShares<LostRecords, number>(delivery, { group, items, ifGone: -1 }, async (share, [range]) => [
-      await reopen(share, schedule, range!),
-    ]).then(responseOf),
-  )
+  peers.serve(messages.reopenTakenIn, async ({ group, schedule, ranges: items }) => {
+    const ends = await inShares<LostRecords, number>(
+      delivery,
+      { group, items, ifGone: ALL },
+      async (share, [range]) => [await reopen(share, schedule, range!)],
+    )
+    return { ends: ends.map(end => (end === UNKNOWN ? -1 : end)) }
+  })
 }
 
 /** Resolves with the offset up to which that is done. Records that were purged or consumed in another way stay finished. */
 async function reopen(share: SharePartitionLeader, schedule: string, asked: OffsetRange): Promise<number> {
   let count = 0
-  for (const { first, end } of share.partition.state.ends.takenInBy(schedule))
+  for (const { first, end } of share.partition.state.ends.takenInBy(schedule).ranges)
     for (
       let offset = Math.max(first, asked.first, share.log.start);
       offset < Math.min(end, asked.end);

@@ -12,14 +12,15 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { PeerClient, Unknown } from '../../broker/peer-client.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import type { Outcome } from '../../queues/acknowledgements.ts'
+import type { TakenInBy } from '../../queues/consumer-ends.ts'
 import type { Receipt } from './receipt.ts'
 
 export type Acknowledgement = Receipt &
   Outcome & {
     readonly type: (typeof OUTCOMES)[number]
     readonly holdsQueue?: true
-    /** The topic id of the schedule in which the accepted record has become a job. */
-    readonly takenInBy?: string | undefined
+    /** Where the accepted record has become a job. */
+    readonly takenInBy?: TakenInBy | null | undefined
   }
 export type AcknowledgeResult = (typeof ACKNOWLEDGE_RESULTS)[number]
 export type ReopenResult = (typeof REOPEN_RESULTS)[number]
