@@ -96,6 +96,7 @@ async function play(
   beforeStep: (chance: Chance) => void,
   name: string,
   seed: number,
+  isOldest: boolean,
 ): Promise<{ steps: unknown[]; events: string[] }> {
   const chance = new Chance(seed)
   const outages = new Chance(-seed)
@@ -173,7 +174,8 @@ async function play(
     promote: onSome(job => job?.promote()),
     changeDelay: onSome(job => job?.changeDelay(later())),
     changePriority: onSome(job => job?.changePriority({ priority: chance.between(0, 3) })),
-    retry: onSome(job => job?.retry(chance.pick(['failed', 'completed']))),
+    // With BullMQ 6.0 Redis passes over the priority of a job that is retried. DMQ does as the newest release.
+    retry: onSome(job => !(isOldest && job?.priority) && job?.retry(chance.pick(['failed', 'completed']))),
     retryAll: () => chance.happens(0.2) && queue.retryJobs({ state: chance.pick(['failed', 'completed']) }),
     remove: () => queue.remove(someId()),
     state: () => queue.getJobState(someId()),
@@ -247,9 +249,10 @@ for (const [version, direct] of [
             ),
         )
         const name = `${version}-${direct}-${seed}`
+        const isOldest = version === 'bullmq-oldest'
         const [theirs, ours] = await Promise.all([
-          play(onRedis, () => {}, name, seed),
-          play(onDmq, beginOutage, name, seed),
+          play(onRedis, () => {}, name, seed, isOldest),
+          play(onDmq, beginOutage, name, seed, isOldest),
         ])
         for (const [i, step] of theirs!.steps.entries()) assert.deepEqual(ours!.steps[i], step)
         assert.deepEqual(ours!.events, theirs!.events)
