@@ -356,6 +356,42 @@ describe('the messages of a flow', () => {
     assert.equal((await lower.read({})).counts.completedTotal, 1)
   })
 
+  test('a schedule with a mistyped target tells no queue of its flows, which go on when that is mended', async () => {
+    const { scene } = shared
+    const { above, upper, lower, add, child, runChild } = await newFlow()
+    await add(child('c'))
+    await lower.until({ c: 'waiting' })
+    const setTarget = (target: string) =>
+      scene.known(
+        scene.write('PATCH', `/topics/${above}.scheduled`, { config: { 'dmq.schedule.target': target } }),
+      )
+    await setTarget('mistyped')
+    const { nodes } = scene.cluster
+    await scene.bounce(nodes.running[0]!.broker.clusterView.brokerId, [`${above}.scheduled`])
+    await until('it is loaded', async () => {
+      const held = nodes.leaderOf(`${above}.scheduled`, 0)
+      return held && nodes.running[0]!.jobs.schedules.loaded(held)
+    })
+    const { parents } = await until('it holds its link back, or has failed it', async () => {
+      const counts = await upper.tracked().flows.counts()
+      return (counts?.unsent.length === 1 || counts?.parents === 0) && counts
+    })
+    assert.equal(parents, 1)
+    await setTarget(above)
+    await runChild()
+    await upper.until({ p: 'waiting' })
+  })
+
+  test('the explanation of a full schedule counts the links of its flows', async t => {
+    const { above, add, child } = await newFlow()
+    await add(child('c'), child('d'))
+    shared.scene.leaveRoom(t, `${above}.scheduled`, 0)
+    assert.match(
+      JSON.stringify(await shared.scene.write('GET', `/explain/group/${above}`)),
+      /refuses new ids.* has 2 links from parents to their children.*start more workers/,
+    )
+  })
+
   test('a crash between the links of a large flow and its root leaves nothing', async () => {
     const { above, below, upper, lower, child, rowsOf, untilTidy } = await newFlow()
     await upper.add('first')

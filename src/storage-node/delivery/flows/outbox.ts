@@ -103,6 +103,10 @@ export class Outbox {
   async #sendSome(): Promise<number> {
     const store = this.#store
     const { image } = store.broker.clusterView
+    const from = store.queue
+    // Its target may be mistyped, or it may be an ordinary topic with forged links that has been given a target.
+    if (statusesOf(image, from)?.id !== store.schedule.held.topicId)
+      return this.#failed(`this topic is not the schedule of its target ${from}`)
     const schedule = statusesOf(image, this.#queue)
     if (schedule === null)
       return this.#failed(
@@ -117,7 +121,7 @@ export class Outbox {
     if (all.length === 0 && this.#replaces !== undefined) return 0
     if (!(await store.schedule.committed())) throw new NotNow()
     const response = await this.#carry(schedule, {
-      from: store.queue,
+      from,
       about: this.#about,
       session: eraOf(await store.counters()),
       replaces: this.#replaces,
