@@ -209,15 +209,17 @@ function pausedRepeats(queue: QueueRow): Finding[] {
   return [finding('REPEATS_PAUSED', `${topic} has ${counted(paused, 'paused repeating job')}`, { remedy })]
 }
 
-export function fullSchedule({ schedule, tracked }: QueueRow): Finding[] {
+export function fullSchedule({ schedule, tracked, ofStatuses }: QueueRow): Finding[] {
   if (schedule?.isFull !== true) return []
   const { topic, count, takenIds = 0, repeating = 0 } = schedule
   const waiting = tracked === undefined ? 0 : tracked.prioritized + tracked.waiting
   const ofTracked = waiting === 0 ? '' : `${counted(waiting, 'tracked job')} that no worker has taken, `
-  const what = `a schedule refuses new ids: ${topic} has ${ofTracked}${counted(count ?? 0, 'job')}, ${counted(takenIds, 'taken id')} and ${counted(repeating, 'repeating job')}, and its leader has no room for more`
+  const children = ofStatuses?.flows?.children ?? 0
+  const ofFlows = children === 0 ? '' : `${counted(children, 'link')} from parents to their children, `
+  const what = `a schedule refuses new ids: ${topic} has ${ofTracked}${ofFlows}${counted(count ?? 0, 'job')}, ${counted(takenIds, 'taken id')} and ${counted(repeating, 'repeating job')}, and its leader has no room for more`
   return [
     finding('SCHEDULE_FULL', what, {
-      remedy: `${waiting === 0 ? 'give unique jobs a shorter time' : 'start more workers'}, or give that node more --memory`,
+      remedy: `${waiting + children === 0 ? 'give unique jobs a shorter time' : 'start more workers'}, or give that node more --memory`,
     }),
   ]
 }

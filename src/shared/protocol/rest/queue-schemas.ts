@@ -299,6 +299,7 @@ export type DirectCounts = Static<typeof DirectCounts>
 export const FlowCounts = Type.Object(
   {
     parents: count('jobs that wait for their children. They are among the blocked ones'),
+    children: count('of all parents that are kept. Each takes the room of a job at their leader'),
     oldestParentMs: count('how long the first of them has waited'),
     unsent: Type.Array(
       Type.Object({
