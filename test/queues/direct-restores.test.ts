@@ -1,14 +1,16 @@
 // A direct queue whose schedule was set back to an earlier moment than its share group.
 
 import assert from 'node:assert/strict'
-import { describe, test } from 'node:test'
+import { describe, type TestContext, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { IntakeRow } from '../../src/storage-node/delivery/direct/intake-row.ts'
 import { findLost } from '../../src/storage-node/delivery/direct/lost-jobs.ts'
 import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
 import { ConsumerEnds } from '../../src/storage-node/queues/consumer-ends.ts'
+import { SharePartition } from '../../src/storage-node/queues/share-partition.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
@@ -58,11 +60,16 @@ describe('a direct queue whose schedule is restored', () => {
     /** Resolves with a function that sets the schedule back to now. Finished jobs have left nothing in it but this row. */
     const snapshot = async () => {
       const row = await store().valueAt<object>(store().rowOf('intake'))
-      return async () => {
+      return async (changed: object = {}) => {
         await store().write(transaction =>
           row === undefined
             ? transaction.deleteRow('intake', '')
-            : transaction.addRow('intake', '', row, { list: 'counters', sortKey: 1, turn: 0 }),
+            : transaction.addRow(
+                'intake',
+                '',
+                { ...row, ...changed },
+                { list: 'counters', sortKey: 1, turn: 0 },
+              ),
         )
         await store().confirmed(-1)
         await scene.bounce(1, [name, `${name}.scheduled`])
@@ -70,6 +77,10 @@ describe('a direct queue whose schedule is restored', () => {
     }
     return { ...queue, store, finish, run, snapshot, send: (values: string[]) => scene.send(name, values) }
   }
+
+  /** No group has room for records that are to be handed out again. */
+  const withoutRoom = (t: TestContext) =>
+    t.mock.method(SharePartition.prototype, 'reopen', () => 'notYet').mock
 
   test('the records that were taken in since become jobs again, first and once; the earlier and the purged ones do not', async () => {
     const { scene } = shared
@@ -96,14 +107,23 @@ describe('a direct queue whose schedule is restored', () => {
     assert.deepEqual(await queue.run(1), ['last'])
   })
 
-  test('one that has lost everything gets the last records again, and not all that the topic has', async () => {
+  test('one that has lost everything gets the last records again, and not all that the topic has', async t => {
     const queue = await newQueue('emptied')
     await queue.read({})
     const restore = await queue.snapshot()
     const values = numbers(TAKEN_IN_MAX + 5)
     await queue.send(values)
     await queue.run(values.length)
+    const full = withoutRoom(t)
     await restore()
+    // The next leader finds a row, and goes on from there.
+    await until(
+      'the intake has asked',
+      async () => (await shared.scene.receive('emptied')) && full.callCount() > 0,
+    )
+    queue.tracked().direct.intake.stop()
+    full.restore()
+    await shared.scene.bounce(1, ['emptied', 'emptied.scheduled'])
     assert.deepEqual(await queue.run(TAKEN_IN_MAX), values.slice(5))
   })
 
@@ -162,6 +182,46 @@ describe('a direct queue whose schedule is restored', () => {
     await restore()
     await queue.send(['later'])
     assert.deepEqual(await queue.finish(1), ['lost'])
+  })
+
+  test('so are those of a topic that was restored to an earlier moment than the schedule', async () => {
+    const queue = await newQueue('shortened')
+    await queue.send(['a'])
+    await queue.run(1)
+    await (await queue.snapshot())({ ends: [[0, 50]] })
+    await queue.send(['b'])
+    await queue.run(1)
+    const restore = await queue.snapshot()
+    await queue.send(['lost'])
+    await queue.run(1)
+    await restore()
+    await queue.send(['later'])
+    assert.deepEqual(await queue.finish(1), ['lost'])
+  })
+
+  test('lost records that find no room are left to the next leader, and then the group is ahead no more', async t => {
+    const { scene } = shared
+    const queue = await newQueue('crowded')
+    await queue.send(['earlier'])
+    await queue.run(1)
+    const restore = await queue.snapshot()
+    const runEach = async (...values: string[]) => {
+      for (const value of values) {
+        await queue.send([value])
+        assert.deepEqual(await queue.run(1), [value])
+      }
+    }
+    await runEach('a', 'b', 'c')
+    const full = withoutRoom(t)
+    await restore()
+    await runEach('d', 'e', 'f')
+    queue.tracked().direct.intake.stop()
+    full.restore()
+    await scene.bounce(1, ['crowded', 'crowded.scheduled'])
+    assert.deepEqual(await queue.run(6), [...'abcdef'])
+    const store = queue.store()
+    const lost = await findLost(store, store.target!, await IntakeRow.load(store), TAKEN_IN_MAX)
+    assert.deepEqual(lost !== UNKNOWN && lost.ranges, [])
   })
 
   test('a deposed leader, which is behind its group too, finds nothing to take in again', async t => {

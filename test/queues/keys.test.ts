@@ -228,6 +228,14 @@ describe('the keys of a direct queue', () => {
     await queue.until({ a: 'completed', b: 'completed' })
   })
 
+  test('children that have arrived do not count twice at the next leader', async () => {
+    const queue = await newQueue('arrived', { maxJobsPerKey: 4 })
+    await queue.change([flowIn('arrived', 'a')])
+    await queue.until({ a2: 'waiting' })
+    await queue.bounce()
+    assert.deepEqual(outcomesOf(await queue.send('kk')), ['k0', 'KEY_IS_FULL'])
+  })
+
   test('descendants that will not come, since a job above them is refused, leave their room to others', async () => {
     const queue = await newQueue('never', { maxJobsPerKey: 3 })
     await queue.add('a1')

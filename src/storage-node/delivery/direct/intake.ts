@@ -249,8 +249,9 @@ export class Intake {
     const results = new Map<DeliveredJob, Begun>()
     const left = jobs.slice(0, Math.max(0, room))
     const since = store.schedule.held.end
-    // While lost records are left, the group has to stay ahead for the next leader.
-    const round = row.round + Number(this.#lost!.ranges.length === 0)
+    // While lost records are left, the row stays where it is: the next leader has to find them too.
+    const advances = this.#lost!.ranges.length === 0
+    const round = row.round + Number(advances)
     while (left.length > 0)
       await store.write(async transaction => {
         const taken: Entry[] = []
@@ -265,7 +266,8 @@ export class Intake {
           results.set(left.shift()!, fits ? begun : 'untracked')
           if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
         } while (left.length > 0)
-        row.write(transaction, { entries: taken, ends: endsOf(results.keys(), store.rules.isOrdered), round })
+        const ends = advances ? endsOf(results.keys(), store.rules.isOrdered) : []
+        row.write(transaction, { entries: taken, ends, round })
       })
     await store.confirmed(since)
 
