@@ -2,6 +2,7 @@ import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../shared/protocol/rest/flow-text.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
 import type { FoundJob, FoundJobs, Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../shared/protocol/rest/queue-counts.ts'
@@ -63,7 +64,7 @@ function jobText(
     ],
     ['parent', status?.parent ? `${status.parent.id} in ${status.parent.queue}` : null],
     ['priority', status?.priority || null],
-    ['at', offset === null ? null : `${partition}:${offset}`],
+    ['at', offset === null || partition === NO_PARTITION ? null : `${partition}:${offset}`],
     ['sent', timeText(sentAt ?? null)],
     ['attempts', attempts],
     ['worker', worker],

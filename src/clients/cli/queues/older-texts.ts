@@ -1,6 +1,7 @@
 // The tables of the lists of release 0.6.
 
 import { timeText } from '../../../shared/base/time-text.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobView, LetterView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { TRACKED_STATES, type TrackedState } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobStatus, TrackedCounts } from '../../../shared/protocol/rest/tracked-schemas.ts'
@@ -16,12 +17,16 @@ export type ListedLetter = OrNull<Omit<LetterView, 'job'>, 'partition' | 'offset
   readonly job: OrNull<LetterView['job'], Position>
 }
 
+/** A job of a direct queue has no record in the topic. */
+function positionCells({ topic, partition, offset }: Pick<ListedJob, Position>): (string | number | null)[] {
+  return topic === null || partition === NO_PARTITION ? [null, null] : [`${topic}-${partition}`, offset]
+}
+
 export function jobsText(jobs: readonly ListedJob[]): string {
   return table(
     ['PARTITION', 'OFFSET', 'STATE', 'ATTEMPTS', 'WORKER', 'UNTIL', 'KEY', 'VALUE', 'LAST FAILURE', 'ID'],
     jobs.map(job => [
-      job.topic && `${job.topic}-${job.partition}`,
-      job.offset,
+      ...positionCells(job),
       job.state,
       job.deliveryCount,
       job.worker,
@@ -38,8 +43,7 @@ export function lettersText(letters: readonly ListedLetter[]): string {
   return table(
     ['PARTITION', 'OFFSET', 'DIED', 'ATTEMPTS', 'KEY', 'VALUE', 'REASON', 'ID'],
     letters.map(({ id, job, diedAt, deliveryCount, record, reason }) => [
-      job.topic && `${job.topic}-${job.partition}`,
-      job.offset,
+      ...positionCells(job),
       timeText(diedAt),
       deliveryCount,
       cell(record?.key, 30),

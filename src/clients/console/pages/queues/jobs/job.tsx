@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../../../shared/base/printable.ts'
+import { NO_PARTITION } from '../../../../../shared/protocol/rest/job-limits.ts'
 import { phaseOf } from '../../../../../shared/protocol/rest/job-phases.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-schemas.ts'
@@ -176,6 +177,7 @@ function factsOf(
     ...(worker != null && { Worker: printable(worker) }),
     ...(record?.key != null && { Key: lineOf(record.key) }),
     ...(offset !== null &&
+      partition !== NO_PARTITION &&
       topic !== undefined && {
         Record: <a href={href(['topics', topic], { record: position })}>{position}</a>,
       }),
