@@ -45,6 +45,11 @@ export function letterIn(queue: string, headers: Headers): Letter | null {
   }
 }
 
+/** NaN: the letter does not tell. */
+export function deathTimeOf({ death }: Letter): number {
+  return Number(/-(\d{1,15})$/.exec(death ?? '')?.[1])
+}
+
 export function letterView(
   queue: string,
   { partition, offset, record }: Pick<JobView, 'partition' | 'offset' | 'record'>,

@@ -2,7 +2,7 @@ import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
 import type { LeaderClient } from '../../kafka-api/leader-client.ts'
 import { rangesFrom } from '../../topics/records-from.ts'
 import { TopicReader } from '../../topics/topic-reader.ts'
-import { type Letter, letterIn } from './letter.ts'
+import { deathTimeOf, type Letter, letterIn } from './letter.ts'
 
 /** A second letter follows the first within seconds. So the search goes back only so far in each partition. */
 const LETTERS_BACK = 10_000
@@ -32,7 +32,7 @@ export async function repeatedIn<One extends PlacedLetter>(
   }: { readonly queue: string; readonly topic: string; readonly partitionCount: number },
   all: readonly One[],
 ): Promise<Set<One>> {
-  const letters = all.filter(({ letter }) => /-\d{1,15}$/.test(letter.death ?? ''))
+  const letters = all.filter(({ letter }) => !Number.isNaN(deathTimeOf(letter)))
   if (letters.length === 0) return new Set()
   const firsts = new Map<string, Position>(letters.map(one => [deathOf(one.letter), one]))
   const note = (letter: Letter | null, { timestamp, partition, offset }: Position): void => {
@@ -44,7 +44,7 @@ export async function repeatedIn<One extends PlacedLetter>(
   for (const one of letters) note(one.letter, one)
 
   // A death ends with its time, and none of its letters is older.
-  const since = Math.min(...letters.map(({ letter }) => Number(letter.death!.split('-').at(-1))))
+  const since = Math.min(...letters.map(({ letter }) => deathTimeOf(letter)))
   const until = Math.max(...letters.map(({ timestamp }) => timestamp)) + 1
   const partitions = Array.from({ length: partitionCount }, (_, partition) => partition)
   const [starts, ends] = await Promise.all(

@@ -16,7 +16,7 @@ import { addAgain } from '../dead/add-again.ts'
 import { DeadIds } from '../dead/dead-ids.ts'
 import { deathsIn, SKEW_MS, searchDead } from '../dead/dead-jobs.ts'
 import type { Letter } from '../dead/letter.ts'
-import { letterIn, letterTestOf } from '../dead/letter.ts'
+import { deathTimeOf, letterIn, letterTestOf } from '../dead/letter.ts'
 import { countWrittenLetters } from '../dead/written-letters.ts'
 import { noRoom, unknownOutcome } from '../faults.ts'
 import { isStatusIdOf, jobIdOf } from '../job-id.ts'
@@ -174,7 +174,7 @@ export class LetterSource implements JobSource<LetterFacts | null> {
       const position = `${letter.partition}:${letter.offset}`
       if (byPosition.size === max && !byPosition.has(position)) continue
       byPosition.set(position, [...(byPosition.get(position) ?? []), { ...record, letter }])
-      oldestDeath = Math.min(oldestDeath, Number(letter.death?.split('-').at(-1)) || record.timestamp)
+      oldestDeath = Math.min(oldestDeath, deathTimeOf(letter) || record.timestamp)
     }
     if (byPosition.size < max) noteEnd(lookup, search)
     return Array.from(byPosition.values(), letters => this.#foundOf(letters))
