@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
-import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
+import { PeerClient, UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { IntakeRow } from '../../src/storage-node/delivery/direct/intake-row.ts'
 import { findLost } from '../../src/storage-node/delivery/direct/lost-jobs.ts'
@@ -220,8 +220,31 @@ describe('a direct queue whose schedule is restored', () => {
     await scene.bounce(1, ['crowded', 'crowded.scheduled'])
     assert.deepEqual(await queue.run(6), [...'abcdef'])
     const store = queue.store()
-    const lost = await findLost(store, store.target!, await IntakeRow.load(store), TAKEN_IN_MAX)
+    const lost = await findLost(store, store.target!, [], await IntakeRow.load(store), TAKEN_IN_MAX)
     assert.deepEqual(lost !== UNKNOWN && lost.ranges, [])
+  })
+
+  test('a partition without a leader holds up no other, and its lost jobs are found when it is back', async t => {
+    const { scene } = shared
+    const queue = await newQueue('split', { partitions: 2 })
+    const sendTo = (partition: number, value: string) => scene.send('split', [{ partition, value }])
+    await sendTo(0, 'earlier')
+    await queue.run(1)
+    const restore = await queue.snapshot()
+    await sendTo(1, 'lost')
+    await queue.run(1)
+
+    const { leaderOf } = PeerClient.prototype
+    const topicId = queue.store().target!.id
+    const away = t.mock.method(PeerClient.prototype, 'leaderOf', function (this: PeerClient, one: any) {
+      return one.topicId === topicId && one.partition === 1 ? 'noLeader' : leaderOf.call(this, one)
+    })
+    await restore()
+    await sendTo(0, 'meanwhile')
+    assert.deepEqual(await queue.finish(1), ['meanwhile'])
+    away.mock.restore()
+    await sendTo(0, 'later')
+    assert.deepEqual((await queue.run(2)).sort(), ['later', 'lost'])
   })
 
   test('a deposed leader, which is behind its group too, finds nothing to take in again', async t => {
@@ -232,11 +255,14 @@ describe('a direct queue whose schedule is restored', () => {
     const old = await IntakeRow.load(store)
     await queue.send(['b'])
     await queue.run(1)
-    const find = () => findLost(store, store.target!, old, TAKEN_IN_MAX)
+    const find = () => findLost(store, store.target!, [], old, TAKEN_IN_MAX)
     assert.deepEqual(await find(), {
       ranges: [{ topicId: store.target!.id, partition: 0, first: 1, end: 2 }],
       round: 2,
+      isWhole: true,
     })
+    const withOneAway = { ...store.target!, rows: [0, 0] } as never
+    assert.equal(await findLost(store, withOneAway, [1], old, TAKEN_IN_MAX), UNKNOWN)
     t.mock.method(store, 'confirmed', () => Promise.reject(new NotNow()))
     await assert.rejects(find(), NotNow)
   })

@@ -58,6 +58,8 @@ export class Intake {
   #lost: Lost | null = null
   /** The topic about which it has asked. */
   #topicId = ''
+  /** The partitions that had no leader when the others were settled. */
+  #away: readonly number[] = []
   /** True: records may be locked that no round will acknowledge. */
   #mayHoldRecords = true
   #settledAt = 0
@@ -147,6 +149,7 @@ export class Intake {
       if (target.id !== this.#topicId) this.#lost = null
       this.#topicId = target.id
       this.#mayHoldRecords ||= this.#lost === null || broker.clock.monotonic() > this.#settledAt + SETTLE_MS
+      this.#mayHoldRecords ||= this.#away.some(partition => this.#hasLeader(target, partition))
       if (this.#mayHoldRecords && !(await this.#settle(target))) return RETRY_MS
       if (this.#lost!.ranges.length > 0) this.#lost = await reopenLost(store, await this.#load(), this.#lost!)
       if (!store.rules.isDirect || (broker.clock.monotonic() > this.#wantedUntil && !hasWorkers())) break
@@ -172,7 +175,8 @@ export class Intake {
     const { id: topicId, rows } = target
     const group = store.queue
     const row = await this.#load()
-    const lost = this.#lost ?? (await findLost(store, target, row, TAKEN_IN_MAX))
+    const away = [...rows.keys()].filter(partition => !this.#hasLeader(target, partition))
+    const lost = this.#lost?.isWhole ? this.#lost : await findLost(store, target, away, row, TAKEN_IN_MAX)
     if (lost === UNKNOWN) return false
     this.#lost = lost
     // With this row, each later leader knows that it has to do the same.
@@ -181,11 +185,10 @@ export class Intake {
         row.write(transaction, { ends: lost.ranges.map(({ partition, first }) => [partition, first]) }),
       )
     await store.confirmed(store.schedule.held.end)
-    if (
-      (await leaders().giveBack({ group, topicId, worker: INTAKE_WORKER, call: null }, [...rows.keys()])) ===
-      UNKNOWN
-    )
+    const served = [...rows.keys()].filter(partition => !away.includes(partition))
+    if ((await leaders().giveBack({ group, topicId, worker: INTAKE_WORKER, call: null }, served)) === UNKNOWN)
       return false
+    this.#away = away
     const asked = row.entries.map(([partition, offset]) => ({ topicId, partition, offset }))
     const known = asked.filter(({ partition }) => partition < rows.length)
     const results = await askFinished(store.broker.peerClient, group, known)
@@ -193,6 +196,10 @@ export class Intake {
     this.#mayHoldRecords = false
     this.#settledAt = store.broker.clock.monotonic()
     return true
+  }
+
+  #hasLeader({ id: topicId }: Topic, partition: number): boolean {
+    return this.#parts.store.broker.peerClient.leaderOf({ topicId, partition }) !== 'noLeader'
   }
 
   async #forget(accepted: readonly JobPosition[]): Promise<void> {
@@ -249,8 +256,8 @@ export class Intake {
     const results = new Map<DeliveredJob, Begun>()
     const left = jobs.slice(0, Math.max(0, room))
     const since = store.schedule.held.end
-    // While lost records are left, the row stays where it is: the next leader has to find them too.
-    const advances = this.#lost!.ranges.length === 0
+    // While lost records may be left, the row stays where it is: the next leader has to find them too.
+    const advances = this.#lost!.isWhole && this.#lost!.ranges.length === 0
     const round = row.round + Number(advances)
     while (left.length > 0)
       await store.write(async transaction => {

@@ -15,8 +15,12 @@ import type { Store } from '../tracked/store.ts'
 import type { IntakeRow } from './intake-row.ts'
 
 type LostRecords = TopicIdPartition & OffsetRange
-/** `round`: the last one that the group knows. */
-export type Lost = { readonly ranges: readonly LostRecords[]; readonly round: number }
+/** `round`: the last one that the group knows. `isWhole` false: a partition had no leader, and may have lost jobs. */
+export type Lost = {
+  readonly ranges: readonly LostRecords[]
+  readonly round: number
+  readonly isWhole: boolean
+}
 type Reached = { readonly end: number; readonly round: number }
 
 const NOWHERE: Reached = { end: 0, round: 0 }
@@ -33,10 +37,13 @@ const REOPENED_AT_ONCE = 1_000
 export async function findLost(
   store: Store,
   { id: topicId, rows }: Topic,
+  away: readonly number[],
   row: IntakeRow,
   recentMax: number,
 ): Promise<Lost | Unknown> {
-  const partitions = Array.from(rows.keys(), partition => ({ topicId, partition }))
+  const partitions = [...rows.keys()].flatMap(partition =>
+    away.includes(partition) ? [] : { topicId, partition },
+  )
   const results = await store.broker.peerClient.askLeaders(partitions, {
     message: messages.findTakenInEnds,
     requestOf: own => ({ group: store.queue, schedule: store.schedule.held.topicId, partitions: own }),
@@ -45,6 +52,9 @@ export async function findLost(
   })
   const reached = results.filter(one => one !== UNKNOWN)
   if (reached.length < results.length) return UNKNOWN
+  // The round that ends a repair would hide what the others have lost, so a repair waits for all.
+  if (away.length > 0)
+    return reached.some(({ round }) => round > row.round) ? UNKNOWN : { ranges: [], round: 0, isWhole: false }
   row.limitEnds(
     topicId,
     reached.map(({ end }) => end),
@@ -56,7 +66,7 @@ export async function findLost(
   }
   // The group is also ahead of a leader that has been deposed.
   if (ranges.length > 0) await store.confirmed(store.schedule.held.end)
-  return { ranges, round: Math.max(...reached.map(({ round }) => round)) }
+  return { ranges, round: Math.max(...reached.map(({ round }) => round)), isWhole: true }
 }
 
 /** Has the group hand out as many of them again as it has room for. Resolves with the rest. */
@@ -72,11 +82,11 @@ export async function reopenLost(store: Store, row: IntakeRow, { ranges, round }
     const next = asked.map((one, i) => ({ ...one, first: ends[i] === UNKNOWN ? one.first : ends[i]! }))
     left = next.filter(({ first, end }) => first < end)
     if (left.length > 0 && next.every(({ first }, i) => first === asked[i]!.first))
-      return { ranges: left, round }
+      return { ranges: left, round, isWhole: true }
   }
   // From now on, later leaders find the group ahead no more.
   await store.write(transaction => row.write(transaction, { round }))
-  return { ranges: [], round }
+  return { ranges: [], round, isWhole: true }
 }
 
 /** What the leader of a partition does for both. */
