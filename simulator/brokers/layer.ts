@@ -3,6 +3,7 @@ import type { Stranger } from '../../src/shared/base/strangers.ts'
 import type { Command } from '../../src/shared/metadata/command.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
+import type { RestoredCluster } from '../restores/restored-cluster.ts'
 import type { BrokerPlan } from './plan.ts'
 import type { BrokerRun } from './run.ts'
 
@@ -21,6 +22,8 @@ export type Layer = {
   calm?(): Promise<void>
   /** Called when all else has come to rest. */
   settle?(): Promise<void>
+  /** Called with a cluster that was restored from snapshots of this run, if it takes any. */
+  restored?(cluster: RestoredCluster): Promise<void>
   detach?(): void
 
   /** True if it creates queues. One entry of the Raft log may have several of them, and the topic of their groups. */

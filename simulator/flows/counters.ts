@@ -8,4 +8,5 @@ export const FLOW_COUNTERS = {
   flowJobsRemoved: 'must',
   flowQueuesPurged: 'may',
   flowsCompleted: 'must',
+  restoredParentsRun: 'may',
 } as const satisfies Record<string, 'must' | 'may'>

@@ -1,15 +1,17 @@
 import type { ChildrenPage } from '../../src/shared/protocol/rest/flow-schemas.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
-import { anyStateOf, WAITING_CHILDREN } from '../../src/shared/protocol/rest/tracked-limits.ts'
+import { anyStateOf } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, Descendant, ReadAnswer } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { FlowInvariants, type FlowJob, jobsIn } from '../invariants/flows.ts'
 import { violated } from '../invariants/violation.ts'
 import { DirectLayer, LOCK_MS } from '../queues/direct-layer.ts'
 import type { Client } from '../queues/queue-calls.ts'
+import type { RestoredCluster } from '../restores/restored-cluster.ts'
+import { finishRestoredFlows } from './restored-flows.ts'
+import { DRAIN_MS, unrestOf } from './unrest.ts'
 
 const QUEUES = ['flows-a', 'flows-b']
 const WORKERS = 3
-const DRAIN_MS = 120_000
 const ENDS = ['fails', 'fails', 'isLate', 'crashes', ...Array<string>(14).fill('completes')]
 
 /** Flows over two direct queues, whose jobs fail, stall, add children, and are retried, cancelled, removed and purged. */
@@ -159,24 +161,15 @@ export class Flowing extends DirectLayer {
     const roots = only === undefined ? this.#judge.flows.map(({ root }) => root) : [only]
     const end = timeline.now + DRAIN_MS
     for (const job of roots.flatMap(jobsIn).reverse())
-      for (let why = await this.#unrestOf(job); why !== null; why = await this.#unrestOf(job)) {
+      for (let why = await unrestOf(this.calls, job); why !== null; why = await unrestOf(this.calls, job)) {
         if (timeline.now > end) violated('Q24', `not within ${DRAIN_MS} ms of peace: ${why}`)
         await this.sleep(200)
       }
   }
 
-  /** Null: the job has finished or is gone, or it waits only for children that have failed, or that wait for such. */
-  async #unrestOf({ queue, id }: Pick<FlowJob, 'queue' | 'id'>, isAwaited = false): Promise<string | null> {
-    const [status] = (await this.calls.ask<ReadAnswer>(queue, 'tracked/read', { ids: [id] })).jobs
-    const state = status == null ? 'gone' : anyStateOf(status)
-    if (state !== WAITING_CHILDREN)
-      return !isAwaited && ['gone', 'completed', 'failed'].includes(state) ? null : `${id} is ${state}`
-    const { children } = await this.calls.ask<ChildrenPage>(queue, 'tracked/children', { id, state: 'open' })
-    if (children.length === 0) return `${id} waits, and has no open child`
-    for (const child of children.filter(({ hasFailed }) => !hasFailed)) {
-      const why = await this.#unrestOf(child, true)
-      if (why !== null) return `${id} waits, and ${why}`
-    }
-    return null
+  restored(cluster: RestoredCluster): Promise<void> {
+    return finishRestoredFlows(cluster, QUEUES, this.#judge, () =>
+      this.run.coverage.add('restoredParentsRun'),
+    )
   }
 }

@@ -121,11 +121,20 @@ export class RestoredCluster {
   }
 
   /** Sends a request to the controller until it succeeds. Returns the body of the response. */
-  async ask<Body>(method: string, path: string, body?: object): Promise<Body> {
-    const request = { method, path: `/api/v1/metadata${path}`, ...(body && { body: JSON.stringify(body) }) }
+  ask<Body>(method: string, path: string, body?: object): Promise<Body> {
+    return this.#ask(() => this.world.controller!.nodeId, method, `/api/v1/metadata${path}`, body)
+  }
+
+  /** The same at any storage node. */
+  askBroker<Body>(method: string, path: string, body?: object): Promise<Body> {
+    return this.#ask(() => this.#chance.pick(this.world.machines).id, method, `/api/v1/storage${path}`, body)
+  }
+
+  async #ask<Body>(node: () => number, method: string, path: string, body?: object): Promise<Body> {
+    const request = { method, path, ...(body && { body: JSON.stringify(body) }) }
     for (const end = this.timeline.now + WAIT_MS; ; await this.pass(AGAIN_MS)) {
       await this.until(() => this.world.controller !== null, 'there is a controller')
-      const asked = this.world.wire.call(this.#operator, this.world.controller!.nodeId, request, REQUEST_MS)
+      const asked = this.world.wire.call(this.#operator, node(), request, REQUEST_MS)
       const answer: Answer | null = await this.finish(
         asked.catch(() => null),
         `${path} is answered`,

@@ -140,6 +140,7 @@ export class Restores {
       await checkTwins({ cluster, chance, name, snapshots, invariants, isOneInstant: this.#spreadMs === 0 })
     await cluster.pass(UPLOAD_MS)
     invariants.checkDeleted(objects, cluster.image!, isClaimed)
+    if (name === 'restore') for (const layer of run.layers) await layer.restored?.(cluster)
     return cluster.timeline.now
   }
 }

@@ -8,3 +8,8 @@ for (const seed of [1, 2])
     const { counts } = await assertSound({ seed, brokers: 4, features: ['flows'] })
     assert.ok(counts.parentsRun! > 0)
   })
+
+test('flows: nor does one in a cluster that is restored from snapshots of different moments', async () => {
+  const { counts } = await assertSound({ seed: 1, brokers: 4, features: ['flows', 'tiers'] })
+  assert.ok(counts.restoredParentsRun! > 0)
+})

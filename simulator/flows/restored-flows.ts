@@ -1,0 +1,51 @@
+// The flows in a cluster that was restored from snapshots. Each of their queues may be of another moment.
+
+import { shareRulesOf } from '../../src/shared/metadata/share-config.ts'
+import type { ChildrenPage } from '../../src/shared/protocol/rest/flow-schemas.ts'
+import type { Taken } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { type FlowInvariants, jobsIn } from '../invariants/flows.ts'
+import { violated } from '../invariants/violation.ts'
+import type { RestoredCluster } from '../restores/restored-cluster.ts'
+import { DRAIN_MS, unrestOf } from './unrest.ts'
+
+const LOCK_MS = 600_000
+const AGAIN_MS = 500
+
+/** Completes each job that can run. A job may run again here, but no parent may run early or wait for ever. */
+export async function finishRestoredFlows(
+  cluster: RestoredCluster,
+  queues: readonly string[],
+  judge: FlowInvariants,
+  parentHasRun: () => void,
+): Promise<void> {
+  // The snapshot of the metadata is from before an upgrade.
+  if (!queues.every(queue => shareRulesOf(cluster.image!.cluster, queue).isDirect)) return
+  const ask = <Body>(queue: string, path: string, body: object): Promise<Body> =>
+    cluster.askBroker('POST', `/queues/${queue}/${path}`, body)
+
+  let requests = 0
+  const runSome = async (queue: string): Promise<void> => {
+    const take = { worker: 'restored', request: `${++requests}`, max: 100, lockMs: LOCK_MS }
+    const { results } = await ask<{ results: { taken: Taken }[] }>(queue, 'tracked/change', {
+      changes: [{ take }],
+    })
+    for (const { status } of results[0]!.taken.jobs) {
+      const { id, lock, children } = status
+      if (children !== undefined) {
+        judge.toldOf(id, (await ask<ChildrenPage>(queue, 'tracked/children', { id })).children)
+        parentHasRun()
+      }
+      const result = `${id} after a restore`
+      judge.completing(id, result)
+      await ask(queue, 'tracked/change', { changes: [{ end: { id, lock, outcome: 'completed', result } }] })
+    }
+  }
+
+  const end = cluster.timeline.now + DRAIN_MS
+  for (const job of judge.flows.flatMap(({ root }) => jobsIn(root)).reverse())
+    for (let why = await unrestOf({ ask }, job); why !== null; why = await unrestOf({ ask }, job)) {
+      if (cluster.timeline.now > end) violated('Q24', `not within ${DRAIN_MS} ms of a restore: ${why}`)
+      for (const queue of queues) await runSome(queue)
+      await cluster.pass(AGAIN_MS)
+    }
+}
