@@ -13,6 +13,7 @@ import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-sc
 import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
 import { DeadLetters } from '../../src/storage-node/delivery/shares/dead-letters.ts'
 import { JobSource } from '../../src/storage-node/delivery/shares/job-source.ts'
+import { Store } from '../../src/storage-node/delivery/tracked/store.ts'
 import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
 import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
@@ -354,6 +355,16 @@ describe('the list of all jobs', () => {
     assert.deepEqual([dead, dying, phases!.dead], [2, 2, 2])
     const listed = (await list({ state: 'dead' })).map(({ id, state }) => `${id} ${state}`)
     assert.deepEqual(listed.sort(), ['plain dead', 'tracked dead'])
+  })
+
+  test('a first page that is asked for again reads no job from the log', async t => {
+    const { add, list } = await newQueue('polled')
+    await add({ id: 'a', delayMs: HOUR_MS }, { id: 'b', delayMs: HOUR_MS })
+    await shared.scene.bounce(1, ['polled', 'polled.scheduled'])
+    const first = await list({ state: 'scheduled' })
+    const reads = t.mock.method(Store.prototype, 'recordAt')
+    assert.deepEqual([idsOf(first), await list({ state: 'scheduled' })], [['a', 'b'], first])
+    assert.equal(reads.mock.calls.filter(call => (call.this as Store).queue === 'polled').length, 0)
   })
 
   test('a dead job that is removed while a redrive holds its dead letter is found no more', async t => {

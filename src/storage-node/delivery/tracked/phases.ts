@@ -81,6 +81,8 @@ export async function listStatuses(store: Store, { which, valueBytes }: Asked): 
   let bytes = 0
   let rows = 0
   for (const { row, cursor } of 'phase' in which ? rowsIn(store, which) : rowsWith(store, which)) {
+    // A dashboard polls the first page.
+    if (row !== undefined && 'phase' in which && which.after === null) await store.keepAtHand(row)
     const status = await store.statusAt(row && store.table.get(row.id))
     if (status !== undefined && (!('phase' in which) || status.list === row!.list)) {
       const job = {
@@ -167,8 +169,8 @@ function* rowsIn(
 }
 
 async function recordOf(store: Store, { dataAt, addedAt }: Status, valueBytes: number): Promise<ShownRecord> {
-  const record = (await store.recordAt(dataAt)) ?? { key: null, value: null, headers: [] }
-  const headers = record.headers.filter(({ name }) => name !== SCHEDULE_HEADERS.key)
+  const record = (await store.dataAt(dataAt)) ?? { key: null, value: null }
+  const headers = (record.headers ?? []).filter(({ name }) => name !== SCHEDULE_HEADERS.key)
   const key = headerIn(record, SCHEDULE_HEADERS.key)
   return shownRecord({ timestamp: addedAt, key, value: record.value, headers }, valueBytes)
 }
