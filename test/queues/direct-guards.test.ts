@@ -108,6 +108,16 @@ describe('the guards of a direct queue', () => {
     assert.equal(locks.get('a')!.until, now + 5_000)
   })
 
+  test('a lock lasts no longer than it was asked for, if the clock is set back', async () => {
+    const queue = await newQueue('set-back', { lockMs: 60_000 })
+    await queue.add('a')
+    await shared.scene.take('set-back', 1)
+    queue.tracked().direct.locks.get('a')!.until += 24 * HOUR_MS
+    await shared.scene.advance(2_000)
+    await shared.scene.advance(61_000)
+    await queue.until({ a: 'waiting' })
+  })
+
   test('a read needs no commit only if the other replicas know of no later leader', async () => {
     const queue = await newQueue('proved')
     await queue.read({})

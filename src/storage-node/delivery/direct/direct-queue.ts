@@ -345,6 +345,7 @@ export class DirectQueue {
     const { schedule } = this.#store
     if (!schedule.isOurs) return Number.POSITIVE_INFINITY
     const isOver = ({ until }: HeldLock): boolean => until <= schedule.now
+    this.locks.cutTo(schedule.now)
     this.endDropped(isOver)
     await this.#forLocks(isOver, (transaction, status) => carryOut(transaction, status, { type: 'expire' }))
     const { now } = schedule

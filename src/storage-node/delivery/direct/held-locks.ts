@@ -23,6 +23,8 @@ export type HeldLock = {
   readonly startedAt: number
   readonly suspectLimit: SuspectLimit | null
   until: number
+  /** It has never more time left than this. */
+  msMax: number
   /** The one call that has got it. Null: there were several, or an earlier leader has served it. */
   call: string | null
 }
@@ -117,6 +119,7 @@ export class HeldLocks {
       startedAt: status!.startedAt!,
       suspectLimit: suspectLimitOf(status!, this.#store.rules),
       until: Math.max(claim.until!, untilMin),
+      msMax: Math.max(claim.ms!, TAKE_OVER_MS),
       call: null,
     }
     const name = requestName(held.worker, held.request)
@@ -143,7 +146,16 @@ export class HeldLocks {
 
   /** For a clock that a test moves. */
   extend(ms: number): void {
-    for (const held of [...this.#all.values(), ...this.#dropped.values()]) held.until += ms
+    for (const held of [...this.#all.values(), ...this.#dropped.values()]) {
+      held.until += ms
+      held.msMax += ms
+    }
+  }
+
+  /** The clock may have been set back, or be behind that of an earlier leader. The job of a dead worker must not wait for it to catch up. */
+  cutTo(now: number): void {
+    for (const all of [this.#all.values(), this.#dropped.values()])
+      for (const held of all) held.until = Math.min(held.until, now + held.msMax)
   }
 }
 
