@@ -173,3 +173,9 @@ function drawWorkload(chance: Chance, electionTimeoutMs: number, chaosMs: number
     proposalTimeoutMs: electionTimeoutMs * chance.pick([2, 5, 10]),
   }
 }
+
+/** Scheduled and retrying jobs wait for the controller's clock too. One that is an hour behind would outlast the run. */
+export function withSteadyClocks(plan: Plan): Plan {
+  const clocks = plan.clocks.map(clock => ({ ...clock, skewMs: 0 }))
+  return { ...plan, clocks, faults: plan.faults.filter(kind => kind !== 'clockJump') }
+}

@@ -19,7 +19,7 @@ import { OrderInvariants } from '../invariants/brokers-order.ts'
 import { RecordInvariants } from '../invariants/brokers-records.ts'
 import { RetryInvariants } from '../invariants/brokers-retries.ts'
 import { Violation } from '../invariants/violation.ts'
-import { drawPlan, type Plan } from '../plan.ts'
+import { drawPlan, type Plan, withSteadyClocks } from '../plan.ts'
 import { Run, type RunOptions } from '../run.ts'
 import type { Witness, WitnessParts } from '../witness.ts'
 import { isOfClone } from './addresses.ts'
@@ -153,8 +153,8 @@ export class BrokerRun extends Run {
     { nodes, layers }: RunOptions & Pick<BrokerRunOptions, 'layers'>,
   ): Plan {
     const plan = calmer(drawPlan(chance, nodes), chance, nodes)
-    const bytesMin = layers?.some(layer => layer.createsQueues) ? SEGMENT_BYTES_OF_QUEUES : 0
-    return { ...plan, segmentBytes: Math.max(plan.segmentBytes, bytesMin) }
+    if (!layers?.some(layer => layer.createsQueues)) return plan
+    return { ...withSteadyClocks(plan), segmentBytes: Math.max(plan.segmentBytes, SEGMENT_BYTES_OF_QUEUES) }
   }
 
   protected drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {

@@ -46,7 +46,9 @@ export abstract class DirectLayer implements Layer {
   }
 
   plan(plan: BrokerPlan): BrokerPlan {
-    const controller = { ...plan.controller, foundingLevels: { 'metadata.version': NEWEST } }
+    // One move at a time would take too long for the many partitions of the groups.
+    const movesMax = Math.max(3, plan.controller.movesMax)
+    const controller = { ...plan.controller, movesMax, foundingLevels: { 'metadata.version': NEWEST } }
     // A schedule grows by megabytes, which a new replica could not copy in time with the smallest fetches.
     const { fetchBytes, fetchPartitionBytes } = BROKER_LIMITS
     const broker = { ...plan.limits.broker, fetchBytes, fetchPartitionBytes }

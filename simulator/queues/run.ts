@@ -13,7 +13,7 @@ import { ClientsRun } from '../clients/run.ts'
 import { OUTPUT } from '../clients/workload.ts'
 import { Truth } from '../copies/truth.ts'
 import { type Delivery, QueueInvariants } from '../invariants/queues.ts'
-import type { Plan } from '../plan.ts'
+import { type Plan, withSteadyClocks } from '../plan.ts'
 import type { RunOptions } from '../run.ts'
 import { Controls, LIMITED, LIMITED_CONFIG } from './controls.ts'
 import { queuesDrain, storedOf } from './liveness.ts'
@@ -48,11 +48,8 @@ export class QueuesRun extends ClientsRun {
   #tracked: Tracked | null = null
   isAtPeace = false
 
-  /** Scheduled jobs wait for the controller's clock too. One that is an hour behind would outlast the run. */
   protected override drawPlan(chance: Chance, options: RunOptions): Plan {
-    const plan = super.drawPlan(chance, options)
-    const clocks = plan.clocks.map(clock => ({ ...clock, skewMs: 0 }))
-    return { ...plan, clocks, faults: plan.faults.filter(kind => kind !== 'clockJump') }
+    return withSteadyClocks(super.drawPlan(chance, options))
   }
 
   protected override drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {
