@@ -106,7 +106,7 @@ export class Outbox {
     const from = store.queue
     // Its target may be mistyped, or it may be an ordinary topic with forged links that has been given a target.
     if (statusesOf(image, from)?.id !== store.schedule.held.topicId)
-      return this.#failed(`this topic is not the schedule of its target ${from}`)
+      return this.#failed(`only ${scheduleNameOf(from)} runs the flows of ${from}`)
     const schedule = statusesOf(image, this.#queue)
     if (schedule === null)
       return this.#failed(
@@ -114,9 +114,6 @@ export class Outbox {
           ? 'it is a copy, and not promoted yet'
           : 'there is no such queue',
       )
-    // Any user can make a topic of another name a schedule, with the records that it has.
-    if (statusesOf(image, store.queue)?.id !== store.schedule.held.topicId)
-      return this.#failed(`only ${scheduleNameOf(store.queue)} runs the flows of ${store.queue}`)
     const all = this.#replaces === undefined ? [] : await this.#next()
     if (all.length === 0 && this.#replaces !== undefined) return 0
     if (!(await store.schedule.committed())) throw new NotNow()
