@@ -164,9 +164,16 @@ async function play(
   const fail = onHeld(job =>
     job.moveToFailed(new Error(`no ${job.id}${ballast(12_000)}`), job.token, false).then(() => nextMs()),
   )
+  const givenBack = new Map<number, string>()
   const calls: Record<string, () => unknown> = {
     postpone: onHeld(job => job.moveToDelayed(Date.now() + later(), job.token)),
-    giveBack: onHeld(job => job.moveToWait(job.token)),
+    giveBack: onHeld(async job => {
+      // Redis gives such jobs of one priority the same score, and so orders them by the text of their ids.
+      const other = givenBack.get(job.priority)
+      if (other !== undefined && (await queue.getJobState(other)) === 'prioritized') return null
+      if (job.priority > 0) givenBack.set(job.priority, job.id)
+      return job.moveToWait(job.token)
+    }),
     progress: onSome(job => job?.updateProgress({ at: ids.length, text: ballast(20_000) })),
     log: onSome(job => job?.log(`line ${ids.length}${ballast(40_000)}`)),
     logs: () => queue.getJobLogs(someId(), 0, chance.pick([-1, 0]), chance.happens(0.5)),
