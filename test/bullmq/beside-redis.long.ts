@@ -169,9 +169,10 @@ async function play(
     postpone: onHeld(job => job.moveToDelayed(Date.now() + later(), job.token)),
     giveBack: onHeld(async job => {
       // Redis gives such jobs of one priority the same score, and so orders them by the text of their ids.
-      const other = givenBack.get(job.priority)
+      const priority = (await queue.getJob(job.id))?.priority ?? 0
+      const other = givenBack.get(priority)
       if (other !== undefined && (await queue.getJobState(other)) === 'prioritized') return null
-      if (job.priority > 0) givenBack.set(job.priority, job.id)
+      if (priority > 0) givenBack.set(priority, job.id)
       return job.moveToWait(job.token)
     }),
     progress: onSome(job => job?.updateProgress({ at: ids.length, text: ballast(20_000) })),
