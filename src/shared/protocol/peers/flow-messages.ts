@@ -4,7 +4,8 @@ import Type, { type Static } from 'typebox'
 import { JOBS_HAVE_CHILDREN } from '../../metadata/features.ts'
 import { Nullable } from '../rest/fields.ts'
 import { ChildrenBody, ChildrenPage } from '../rest/flow-schemas.ts'
-import { Descendant } from '../rest/tracked-schemas.ts'
+import { Content } from '../rest/record-schemas.ts'
+import { ChangeResult, Descendant } from '../rest/tracked-schemas.ts'
 import { Reach, toSchedule } from './to-schedule.ts'
 
 const { Optional: optional } = Type
@@ -82,6 +83,27 @@ export const carryFlows = toSchedule(
 
 /** Waits a moment for what the leader has to tell other queues. */
 export const flushFlows = toSchedule('flow-flush', {}, Type.Boolean(), JOBS_HAVE_CHILDREN)
+
+/** `ids`: of the children with that key. Room is held under `ticket`, but only if `isSend`: a job's later children need none. */
+const KeyRoomAsked = Type.Object({
+  flows: Type.Array(
+    Type.Object({
+      ticket: text,
+      isSend: Type.Boolean(),
+      parts: Type.Array(Type.Object({ key: Content, ids: Type.Array(text) })),
+    }),
+  ),
+  givesBack: Type.Array(text),
+})
+export type KeyRoomAsked = Static<typeof KeyRoomAsked>
+
+/** The response says for each flow why its children do not fit into the limits of their keys. */
+export const holdKeyRoom = toSchedule(
+  'flow-key-room',
+  KeyRoomAsked.properties,
+  Type.Array(Nullable(Type.Required(ChangeResult).properties.error)),
+  JOBS_HAVE_CHILDREN,
+)
 
 export const readChildren = toSchedule(
   'flow-children',

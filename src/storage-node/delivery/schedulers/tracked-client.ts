@@ -14,8 +14,10 @@ import type {
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import type { AskForRoom } from '../flows/key-room.ts'
 import type { Carry } from '../flows/outbox.ts'
 import { NotNow } from '../schedule/not-now.ts'
+import { holdRoom } from '../tracked/keys/key-cap.ts'
 import { listKeys } from '../tracked/keys/key-views.ts'
 import { type Acknowledgement, GIVE_BACK_TIMEOUT_MS, type Leaders } from '../workers/leaders.ts'
 import { WaitingLine } from '../workers/waiting-line.ts'
@@ -53,6 +55,7 @@ export class TrackedClient {
   readonly #hold
   readonly #carryFlows
   readonly #flushFlows
+  readonly #holdKeyRoom
   readonly #children
   readonly #presence
   readonly #listKeys
@@ -91,6 +94,7 @@ export class TrackedClient {
       return flows.inbox.take(request)
     })
     this.#flushFlows = this.#call(messages.flushFlows, ({ flows }) => flows.delivered().then(() => true))
+    this.#holdKeyRoom = this.#call(messages.holdKeyRoom, ({ store }, asked) => holdRoom(store, asked))
     this.#children = this.#call(messages.readChildren, (tracked, { body }) => tracked.children(body))
     this.#presence = this.#call(messages.tellPresence, async ({ present }, { body }) =>
       present.tell(body, broker.clock.monotonic()),
@@ -198,6 +202,9 @@ export class TrackedClient {
 
   /** It asks once. */
   readonly carryFlows: Carry = ({ id: topicId }, request) => this.#carryFlows({ topicId, ...request }, 0)
+
+  /** It asks once. */
+  readonly holdKeyRoom: AskForRoom = ({ id: topicId }, asked) => this.#holdKeyRoom({ topicId, ...asked }, 0)
 
   flushFlows({ id: topicId }: Topic): Promise<boolean | Unknown> {
     return this.#flushFlows({ topicId }, 0)

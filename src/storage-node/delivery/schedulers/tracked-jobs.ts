@@ -88,7 +88,7 @@ export type TrackedParts = {
   readonly times: TimesByQueue
   readonly recent: RecentRecords
   readonly direct: Omit<DirectParts, 'times'>
-  readonly flows: Pick<FlowsParts, 'carry' | 'flush'> & {
+  readonly flows: Pick<FlowsParts, 'carry' | 'flush' | 'askForRoom'> & {
     readonly dropLetters: (queue: string, all: readonly LeftLetter[]) => Promise<void>
   }
   /** For how many more rows the node has room. */
@@ -176,7 +176,9 @@ export class TrackedJobs {
     body: ChangesBody,
     { call, faults, reach }: Pick<ChangeRequest, 'call' | 'faults' | 'reach'> = {},
   ): Promise<Changed> {
-    const request = { body, call, faults, reach }
+    const { keyRoom } = this.flows
+    const room = keyRoom.isNeededBy(body.changes) ? await keyRoom.take({ body, faults }) : undefined
+    const request = { body, call, faults, reach, room }
     const loading = body.changes.some(({ add }) => add) ? this.store.keys.expected.load() : null
     if (loading !== null) await loading
     for (let tries = 1; ; tries++)
@@ -225,6 +227,8 @@ export class TrackedJobs {
     const changed = await (mayTouchFailed(body) ? direct.letters.between(write) : write())
     for (const [i, { error }] of changed.results.entries())
       if (error?.code === 'UNKNOWN_JOB') direct.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
+    // The repeat of a request has the results of its first time, and adds nothing.
+    if (request.room !== undefined) await request.room.settle(families === undefined ? [] : changed.results)
     const taken = taking && (await taking)
     if (this.#trims.size > 0) await this.#afterRequest()
     await store.confirmed(since)

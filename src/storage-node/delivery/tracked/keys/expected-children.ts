@@ -10,8 +10,14 @@ import { keyHashOf } from '../steps.ts'
 import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'
 
+/** The leader that has asked for room may fail before it stores its flow, or gives the room back. */
+export const HELD_MS = 30_000
+
 /** `link`: the first half of the row id of the link that has the job. Once that link is settled or gone, the job will not come. */
 export type ExpectedChild = { readonly id: string; readonly keyHash: number; readonly link: number }
+/** Its link is in another queue. `holds`: how many tickets hold its room, since a flow may be sent twice. */
+type HeldChild = { readonly id: string; readonly keyHash: number; holds: number }
+type Hold = { readonly children: readonly HeldChild[]; readonly until: number }
 
 /** Returns the key of each descendant of a job with this key. */
 export function keysBelow(
@@ -23,11 +29,13 @@ export function keysBelow(
   return keys
 }
 
-/** The jobs of a queue that its links have yet to add, if their keys have a limit. Nothing is stored: a new leader reads the links. */
+/** The jobs of a queue that links have yet to add, if their keys have a limit. Nothing is stored: a new leader reads its own links. */
 export class ExpectedChildren {
   readonly #store: Store
-  readonly #byId = new Map<string, ExpectedChild>()
+  readonly #byId = new Map<string, ExpectedChild | HeldChild>()
   readonly #counts = new Map<number, number>()
+  /** By their tickets, the oldest first. */
+  readonly #held = new Map<string, Hold>()
   #isLoaded = false
   #loading: Promise<void> | null = null
   /** The end of the log at the last {@link dropSettled}. */
@@ -45,7 +53,7 @@ export class ExpectedChildren {
     return this.#byId.get(id)?.keyHash
   }
 
-  get #hasLimits(): boolean {
+  get hasLimits(): boolean {
     const { rules, table } = this.#store
     return rules.isDirect && (rules.jobsPerKey > 0 || table.count('keySettings') > 0)
   }
@@ -57,7 +65,7 @@ export class ExpectedChildren {
     family: number,
     all: readonly Descendant[],
   ): void {
-    if (!this.#hasLimits) return
+    if (!this.hasLimits) return
     const keys = keysBelow(key, all)
     const links: number[] = []
     for (const [i, { queue, id, under }] of all.entries()) {
@@ -76,6 +84,30 @@ export class ExpectedChildren {
     return max === 0 ? null : { id: id.toWellFormed(), keyHash, link }
   }
 
+  hold(ticket: string, all: readonly Omit<HeldChild, 'holds'>[]): void {
+    if (all.length === 0 || this.#held.has(ticket)) return
+    const children = all.flatMap(({ id, keyHash }) => {
+      if (!this.#byId.has(id)) this.#add({ id, keyHash, holds: 0 })
+      const child = this.#byId.get(id)!
+      return 'holds' in child ? child : []
+    })
+    for (const child of children) child.holds += 1
+    this.#held.set(ticket, { children, until: this.#store.broker.expiryClock.monotonic() + HELD_MS })
+  }
+
+  giveBack(ticket: string): void {
+    for (const child of this.#held.get(ticket)?.children ?? [])
+      if (--child.holds === 0 && this.#byId.get(child.id) === child) this.#delete(child.id)
+    this.#held.delete(ticket)
+  }
+
+  dropLapsed(): void {
+    for (const [ticket, { until }] of this.#held) {
+      if (until > this.#store.broker.expiryClock.monotonic()) return
+      this.giveBack(ticket)
+    }
+  }
+
   /** Called after each transaction. */
   written({ latest, expectedChildren }: Transaction): void {
     if (this.#byId.size > 0)
@@ -86,15 +118,17 @@ export class ExpectedChildren {
   /** Forgets the jobs that will not come: they were refused or cancelled, or a job above them was. */
   dropSettled(): void {
     const { table, schedule } = this.#store
+    this.dropLapsed()
     if (this.#checkedAt === schedule.held.end) return
     this.#checkedAt = schedule.held.end
-    for (const { id, link } of this.#byId.values()) {
-      const row = table.withHighHalf(link)
-      if (row === undefined || !isLive(row)) this.#delete(id)
+    for (const child of this.#byId.values()) {
+      if ('holds' in child) continue
+      const row = table.withHighHalf(child.link)
+      if (row === undefined || !isLive(row)) this.#delete(child.id)
     }
   }
 
-  #add(child: ExpectedChild): void {
+  #add(child: ExpectedChild | HeldChild): void {
     this.#delete(child.id)
     this.#byId.set(child.id, child)
     this.#counts.set(child.keyHash, this.countOf(child.keyHash) + 1)
@@ -110,7 +144,7 @@ export class ExpectedChildren {
 
   /** A send has to wait for this, since an earlier leader may have left children on their way. Null: it need not. */
   load(): Promise<void> | null {
-    if (this.#isLoaded || !this.#hasLimits) return null
+    if (this.#isLoaded || !this.hasLimits) return null
     this.#loading ??= this.#readLinks().finally(() => {
       this.#loading = null
     })

@@ -1,76 +1,144 @@
 // The limit for the unfinished jobs of one key. A child is judged with its flow, and never again: its parent would shut it out.
 
-import { shareRulesOf } from '../../../../shared/metadata/share-config.ts'
+import type { KeyRoomAsked } from '../../../../shared/protocol/peers/flow-messages.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { NEXT_RUN } from '../../../../shared/protocol/rest/tracked-limits.ts'
-import type { ChangeOf, ChangeResult, Descendant } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type {
+  ChangeError,
+  ChangeOf,
+  ChangeResult,
+  Descendant,
+} from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { jobsMaxOf } from '../../../queues/keys/lane.ts'
 import { isFinished, type Status } from '../../../queues/tracked/status.ts'
+import type { Row } from '../../../queues/tracked/status-table.ts'
 import { keyHashOf, refusal } from '../steps.ts'
+import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'
 import { keysBelow } from './expected-children.ts'
 
 const KEY_SHOWN = 200
 
-type Part = { readonly queue: string; readonly key: Content; jobs: number }
+/** The jobs of a flow that have one key in one queue. */
+export type Part = { readonly queue: string; readonly key: Content; readonly ids: string[] }
+type OwnPart = Omit<Part, 'queue'>
 
-/** Returns why a job cannot be added with its descendants; null: it can. `replaced`: the job whose place it takes. */
+/** Returns why a job cannot be added with its descendants in this queue; null: it can. `replaced`: the job whose place it takes. */
 export function sendFault(
   transaction: Transaction,
-  { key, descendants = [], fields }: ChangeOf<'add'>,
+  { id = '', key, descendants = [], fields }: ChangeOf<'add'>,
   replaced: Status | undefined,
 ): ChangeResult | null {
-  const { queue, keys } = transaction.store
-  if (descendants.length === 0 && (key == null || keys.lanes === null)) return null
+  const { store } = transaction
+  const { queue } = store
+  if ((descendants.length === 0 && key == null) || store.keys.lanes === null) return null
   // A job scheduler of BullMQ would end if its next run were refused.
   if (fields?.[NEXT_RUN]) return null
-  for (const part of partsOf(key, descendants, queue)) {
-    const keyHash = keyHashOf(part.key)!
-    const max = maxFor(transaction, part)
-    if (part.jobs > max) return tooLarge(part, max)
-    if (part.queue !== queue || max === Number.POSITIVE_INFINITY) continue
-    const freed = Number(replaced?.keyHash === keyHash && !isFinished(replaced))
-    const count = unfinishedOf(transaction, keyHash, max - part.jobs) - freed
-    if (count + part.jobs > max)
-      return refusal(
-        'KEY_IS_FULL',
-        `the key ${shown(part.key)} has ${count} unfinished jobs in ${queue}, and may have ${max}. Send again when some have finished, or raise maxJobsPerKey`,
-      )
+  for (const part of partsOf(key, descendants, { queue, id })) {
+    if (part.queue !== queue) continue
+    const freed = Number(replaced?.keyHash === keyHashOf(part.key) && !isFinished(replaced!))
+    const fault = sizeFault(store, part) ?? fullFault(transaction, part.key, part.ids.length, freed)
+    if (fault !== null) return fault
   }
   return null
 }
 
-/** The same for the children that a job gets later. Only their own number counts. */
+/** The same for the children that a job gets later. Only their own number counts, or parents could fill their key and wait for ever. */
 export function childrenCapFault(
-  transaction: Transaction,
+  { store }: Transaction,
   key: Content | undefined,
   descendants: readonly Descendant[],
 ): ChangeResult | null {
-  const part = partsOf(key, descendants).find(one => one.jobs > maxFor(transaction, one))
-  return part === undefined ? null : tooLarge(part, maxFor(transaction, part))
+  const own = partsOf(key, descendants).filter(({ queue }) => queue === store.queue)
+  return firstFault(own, part => sizeFault(store, part))
 }
 
-/** Counts the jobs of each key in each queue. `ownQueue`: the job above them counts too, in that. */
-function partsOf(key: Content | undefined, descendants: readonly Descendant[], ownQueue?: string): Part[] {
+/** Judges the children of flows whose roots are in other queues, and holds the room of those that fit. */
+export async function holdRoom(
+  store: Store,
+  { flows, givesBack }: KeyRoomAsked,
+): Promise<(ChangeError | null)[]> {
+  const { expected } = store.keys
+  for (const ticket of givesBack) expected.giveBack(ticket)
+  if (flows.length === 0 || !expected.hasLimits) return flows.map(() => null)
+  await expected.load()
+  return store.write(transaction => flows.map(flow => holdRoomOf(transaction, flow)?.error ?? null))
+}
+
+function holdRoomOf(
+  transaction: Transaction,
+  { ticket, isSend, parts }: KeyRoomAsked['flows'][number],
+): ChangeResult | null {
+  const { store } = transaction
+  const { expected } = store.keys
+  const limited = parts.filter(({ key }) => maxFor(store, key) < Number.POSITIVE_INFINITY)
+  const tooLarge = firstFault(limited, part => sizeFault(store, part))
+  if (tooLarge !== null || !isSend) return tooLarge
+  // A flow may be sent twice, and its children may be here or on their way.
+  const absent = limited.map(({ key, ids }) => ({
+    key,
+    ids: ids.filter(id => !isUnfinished(store.rowOf('status', id))),
+  }))
+  expected.dropLapsed()
+  const full = firstFault(absent, ({ key, ids }) =>
+    fullFault(transaction, key, ids.filter(id => expected.keyHashOf(id) === undefined).length),
+  )
+  if (full !== null) return full
+  const children = absent.flatMap(({ key, ids }) => {
+    const keyHash = keyHashOf(key)!
+    return ids.map(id => ({ id, keyHash }))
+  })
+  expected.hold(ticket, children)
+  return null
+}
+
+/** `above`: the job above them counts too. */
+export function partsOf(
+  key: Content | undefined,
+  descendants: readonly Descendant[],
+  above?: Pick<Descendant, 'queue' | 'id'>,
+): Part[] {
   const parts = new Map<string, Part>()
-  const count = (queue: string, key: Content | undefined): void => {
+  const count = ({ queue, id }: Pick<Descendant, 'queue' | 'id'>, key: Content | undefined): void => {
     if (key == null) return
     const name = `${queue} ${JSON.stringify(key)}`
-    if (parts.has(name)) parts.get(name)!.jobs += 1
-    else parts.set(name, { queue, key, jobs: 1 })
+    if (!parts.has(name)) parts.set(name, { queue, key, ids: [] })
+    parts.get(name)!.ids.push(id.toWellFormed())
   }
-  if (ownQueue !== undefined) count(ownQueue, key)
-  for (const [i, own] of keysBelow(key, descendants).entries()) count(descendants[i]!.queue, own)
+  if (above !== undefined) count(above, key)
+  for (const [i, own] of keysBelow(key, descendants).entries()) count(descendants[i]!, own)
   return [...parts.values()]
 }
 
-/** Only the leader of another queue knows the settings of its keys, so the limit of that queue holds. */
-function maxFor({ store }: Transaction, { queue, key }: Part): number {
-  const max =
-    queue === store.queue
-      ? jobsMaxOf(store.rules, store.keys.lanes?.get(keyHashOf(key)!)?.own ?? null)
-      : shareRulesOf(store.broker.clusterView.image.cluster, queue).jobsPerKey
-  return max || Number.POSITIVE_INFINITY
+function firstFault(
+  parts: readonly OwnPart[],
+  faultOf: (part: OwnPart) => ChangeResult | null,
+): ChangeResult | null {
+  return parts.values().map(faultOf).find(Boolean) ?? null
+}
+
+function maxFor({ rules, keys }: Store, key: Content): number {
+  return jobsMaxOf(rules, keys.lanes?.get(keyHashOf(key)!)?.own ?? null) || Number.POSITIVE_INFINITY
+}
+
+function sizeFault(store: Store, { key, ids }: OwnPart): ChangeResult | null {
+  const max = maxFor(store, key)
+  if (ids.length <= max) return null
+  return refusal(
+    'KEY_IS_FULL',
+    `the flow has ${ids.length} jobs with the key ${shown(key)} for ${store.queue}, where a key may have ${max} unfinished jobs. Add its children in parts, or raise maxJobsPerKey`,
+  )
+}
+
+function fullFault(transaction: Transaction, key: Content, jobs: number, freed = 0): ChangeResult | null {
+  const max = maxFor(transaction.store, key)
+  if (max === Number.POSITIVE_INFINITY) return null
+  const count = unfinishedOf(transaction, keyHashOf(key)!, max - jobs) - freed
+  if (count + jobs <= max) return null
+  return refusal(
+    'KEY_IS_FULL',
+    `the key ${shown(key)} has ${count} unfinished jobs in ${transaction.store.queue}, and may have ${max}. Send again when some have finished, or raise maxJobsPerKey`,
+  )
 }
 
 /** Children on their way count too. What the transaction has done is looked at only if the count may be above `enough`. */
@@ -90,18 +158,15 @@ function unfinishedOf(
   for (const [id, status] of latest) {
     if (status !== null && status.keyHash !== keyHash) continue
     const row = store.rowOf('status', id)
-    const wasCounted = row?.keyHash === keyHash && row.list !== 'completed' && row.list !== 'failed'
+    const wasCounted = row?.keyHash === keyHash && isUnfinished(row)
     const hasArrived = status?.parent !== undefined && expected.keyHashOf(id) === keyHash
     count += Number(status !== null && !isFinished(status)) - Number(wasCounted) - Number(hasArrived)
   }
   return count
 }
 
-function tooLarge({ queue, key, jobs }: Part, max: number): ChangeResult {
-  return refusal(
-    'KEY_IS_FULL',
-    `the flow has ${jobs} jobs with the key ${shown(key)} for ${queue}, where a key may have ${max} unfinished jobs. Add its children in parts, or raise maxJobsPerKey`,
-  )
+function isUnfinished(row: Row | undefined): boolean {
+  return row !== undefined && row.list !== 'completed' && row.list !== 'failed'
 }
 
 function shown(key: Content): string {
