@@ -1,3 +1,4 @@
+import { HELD_MS } from '../../src/storage-node/delivery/tracked/keys/expected-children.ts'
 import { keyHashOf } from '../../src/storage-node/delivery/tracked/steps.ts'
 import type { Status } from '../../src/storage-node/queues/tracked/status.ts'
 import type { StoredRecord } from '../brokers/stored-log.ts'
@@ -23,6 +24,11 @@ export class KeyInvariants {
   readonly #jobs = new Map<string, Status>()
   /** By key: how often in a row this leader has served another that was no better off. */
   readonly #passedOver = new Map<string, number>()
+  /** When the children of other queues were sent, and under which leader of this one. */
+  readonly #sent = new Map<string, { readonly at: number; readonly epoch: number }>()
+  /** Those of them for which no room was held all the way. */
+  readonly #excused = new Set<string>()
+  #now = 0
   #heldUntil = 0
   #lastRated = { at: 0, epoch: -1 }
   #epoch = -1
@@ -37,7 +43,12 @@ export class KeyInvariants {
     return this.#jobs.size
   }
 
-  read(committed: CommittedRecords): void {
+  sendingChild(id: string, now: number): void {
+    this.#sent.set(id, { at: now, epoch: this.#epoch })
+  }
+
+  read(committed: CommittedRecords, now: number): void {
+    this.#now = now
     for (; this.#seen < committed.length; this.#seen++) this.#follow(committed[this.#seen]!.record)
   }
 
@@ -54,8 +65,16 @@ export class KeyInvariants {
     if (status.list === 'active' && before?.list !== 'active') this.#began(status, name)
     if (status.list === 'completed' || status.list === 'failed') this.#jobs.delete(status.id)
     else this.#jobs.set(status.id, status)
-    if (before === undefined && this.#of(name).length > this.#plan.jobsMax)
-      violated('Q26', `with ${status.id} the key ${name} has ${this.#of(name).length} unfinished jobs`)
+    if (before === undefined) this.#added(status, name)
+  }
+
+  #added({ id }: Status, key: string): void {
+    const sent = this.#sent.get(id)
+    if (sent !== undefined && (sent.epoch !== this.#epoch || this.#now >= sent.at + HELD_MS))
+      this.#excused.add(id)
+    const { length } = this.#of(key).filter(job => !this.#excused.has(job.id))
+    if (length > this.#plan.jobsMax)
+      violated('Q26', `with ${id} the key ${key} has ${length} unfinished jobs`)
   }
 
   #of(key: string, ...lists: Status['list'][]): Status[] {

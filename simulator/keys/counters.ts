@@ -4,4 +4,5 @@ export const KEY_COUNTERS = {
   keysPaused: 'must',
   keysHeld: 'must',
   keysFull: 'must',
+  keysFullForOtherQueues: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

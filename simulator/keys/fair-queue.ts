@@ -7,6 +7,8 @@ import { DirectLayer } from '../queues/direct-layer.ts'
 import type { Client } from '../queues/queue-calls.ts'
 
 const QUEUE = 'fair'
+/** It has the roots of some flows, and no workers. */
+const ABOVE = 'above'
 const PLAN: KeyPlan = {
   keys: ['large', 'a', 'b', 'rated', 'held'],
   rated: 'rated',
@@ -31,7 +33,7 @@ export class FairQueue extends DirectLayer {
       'dmq.share.max.running.per.key': `${PLAN.runningMax}`,
       'dmq.share.max.jobs.per.key': `${PLAN.jobsMax}`,
     }
-    return { [QUEUE]: config }
+    return { [QUEUE]: config, [ABOVE]: {} }
   }
 
   protected begin(): void {
@@ -43,19 +45,30 @@ export class FairQueue extends DirectLayer {
 
   #look(): void {
     const before = this.#judge.choices
-    this.#judge.read(this.#truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 }) ?? [])
+    const committed = this.#truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 })
+    this.#judge.read(committed ?? [], this.run.timeline.now)
     if (this.#judge.choices > before) this.run.coverage.add('fairChoices')
   }
 
   async #send(client: Client): Promise<void> {
     const { chance } = this
     const key = chance.pick(PLAN.keys.filter(one => this.#hasRate || one !== PLAN.rated))
-    const adds = Array.from({ length: key === 'large' ? 20 : chance.between(1, 4) }, () => {
+    const newJob = () => {
       const id = `k${this.#jobs++}`
-      return { add: { id, key, value: id, priority: chance.happens(0.1) ? 0 : 1 } }
+      return { id, value: id, priority: chance.happens(0.1) ? 0 : 1 }
+    }
+    const jobs = Array.from({ length: key === 'large' ? 20 : chance.between(1, 4) }, newJob)
+    const rootQueue = chance.pick([null, null, QUEUE, ABOVE])
+    const flowOf = (children: typeof jobs) => ({
+      ...newJob(),
+      descendants: children.map(child => ({ ...child, queue: QUEUE })),
     })
-    const results = await this.calls.change(QUEUE, client, adds)
-    if (results.some(({ error }) => error?.code === 'KEY_IS_FULL')) this.run.coverage.add('keysFull')
+    const sent = rootQueue === null ? jobs : [jobs.slice(0, 8), jobs.slice(8)].map(flowOf)
+    if (rootQueue === ABOVE) for (const { id } of jobs) this.#judge.sendingChild(id, this.run.timeline.now)
+    const changes = sent.map(job => ({ add: { ...job, key } }))
+    const results = await this.calls.change(rootQueue ?? QUEUE, client, changes)
+    if (results.some(({ error }) => error?.code === 'KEY_IS_FULL'))
+      this.run.coverage.add(rootQueue === ABOVE ? 'keysFullForOtherQueues' : 'keysFull')
   }
 
   async #operate(): Promise<void> {

@@ -1,7 +1,7 @@
 import type { Mutation } from './mutation.ts'
 
-function mutation(id: string, find: string, replace: string): Mutation {
-  const edits = [{ file: 'src/storage-node/queues/keys/lane.ts', find, replace }]
+function mutation(id: string, find: string, replace: string, file = 'queues/keys/lane.ts'): Mutation {
+  const edits = [{ file: `src/storage-node/${file}`, find, replace }]
   return { id: `keys: ${id}`, bugClass: 'JOBS', edits, brokers: 4, scenario: 'keys' }
 }
 
@@ -15,4 +15,10 @@ export const KEYS_BUGS: readonly Mutation[] = [
     'if (lane.heldUntil > now && lane.heldUntil !== PAUSED)',
   ),
   mutation('the oldest job begins, whatever its key', 'if (isFair) {', 'if (false) {'),
+  mutation(
+    'no room is held for the children of another queue',
+    'expected.hold(ticket, children)',
+    '',
+    'delivery/tracked/keys/key-cap.ts',
+  ),
 ]
