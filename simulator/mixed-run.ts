@@ -22,7 +22,7 @@ export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult>
   const layers: Layer[] = [
     ...(has('hosts') ? [new SharedHosts()] : []),
     ...(has('schemas') ? [new SchemaChanges()] : []),
-    ...(has('flows') ? [new Flowing()] : []),
+    ...(has('flows') ? [new Flowing({ isCopied: has('copies') })] : []),
     ...(has('keys') ? [new FairQueue()] : []),
     ...(has('copies') ? [new Copying()] : []),
     ...(has('clones') ? [new Cloning()] : []),

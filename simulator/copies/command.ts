@@ -1,7 +1,9 @@
+import type { Chance } from '../../harness/chance.ts'
 import { ClusterTarget } from '../../src/clients/copy/cluster-target.ts'
 import { Copy } from '../../src/clients/copy/copy.ts'
-import type { Target } from '../../src/clients/copy/ends.ts'
+import type { Source, Target } from '../../src/clients/copy/ends.ts'
 import { DirectoryStore } from '../../src/clients/copy/folder/directory-store.ts'
+import { FolderSource } from '../../src/clients/copy/folder/folder-source.ts'
 import { FolderTarget } from '../../src/clients/copy/folder/folder-target.ts'
 import { KafkaClient } from '../../src/clients/copy/kafka/client.ts'
 import { KafkaSource } from '../../src/clients/copy/kafka/kafka-source.ts'
@@ -15,14 +17,15 @@ import type { HttpRequest } from '../../src/shared/io/http-client.ts'
 import { fetch } from '../../src/shared/protocol/kafka/apis/fetch.ts'
 import { hostOf, KAFKA_PORT, metadataUrl, nodeAt } from '../brokers/addresses.ts'
 import { brokerDisk } from '../brokers/broker-disk.ts'
-import type { BrokerMachine } from '../brokers/broker-machine.ts'
+import { BrokerMachine } from '../brokers/broker-machine.ts'
 import { KafkaConnection } from '../brokers/kafka-connection.ts'
 import { VirtualHttp } from '../brokers/virtual-http.ts'
 import type { Caller } from '../brokers/wire.ts'
 import type { BrokerWorld } from '../brokers/world.ts'
 import { CLIENT } from '../clients/kafka-client.ts'
 import { ProcessLife } from '../world/process-life.ts'
-import { VirtualClock } from '../world/virtual-clock.ts'
+import type { Timeline } from '../world/timeline.ts'
+import { MachineClock, VirtualClock } from '../world/virtual-clock.ts'
 
 export const FOLDER = '/backup'
 const FILE_BYTES = 1_500
@@ -33,7 +36,15 @@ export type Kind = 'once' | 'follow' | 'finish'
 
 export type CommandLine = Omit<CopyOptions, 'clock' | 'isFollowing'> & {
   readonly kind: Kind
+  /** Default: the cluster. */
+  readonly from?: 'folder'
   readonly to: 'folder' | 'cluster'
+}
+
+/** Returns a machine on which a user runs commands. Its disk has the backup. */
+export function newUserMachine(timeline: Timeline, chance: Chance): BrokerMachine {
+  const clock = new MachineClock(timeline, { skewMs: 0, rate: 1, granularityMs: 0 })
+  return new BrokerMachine(CLIENT, '', clock, chance)
 }
 
 /** One process of `dmq copy`, put together as `clients/cli/copy/` does it, on the virtual clock, disk and wire. */
@@ -59,15 +70,10 @@ export class Command implements Caller {
 
   /** Resolves with what it prints as its failure, or with null for exit code 0. Never settles if the process is killed. */
   async run(line: CommandLine): Promise<string | null> {
-    const { kind, timeoutMs } = line
+    const { kind } = line
     const clock = this.#clock
-    const brokers = this.#machine.chance
-      .shuffled(this.#world.machines)
-      .map(({ id }) => ({ host: hostOf(id), port: KAFKA_PORT }))
-    const source = new KafkaSource(
-      new KafkaClient(brokers, { dial: this.#dial, clock, login: NO_LOGIN, timeoutMs }),
-    )
     try {
+      const source = line.from === 'folder' ? await FolderSource.open(this.#folder()) : this.#cluster(line)
       const copy = new Copy(source, await this.#open(line), {
         ...line,
         clock,
@@ -92,12 +98,26 @@ export class Command implements Caller {
     return this.#interrupt.signal.aborted
   }
 
+  #cluster({ timeoutMs }: CommandLine): Source {
+    const brokers = this.#machine.chance
+      .shuffled(this.#world.machines)
+      .map(({ id }) => ({ host: hostOf(id), port: KAFKA_PORT }))
+    return new KafkaSource(
+      new KafkaClient(brokers, { dial: this.#dial, clock: this.#clock, login: NO_LOGIN, timeoutMs }),
+    )
+  }
+
+  #folder(): DirectoryStore {
+    const { cluster, plan } = this.#world
+    const disk = brokerDisk(this.#machine, this.life, cluster.timeline, plan.diskMs)
+    return new DirectoryStore(disk, FOLDER, this.#clock)
+  }
+
   async #open({ to, timeoutMs, tell }: CommandLine): Promise<Target> {
-    const { wire, cluster, plan } = this.#world
+    const { wire, cluster } = this.#world
     if (to === 'folder') {
-      const disk = brokerDisk(this.#machine, this.life, cluster.timeline, plan.diskMs)
       const options = { now: () => this.#clock.epoch(), tell, fileBytes: FILE_BYTES, ...LISTS }
-      return FolderTarget.open(new DirectoryStore(disk, FOLDER, this.#clock), options)
+      return FolderTarget.open(this.#folder(), options)
     }
     const http = new VirtualHttp(wire, this)
     const send = ({ body, ...request }: HttpRequest) => {

@@ -1,15 +1,14 @@
 import type { Chance } from '../../harness/chance.ts'
 import { nameOf } from '../../src/clients/copy/ends.ts'
 import type { TopicPartition } from '../../src/shared/base/topic-partition.ts'
-import { BrokerMachine } from '../brokers/broker-machine.ts'
+import type { BrokerMachine } from '../brokers/broker-machine.ts'
 import { flipBit } from '../brokers/disk-faults.ts'
-import { CLIENT, type KafkaClient } from '../clients/kafka-client.ts'
+import type { KafkaClient } from '../clients/kafka-client.ts'
 import type { ClientsRun } from '../clients/run.ts'
 import { checkCopy, checkMessage, groupFault } from '../invariants/copies.ts'
 import { violated } from '../invariants/violation.ts'
-import { MachineClock } from '../world/virtual-clock.ts'
 import { GROUPS, LEDGER, TABLE } from './busy-source.ts'
-import { Command, type CommandLine, FOLDER, type Kind } from './command.ts'
+import { Command, type CommandLine, FOLDER, type Kind, newUserMachine } from './command.ts'
 import type { Copying } from './copying.ts'
 import { type Held, heldInCluster, heldInFolder } from './held.ts'
 
@@ -53,8 +52,7 @@ export class Job {
     this.#run = run
     this.#chance = chance
     this.#plan = plan
-    const clock = new MachineClock(run.timeline, { skewMs: 0, rate: 1, granularityMs: 0 })
-    this.#machine = new BrokerMachine(CLIENT, '', clock, chance.fork())
+    this.#machine = newUserMachine(run.timeline, chance.fork())
     this.#user = run.clients.newClient()
   }
 

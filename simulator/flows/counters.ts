@@ -9,4 +9,5 @@ export const FLOW_COUNTERS = {
   flowQueuesPurged: 'may',
   flowsCompleted: 'must',
   restoredParentsRun: 'may',
+  copiedParentsRun: 'may',
 } as const satisfies Record<string, 'must' | 'may'>

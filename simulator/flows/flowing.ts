@@ -1,3 +1,4 @@
+import { shareRulesOf } from '../../src/shared/metadata/share-config.ts'
 import type { ChildrenPage } from '../../src/shared/protocol/rest/flow-schemas.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { anyStateOf } from '../../src/shared/protocol/rest/tracked-limits.ts'
@@ -7,7 +8,8 @@ import { violated } from '../invariants/violation.ts'
 import { DirectLayer, LOCK_MS } from '../queues/direct-layer.ts'
 import type { Client } from '../queues/queue-calls.ts'
 import type { RestoredCluster } from '../restores/restored-cluster.ts'
-import { finishRestoredFlows } from './restored-flows.ts'
+import { QueueBackup } from './queue-backup.ts'
+import { finishRestoredFlows, type RestoredQueues } from './restored-flows.ts'
 import { DRAIN_MS, unrestOf } from './unrest.ts'
 
 const QUEUES = ['flows-a', 'flows-b']
@@ -19,6 +21,13 @@ export class Flowing extends DirectLayer {
   readonly #judge = new FlowInvariants(() => this.run.timeline.now)
   /** The purges that may still take effect. */
   #purges = 0
+  readonly #isCopied: boolean
+  #backups: readonly QueueBackup[] = []
+
+  constructor({ isCopied }: { readonly isCopied: boolean }) {
+    super()
+    this.#isCopied = isCopied
+  }
 
   protected configs(): Record<string, Record<string, string>> {
     return Object.fromEntries(QUEUES.map(queue => [queue, {}]))
@@ -30,6 +39,8 @@ export class Flowing extends DirectLayer {
     this.loop('sending', 900, () => this.#operate(purges))
     for (const queue of QUEUES)
       for (let i = 0; i < WORKERS; i++) this.loop('working', 10, client => this.#work(queue, client))
+    if (this.#isCopied)
+      this.#backups = QUEUES.map(queue => new QueueBackup(this.run, this.chance.fork(), this, queue))
   }
 
   #draw(id: string, levels: number): FlowJob {
@@ -167,9 +178,29 @@ export class Flowing extends DirectLayer {
       }
   }
 
-  restored(cluster: RestoredCluster): Promise<void> {
-    return finishRestoredFlows(cluster, QUEUES, this.#judge, () =>
-      this.run.coverage.add('restoredParentsRun'),
-    )
+  /** Restores some queues from their backups. The others stay as they are at the end. */
+  async settle(): Promise<void> {
+    if (this.#backups.length === 0) return
+    const { run, chance, calls } = this
+    const chosen = chance.shuffled(this.#backups).slice(chance.between(0, 1))
+    const restore = async (): Promise<void> => {
+      await Promise.all(this.#backups.map(backup => backup.taken))
+      for (const backup of chosen) await backup.deleteQueue()
+      for (const backup of chosen) await backup.restore()
+      const queues = { ask: calls.ask.bind(calls), timeline: run.timeline, pass: this.sleep.bind(this) }
+      await finishRestoredFlows(queues, QUEUES, this.#judge, () => run.coverage.add('copiedParentsRun'))
+    }
+    await this.runToEnd(restore(), 'the restored flows come to rest')
+  }
+
+  async restored(cluster: RestoredCluster): Promise<void> {
+    // The snapshot of the metadata is from before an upgrade.
+    if (!QUEUES.every(queue => shareRulesOf(cluster.image!.cluster, queue).isDirect)) return
+    const queues: RestoredQueues = {
+      ask: (queue, path, body) => cluster.askBroker('POST', `/queues/${queue}/${path}`, body),
+      timeline: cluster.timeline,
+      pass: ms => cluster.pass(ms),
+    }
+    await finishRestoredFlows(queues, QUEUES, this.#judge, () => this.run.coverage.add('restoredParentsRun'))
   }
 }

@@ -1,28 +1,28 @@
-// The flows in a cluster that was restored from snapshots. Each of their queues may be of another moment.
+// The flows of queues that were restored. Each of those may be of another moment.
 
-import { shareRulesOf } from '../../src/shared/metadata/share-config.ts'
 import type { ChildrenPage } from '../../src/shared/protocol/rest/flow-schemas.ts'
 import type { Taken } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { type FlowInvariants, jobsIn } from '../invariants/flows.ts'
 import { violated } from '../invariants/violation.ts'
-import type { RestoredCluster } from '../restores/restored-cluster.ts'
+import type { QueueCalls } from '../queues/queue-calls.ts'
 import { DRAIN_MS, unrestOf } from './unrest.ts'
 
 const LOCK_MS = 600_000
 const AGAIN_MS = 500
 
+export type RestoredQueues = Pick<QueueCalls, 'ask'> & {
+  readonly timeline: { readonly now: number }
+  pass(ms: number): Promise<void>
+}
+
 /** Completes each job that can run. A job may run again here, but no parent may run early or wait for ever. */
 export async function finishRestoredFlows(
-  cluster: RestoredCluster,
+  cluster: RestoredQueues,
   queues: readonly string[],
   judge: FlowInvariants,
   parentHasRun: () => void,
 ): Promise<void> {
-  // The snapshot of the metadata is from before an upgrade.
-  if (!queues.every(queue => shareRulesOf(cluster.image!.cluster, queue).isDirect)) return
-  const ask = <Body>(queue: string, path: string, body: object): Promise<Body> =>
-    cluster.askBroker('POST', `/queues/${queue}/${path}`, body)
-
+  const { ask } = cluster
   let requests = 0
   const runSome = async (queue: string): Promise<void> => {
     const take = { worker: 'restored', request: `${++requests}`, max: 100, lockMs: LOCK_MS }

@@ -85,7 +85,7 @@ export abstract class DirectLayer implements Layer {
     ])
     this.#created = this.#guard(this.#createQueues())
     if (supports(run.operator.image!.cluster, QUEUES_CAN_BE_DIRECT))
-      await this.#runToEnd(this.#created, `${names} are created`)
+      await this.runToEnd(this.#created, `${names} are created`)
   }
 
   start(): void {
@@ -147,12 +147,12 @@ export abstract class DirectLayer implements Layer {
       this.phase = 'drained'
       await Promise.all(this.#loops.working)
     }
-    await this.#runToEnd(this.#guard(finish()), `${Object.keys(this.configs())} are drained`)
+    await this.runToEnd(finish(), `${Object.keys(this.configs())} are drained`)
   }
 
-  #runToEnd(running: Promise<void>, what: string): Promise<void> {
+  protected runToEnd(running: Promise<void>, what: string): Promise<void> {
     let isOver = false
-    void running.then(() => {
+    void this.#guard(running).then(() => {
       isOver = true
     })
     return this.run.until(() => isOver, SETTLE_MS, what)

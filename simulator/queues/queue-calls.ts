@@ -11,7 +11,7 @@ const TIMEOUTS_MS = [1_500, 8_000]
 const ONCE_MS = 3_000
 
 export type Client = { readonly id: string; request: number }
-type Pace = { sleep(ms: number): Promise<void>; readonly isAtPeace: boolean }
+export type Pace = { sleep(ms: number): Promise<void>; readonly isAtPeace: boolean }
 
 /** Null: there is no answer. */
 export function inProcess<T>(
