@@ -15,6 +15,7 @@ import { NO_VALUE, repeatKeyOf } from '../schedule/own-records.ts'
 import type { Named } from '../schedule/repeating-jobs.ts'
 import type { PutResult, UniqueJob } from '../schedule/unique-jobs.ts'
 import { markerOfRetry } from '../schedule/unique-rules.ts'
+import { reschedule } from '../tracked/scheduled-ids.ts'
 import { listRepeats } from './list-repeats.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
@@ -147,8 +148,10 @@ async function move(
   // A leader that was replaced must not call a job missing that its successor has taken.
   if ((await schedule.prove()) === null) return UNKNOWN
   const job = schedule.jobs.get(hash)
-  if (job === undefined)
-    return (await scheduler.trackedIfAny?.reschedule(id.toString(), dueAt, version)) ?? 'missing'
+  if (job === undefined) {
+    const store = scheduler.trackedIfAny?.store
+    return store === undefined ? 'missing' : reschedule(store, id.toString(), dueAt, version)
+  }
   if (isChanged()) return UNKNOWN
   const record = await schedule.recordAt(job.offset)
   if (record === null || schedule.jobs.get(hash)?.offset !== job.offset) return UNKNOWN

@@ -1,6 +1,5 @@
 import type { Soon } from '../../../shared/base/soon.ts'
 import { within } from '../../../shared/io/clock.ts'
-import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type {
@@ -14,10 +13,8 @@ import type {
 import type { ChildrenBody } from '../../../shared/protocol/rest/flow-schemas.ts'
 import type { KeyView, SetKeyBody } from '../../../shared/protocol/rest/key-schemas.ts'
 import type { StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
-import { NEXT_RUN, unstoredResultReason } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type {
   Change,
-  ChangeResult,
   ChangesBody,
   EventsAnswer,
   ReadAnswer,
@@ -27,11 +24,8 @@ import type {
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { TimesByQueue } from '../../queues/job-times.ts'
-import { isDirect } from '../../queues/tracked/attempt.ts'
 import type { Family } from '../../queues/tracked/family.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
-import { isScheduled, type Status } from '../../queues/tracked/status.ts'
-import type { Row } from '../../queues/tracked/status-table.ts'
 import { type DirectParts, DirectQueue } from '../direct/direct-queue.ts'
 import type { FlowsParts } from '../flows/flows.ts'
 import { Flows } from '../flows/flows.ts'
@@ -39,15 +33,13 @@ import { readChildren } from '../flows/read-children.ts'
 import { withStagedLinks } from '../flows/staging.ts'
 import { begin } from '../runs/attempts.ts'
 import { Dispatcher } from '../runs/dispatcher.ts'
+import { endAll } from '../runs/end-runs.ts'
 import { Reconciler } from '../runs/reconciler.ts'
-import { reservationOf } from '../schedule/id-holders.ts'
 import type { Markers } from '../schedule/markers.ts'
 import { NotNow, unlessNotNow } from '../schedule/not-now.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
-import { remove } from '../tracked/changes.ts'
-import { end, renew } from '../tracked/end-attempt.ts'
 import { JobSchedulers } from '../tracked/job-schedulers.ts'
 import { setKey } from '../tracked/keys/key-rows.ts'
 import { viewOfKey } from '../tracked/keys/key-views.ts'
@@ -57,9 +49,8 @@ import { PresentClients } from '../tracked/presence.ts'
 import { fullUntil } from '../tracked/rate-window.ts'
 import type { RecentRecords } from '../tracked/recent-records.ts'
 import type { Request } from '../tracked/requests.ts'
-import { applyRequest, mayJoin, mayTouchFailed, tooLarge } from '../tracked/requests.ts'
-import { freeId } from '../tracked/reservations.ts'
-import { carryOut, dueAtOf, type RoomCheck, refusal } from '../tracked/steps.ts'
+import { applyRequest, mayJoin, mayTouchFailed } from '../tracked/requests.ts'
+import { type RoomCheck, refusal } from '../tracked/steps.ts'
 import { ALONE, Store } from '../tracked/store.ts'
 import type { Transaction, Trim } from '../tracked/transaction.ts'
 import {
@@ -104,7 +95,6 @@ type Summary = {
   readonly lateMs: number
   readonly fault: string | null
 }
-type MoveResult = (typeof MOVE_RESULTS)[number]
 type ChangeRequest = Omit<RequestIn<typeof messages.changeTracked>, 'topicId'>
 
 /** The tracked jobs of one schedule, at its leader. Its methods resolve when their answers hold for ever, and throw `NotNow`. */
@@ -295,52 +285,11 @@ export class TrackedJobs {
   /** The follow-ups in its result are those of the endings that name a record. */
   async end(endings: readonly Ending[]): Promise<Changed> {
     const { store } = this
-    const changed: Changed = { results: Array(endings.length).fill(null), followUps: [] }
-    const followUpsOf: FollowUp[][] = []
     const since = store.schedule.held.end
-    const endEach = async (indexes: readonly number[], endOf: (given: Ending['end']) => Ending['end']) => {
-      await store.writeEach(
-        indexes,
-        async (transaction, i) => {
-          const before = transaction.followUps.length
-          const result = await this.#endOne(transaction, endings[i]!, endOf(endings[i]!.end))
-          return { result, followUps: isDirect(endings[i]) ? [] : transaction.followUps.splice(before) }
-        },
-        (i, { result, followUps }) => {
-          changed.results[i] = result
-          followUpsOf[i] = followUps
-        },
-        true,
-      )
-      for (const i of indexes) changed.results[i] ??= tooLarge(store)
-    }
-    await endEach([...endings.keys()], given => given)
-    // An acknowledgement has no refusal. So the job fails here.
-    const unstored = [...endings.keys()].filter(
-      i => changed.results[i]!.error?.code === 'MESSAGE_TOO_LARGE' && endings[i]!.end.result !== undefined,
-    )
-    for (const i of unstored) {
-      const reason = unstoredResultReason(changed.results[i]!.error!.message)
-      await endEach([i], ({ result: _, ...given }) => ({ ...given, outcome: 'failed', reason }))
-    }
-    changed.followUps = followUpsOf.flat()
+    const changed = await endAll(store, this.direct, endings)
     await this.#afterRequest()
     await store.confirmed(since)
     return changed
-  }
-
-  async #endOne(
-    transaction: Transaction,
-    { hash, renews, partition, offset }: Ending,
-    given: Ending['end'],
-  ): Promise<ChangeResult> {
-    const attempt = { partition, offset, lock: given.lock ?? 0 }
-    const reading = transaction.statusAt(this.store.table.get([hash[0]!, hash[1]!]))
-    const status = reading instanceof Promise ? await reading : reading
-    if (status !== undefined)
-      return renews ? renew(transaction, status, attempt) : end(transaction, status, attempt, given)
-    if (!renews && isDirect(attempt)) this.direct.endDropped(({ lock }) => lock === attempt.lock)
-    return refusal('UNKNOWN_JOB', '')
   }
 
   async read(body: ReadBody): Promise<ReadAnswer> {
@@ -378,53 +327,6 @@ export class TrackedJobs {
     const listed = await listStatuses(store, request)
     if (!(await store.schedule.committed())) throw new NotNow()
     return listed
-  }
-
-  /**
-   * To be called when plain jobs or cancels with these ids were appended at `offset`. It frees the ids, and removes those of their
-   * jobs that wait for their first run. What was written later stays, so a batch that is sent again does no harm.
-   * Resolves with whether all that is committed. Null: there is nothing to do.
-   */
-  giveUpIds(ids: Iterable<string>, offset: number): Promise<boolean> | null {
-    const { store } = this
-    const isOlder = (row: Row | undefined): row is Row => row !== undefined && row.offset < offset
-    const isDelayed = (id: string): boolean => {
-      const row = store.table.count('delayed') === 0 ? undefined : store.rowOf('status', id)
-      return isOlder(row) && row.list === 'delayed'
-    }
-    const isReserved = (id: string): boolean => isOlder(store.rowOf('note', reservationOf(id)))
-    const held = [...ids].filter(id => isDelayed(id) || isReserved(id))
-    if (held.length === 0) return null
-    const writing = store.writeEach(held, async (transaction, id) => {
-      const status = isDelayed(id) ? await transaction.status(id) : undefined
-      if (status !== undefined && isOfSenders(status)) await remove(transaction, status, { id })
-      if (isReserved(id)) await freeId(transaction, id)
-    })
-    return unlessNotNow(
-      writing.then(() => store.confirmed(offset)).then(() => true),
-      false,
-    )
-  }
-
-  /** Gives a job that waits for its first run another time. `version`: an end offset of the schedule; -1: any. */
-  async reschedule(id: string, dueAt: number, version: number): Promise<MoveResult> {
-    const { store } = this
-    let result: MoveResult = 'missing'
-    const since = store.schedule.held.end
-    const moving = store.write(async transaction => {
-      const status = await transaction.status(id)
-      if (status !== undefined && isOfSenders(status))
-        result = version >= 0 && store.rowOf('status', id)!.offset >= version ? 'changed' : 'moved'
-      if (result === 'moved')
-        await carryOut(transaction, status!, {
-          type: 'move',
-          dueAt: dueAtOf(transaction, { deliverAt: dueAt }),
-        })
-    })
-    return unlessNotNow(
-      moving.then(() => store.confirmed(since)).then(() => result),
-      'unknown',
-    )
   }
 
   /** For those who watch a queue. It may lack a commit. Undefined: it is not known now. */
@@ -553,9 +455,4 @@ export class TrackedJobs {
     this.#reconcileMs = ended > 0 ? RECONCILE_MS.min : Math.min(RECONCILE_MS.max, 2 * this.#reconcileMs)
     return this.#reconcileMs
   }
-}
-
-/** Any sender may cancel or move a scheduled job. A job scheduler of BullMQ would end with its next one, and that needs more rights. */
-function isOfSenders(status: Status): boolean {
-  return isScheduled(status) && !status.fields?.[NEXT_RUN]
 }

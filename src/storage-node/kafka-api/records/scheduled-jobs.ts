@@ -28,6 +28,7 @@ import { isRepeatKey } from '../../delivery/schedule/own-records.ts'
 import { isBatchKey } from '../../delivery/schedule/pending-batches.ts'
 import type { Entry } from '../../delivery/schedule/schedule-leader.ts'
 import { HEADERS_MAX } from '../../delivery/shares/opened-batch.ts'
+import { giveUpIds } from '../../delivery/tracked/scheduled-ids.ts'
 import type { KafkaContext } from '../handler.ts'
 import type { Admitted } from './admit-batch.ts'
 import type { BatchFault } from './batch-faults.ts'
@@ -134,7 +135,8 @@ export async function withJobs(
   const onAppend = (baseOffset: number): Promise<boolean> | null => {
     schedule.appended(baseOffset, entries)
     // Not earlier: a batch that is refused replaces nothing, and a tracked job that is added until now must not be missed.
-    return scheduler.trackedIfAny?.giveUpIds(idsIn(batch), baseOffset) ?? null
+    const store = scheduler.trackedIfAny?.store
+    return store === undefined ? null : giveUpIds(store, idsIn(batch), baseOffset)
   }
   return { ...admitted, onAppend }
 }
