@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
-import { asRoot, mountSmallDisk } from './small-disk.ts'
+import { asRoot, bytesLeftIn, mountSmallDisk } from './small-disk.ts'
 
 const MIB = 1024 * 1024
 test(
@@ -34,6 +34,12 @@ test(
     })
     assert.equal(refused.body.error.code, 'STORAGE_FULL')
     assert.match(refused.body.error.message, /\d+ bytes left, of which 31457280 are its reserve; make room/)
+    const before = bytesLeftIn(refused.body.error.message)
+    writeFileSync(join(node.folder, 'something-else'), Buffer.alloc(2 * MIB), { flag: 'a' })
+    await until(
+      'the refusal has the bytes that are left now',
+      async () => bytesLeftIn((await create('no')).body.error.message) <= before - MIB,
+    )
     assert.equal((await cluster.readAt(node, '/topics/before?consistency=linearizable')).status, 200)
     assert.equal((await cluster.readAt(node, `/topics/attempt-${attempts}`)).status, 404)
 

@@ -18,3 +18,7 @@ export function mountSmallDisk(folder: string, bytes: number, inodes = 0): Dispo
   }
   return { [Symbol.dispose]: () => void execFileSync('umount', ['-l', folder]) }
 }
+
+export function bytesLeftIn(refusal: string | null): number {
+  return Number(/(\d+) bytes left/.exec(refusal ?? '')?.[1])
+}

@@ -12,7 +12,7 @@ import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { HANGS_MS } from '../../src/storage-node/node/disk-watch.ts'
-import { asRoot, mountSmallDisk } from '../cluster/small-disk.ts'
+import { asRoot, bytesLeftIn, mountSmallDisk } from '../cluster/small-disk.ts'
 
 const MIB = 1024 * 1024
 const ORDER = batchWith([{ key: null, value: Buffer.from('order') }], { timestamp: Date.now() })
@@ -53,6 +53,11 @@ test(
     assert.match(
       refused.errorMessage!,
       /the disk of broker 101 has \d+ bytes left, of which 62914560 are its reserve/,
+    )
+    writeFileSync(other, Buffer.alloc(2 * MIB), { flag: 'a' })
+    await until(
+      'the refusal has the bytes that are left now',
+      async () => bytesLeftIn((await send()).errorMessage) <= bytesLeftIn(refused.errorMessage) - MIB,
     )
     assert.match(await cluster.dmq('consume', 'orders'), /order/)
     const ready = await fetch(`${node.url}/health/ready`)

@@ -96,10 +96,10 @@ export class MetadataNode {
       {
         lowDisk: (free, least) => {
           events.lowDisk(free, least)
-          const mayUseReserve = (): boolean => (this.freeSpace.freeBytes ?? free) >= least * LAST_SHARE
-          this.consensus.refuseProposals(type =>
-            USES_RESERVE.has(type) && mayUseReserve() ? null : fullText(free, least),
-          )
+          this.consensus.refuseProposals(type => {
+            const left = this.freeSpace.freeBytes ?? free
+            return USES_RESERVE.has(type) && left >= least * LAST_SHARE ? null : fullText(left, least)
+          })
         },
         enoughDisk: () => {
           events.enoughDisk()

@@ -14,7 +14,7 @@ export type SpaceParts = {
 
 /** Watches the space for records. A full disk would end the node, and with it all others that have the same records. */
 export class RecordsSpace implements BrokerSpace {
-  writeFault: string | null = null
+  readonly #brokerId: number
   readonly #freeBytes: () => number
   readonly #freeBytesMin: number
   readonly #forClients: FreeSpaceWatch
@@ -25,16 +25,15 @@ export class RecordsSpace implements BrokerSpace {
     { brokerId, folder, freeBytesMin }: { brokerId: number; folder: string; freeBytesMin: number },
     { log, mayCopy, ...parts }: SpaceParts,
   ) {
+    this.#brokerId = brokerId
     this.#freeBytes = () => freeBytesIn(parts.disk, folder)
     this.#freeBytesMin = freeBytesMin
     this.#forClients = new FreeSpaceWatch({ folder, freeBytesMin: 2 * freeBytesMin }, parts, {
       lowDisk: (free, least) => {
-        this.writeFault = `the disk of broker ${brokerId} has ${free} bytes left, of which ${least} are its reserve`
         const what = `the disk is nearly full: ${free} bytes are left, of which ${least} are the reserve. No client writes records until there is room`
         log('error', 'disk.low', what, { free, least })
       },
       enoughDisk: () => {
-        this.writeFault = null
         log('info', 'disk.room', 'there is room on the disk again: records are taken')
       },
     })
@@ -51,6 +50,12 @@ export class RecordsSpace implements BrokerSpace {
       },
       enoughDisk: () => mayCopy(true),
     })
+  }
+
+  get writeFault(): string | null {
+    const { isLow, freeBytes } = this.#forClients
+    if (!isLow) return null
+    return `the disk of broker ${this.#brokerId} has ${freeBytes} bytes left, of which ${2 * this.#freeBytesMin} are its reserve`
   }
 
   /** Retention waits for a dead job, so its dead letter is what frees the disk. Copies and acknowledgements keep the rest of the reserve. */
