@@ -4,16 +4,18 @@ import type { Changed, Ending, FollowUp } from '../../../shared/protocol/peers/t
 import { unstoredResultReason } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
-import type { DirectQueue } from '../direct/direct-queue.ts'
 import { end, renew } from '../tracked/end-attempt.ts'
 import { tooLarge } from '../tracked/requests.ts'
 import { refusal } from '../tracked/steps.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 
+/** Called with a direct lock whose job was removed while it ran. */
+type EndDropped = (lock: number) => void
+
 export async function endAll(
   store: Store,
-  direct: DirectQueue,
+  endDropped: EndDropped,
   endings: readonly Ending[],
 ): Promise<Changed> {
   const changed: Changed = { results: Array(endings.length).fill(null), followUps: [] }
@@ -23,7 +25,7 @@ export async function endAll(
       indexes,
       async (transaction, i) => {
         const before = transaction.followUps.length
-        const result = await endOne(transaction, direct, endings[i]!, endOf(endings[i]!.end))
+        const result = await endOne(transaction, endDropped, endings[i]!, endOf(endings[i]!.end))
         return { result, followUps: isDirect(endings[i]) ? [] : transaction.followUps.splice(before) }
       },
       (i, { result, followUps }) => {
@@ -49,7 +51,7 @@ export async function endAll(
 
 async function endOne(
   transaction: Transaction,
-  direct: DirectQueue,
+  endDropped: EndDropped,
   { hash, renews, partition, offset }: Ending,
   given: Ending['end'],
 ): Promise<ChangeResult> {
@@ -58,6 +60,6 @@ async function endOne(
   const status = reading instanceof Promise ? await reading : reading
   if (status !== undefined)
     return renews ? renew(transaction, status, attempt) : end(transaction, status, attempt, given)
-  if (!renews && isDirect(attempt)) direct.endDropped(({ lock }) => lock === attempt.lock)
+  if (!renews && isDirect(attempt)) endDropped(attempt.lock)
   return refusal('UNKNOWN_JOB', '')
 }

@@ -286,7 +286,11 @@ export class TrackedJobs {
   async end(endings: readonly Ending[]): Promise<Changed> {
     const { store } = this
     const since = store.schedule.held.end
-    const changed = await endAll(store, this.direct, endings)
+    const changed = await endAll(
+      store,
+      ended => this.direct.endDropped(({ lock }) => lock === ended),
+      endings,
+    )
     await this.#afterRequest()
     await store.confirmed(since)
     return changed
