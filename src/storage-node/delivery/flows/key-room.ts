@@ -10,7 +10,7 @@ import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { NotNow } from '../schedule/not-now.ts'
 import { partsOf } from '../tracked/keys/key-cap.ts'
 import { keyIn } from '../tracked/keys/key-rows.ts'
-import type { Request } from '../tracked/requests.ts'
+import type { Request, Room } from '../tracked/requests.ts'
 import { statusesOf } from '../tracked/statuses-of.ts'
 import type { Store } from '../tracked/store.ts'
 
@@ -21,12 +21,6 @@ export type AskForRoom = (schedule: Topic, asked: KeyRoomAsked) => Promise<(Chan
 
 /** `index`: of its change. */
 type Asked = KeyRoomAsked['flows'][number] & { readonly index: number }
-
-/** `faults`: by the indexes of the changes. `settle` gives back the room of the flows that were not added. */
-export type Room = {
-  readonly faults: Readonly<Record<number, ChangeError>>
-  readonly settle: (added: readonly ChangeResult[]) => Promise<unknown>
-}
 
 export class KeyRoom {
   readonly #store: Store
