@@ -431,3 +431,15 @@ test('a wait for a result ends when the event is lost and the job is not kept, h
   const { code, message } = await failure
   assert.deepEqual([code, /the event of its end is lost/.test(message)], ['JOB_REMOVED', true])
 })
+
+test('with lossyJson, progress and updates may lose what JSON cannot carry too', async () => {
+  const queue = scene.connect().queue<any>(await scene.newQueue(), { track: true, lossyJson: true })
+  const id = await queue.send({})
+  queue.work(async job => {
+    await job.progress({ done: Number.NaN })
+    await job.update({ seen: new Set([1]) })
+  })
+  await queue.result(id)
+  const { progress, value } = (await queue.job(id))!
+  assert.deepEqual([progress, value], [{ done: null }, { seen: {} }])
+})

@@ -71,7 +71,7 @@ export class Attempt<Value> {
 
     const { status } = this.record
     const reportOwn = (error: unknown): void => report(error, this.#job)
-    const reports = status && new Reports(this.#parts.calls, status, reportOwn)
+    const reports = status && new Reports(this.#parts, status, reportOwn)
     const children = new OwnChildren(
       this.#parts.calls,
       { queue, status, isLossy: this.#parts.isLossy },

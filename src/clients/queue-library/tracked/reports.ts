@@ -21,7 +21,8 @@ export function refusedReports(report: (error: unknown) => void): Reporting {
   let refusal: Promise<void> | undefined
   const refuse = (): Promise<void> => {
     if (refusal !== undefined) return refusal
-    const message = 'this job has no status. Send it with { track: true }, or create its queue with that'
+    const message =
+      'this job has no status. Make its queue direct, with: dmq queue create NAME --direct. Or send the job with { track: true }'
     refusal = Promise.reject(new QueueError('NOT_TRACKED', message))
     // A handler need not await the call, and an unhandled rejection would end its process.
     refusal.catch(report)
@@ -36,9 +37,15 @@ export class Reports implements Reporting {
   readonly #calls: TrackedCalls
   readonly #job: { readonly id: string; readonly lock: number }
   readonly #report: (error: unknown) => void
+  readonly #isLossy: boolean
 
-  constructor(calls: TrackedCalls, { id, lock }: JobStatus, report: (error: unknown) => void) {
+  constructor(
+    { calls, isLossy }: { readonly calls: TrackedCalls; readonly isLossy: boolean },
+    { id, lock }: JobStatus,
+    report: (error: unknown) => void,
+  ) {
     this.#calls = calls
+    this.#isLossy = isLossy
     this.#job = { id, lock: lock! }
     this.#report = report
   }
@@ -47,7 +54,7 @@ export class Reports implements Reporting {
     this.#send(() => ({
       update: {
         ...this.#job,
-        progress: within('progress', jsonOf(value, false), TRACKED_LIMITS.progressLength),
+        progress: within('progress', jsonOf(value, this.#isLossy), TRACKED_LIMITS.progressLength),
       },
     }))
 
@@ -58,7 +65,7 @@ export class Reports implements Reporting {
     })
 
   readonly update = (value: unknown): Promise<void> =>
-    this.#send(() => ({ update: { ...this.#job, value: jsonOf(value, false) } }))
+    this.#send(() => ({ update: { ...this.#job, value: jsonOf(value, this.#isLossy) } }))
 
   #send(changeOf: () => Change): Promise<void> {
     const sending = (async () => void (await this.#calls.change(changeOf())))()
