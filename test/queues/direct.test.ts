@@ -6,6 +6,7 @@ import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
+import { settingsIn } from '../../src/storage-node/delivery/runs/run-record.ts'
 import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -224,6 +225,28 @@ describe('a direct queue', () => {
     )
     await scene.untilDead('redriven', 0)
     assert.deepEqual([await scene.receive('redriven'), await scene.records('redriven')], [[], []])
+  })
+
+  test('a job that is added again from its dead letter has its runId and its own settings', async () => {
+    const { scene } = shared
+    const queue = await newQueue('revived', { historyMax: 0 })
+    const backoff = { mode: 'fixed', firstMs: 2 * HOUR_MS, maxMs: 2 * HOUR_MS } as const
+    await queue.change([{ add: { id: 'a', value: 'a', priority: 7, attempts: 9, backoff } }])
+    const [first] = await scene.take('revived', 1)
+    await scene.acknowledge('revived', { reject: [{ receipt: first!.receipt, reason: 'no good' }] })
+    await scene.untilDead('revived', 1)
+    await scene.advance(HOUR_MS)
+    await queue.until({ a: undefined })
+    await queue.redrive()
+
+    const [again] = await scene.take('revived', 1)
+    const runIdOf = (job: typeof first) => job!.headers.find(({ name }) => name === 'dmq-run-id')!.value
+    assert.equal(runIdOf(again), runIdOf(first))
+    const { store } = queue.tracked()
+    const status = (await store.statusAt(store.rowOf('status', 'a')))!
+    assert.deepEqual([status.priority, status.attemptsMax, status.backoff], [7, 9, backoff])
+    for (const forged of ['{"attempts":0}', '{"id":"b"}', '{', 'null'])
+      assert.deepEqual(settingsIn(`run 1 0 settings=${forged}`), {})
   })
 
   test('a dead job is kept until its dead letter is written, also if another takes its id', async t => {

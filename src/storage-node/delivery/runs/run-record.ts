@@ -1,5 +1,6 @@
 // The record that a run of a tracked job is in its queue.
 
+import { validatorFor } from '../../../shared/http/validation.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
@@ -10,6 +11,7 @@ import {
   RUN_HEADER,
   TRACKED_LIMITS,
 } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { OwnSettings } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 
@@ -36,6 +38,29 @@ export function runHeaderIn(text: string): RunHeader {
   }
 }
 
+const SETTINGS_MARK = ' settings='
+const checkSettings = validatorFor(OwnSettings, 'body')
+
+/** A dead letter may outlast its status. */
+function settingsMarkOf({ list, priority, attemptsMax: attempts, backoff }: Status): string {
+  if (list !== 'failed') return ''
+  const json = JSON.stringify({ priority: priority || undefined, attempts, backoff } satisfies Record<
+    keyof OwnSettings,
+    unknown
+  >)
+  return json === '{}' ? '' : SETTINGS_MARK + json
+}
+
+/** `header`: the run header of a dead letter, which any producer may have written. */
+export function settingsIn(header: string): OwnSettings {
+  try {
+    const settings: unknown = JSON.parse(header.split(SETTINGS_MARK)[1] ?? '{}')
+    return checkSettings(settings) === true ? (settings as OwnSettings) : {}
+  } catch {
+    return {}
+  }
+}
+
 /** Returns the run that a record is. One that was not sent as a tracked job is named by its position. */
 export function runAt(header: string | null, { partition, offset }: Position): string {
   return header === null ? `@${partition}-${offset}` : runHeaderIn(header).run
@@ -49,7 +74,10 @@ export function asRedriven(header: Buffer): Buffer {
 export function runRecord(status: Status, data: KeyAndValue): KeyAndValue {
   const { id, run, addedAt, revision, isNew } = status
   const own = [
-    { name: RUN_HEADER, value: `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}` },
+    {
+      name: RUN_HEADER,
+      value: `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}${settingsMarkOf(status)}`,
+    },
     ...jobHeadersOf(status),
     ...(status.list === 'failed' && (status.parent ?? status.children)
       ? [{ name: FLOW_HEADER, value: 'true' }]
