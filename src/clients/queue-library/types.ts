@@ -182,7 +182,7 @@ export type TrackOptions = {
   readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
   readonly backoffMs?: number | undefined
   readonly backoffMaxMs?: number | undefined
-  /** Which completed jobs stay when this one has completed. The queue's history is the most. */
+  /** Which completed jobs stay when this one has completed. */
   readonly keepCompleted?: Keep | undefined
   readonly keepFailed?: Keep | undefined
 }

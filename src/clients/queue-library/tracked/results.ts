@@ -150,7 +150,7 @@ export class Results {
       waiter,
       new QueueError(
         'UNKNOWN_JOB',
-        `no tracked job has the id ${shown(id)}. It was sent without { track: true }, or is finished and no longer kept`,
+        `no tracked job has the id ${shown(id)}. Its queue is not direct and it was sent without { track: true }, or it is finished and no longer kept`,
       ),
     )
   }

@@ -70,7 +70,7 @@ export const acknowledgeJobs = storageRoute({
   schema: {
     summary: 'Accepts, releases, rejects or renews jobs, by their receipts.',
     description:
-      'It needs READ on the topics of the receipts too. It answers when all is committed, and may be repeated. A late accept counts, unless another worker holds the job.',
+      'It needs READ on the topics of the receipts too. It answers when all is committed, and may be repeated. A late accept counts, unless the job is dead, or has a status and another worker holds it.',
     params: QueueParams,
     querystring: NameQuery,
     body: AcknowledgeBody,

@@ -219,7 +219,7 @@ const FIND = {
   schema: {
     summary: 'Finds a job by its id, or by its partition and offset.',
     description:
-      'It needs READ on the topic and on the dead-letter queue. It searches each backwards, for 256 MiB or 10 s at most.',
+      'It needs READ on the topic and on the dead-letter queue. It searches each backwards, for 256 MiB or 8 s at most.',
     params: QueueParams,
     querystring: FindJobQuery,
     response: { 200: FoundJobs },
