@@ -1,9 +1,13 @@
 // The limit for the jobs of a key, for children whose roots are in another queue.
 
 import assert from 'node:assert/strict'
-import { describe, test } from 'node:test'
+import { describe, type TestContext, test } from 'node:test'
 import { until } from '../../harness/until.ts'
+import { timeoutOf } from '../../src/shared/io/clock.ts'
+import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
+import { KeyRoom, WAIT_MS } from '../../src/storage-node/delivery/flows/key-room.ts'
 import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
 import { ExpectedChildren, HELD_MS } from '../../src/storage-node/delivery/tracked/keys/expected-children.ts'
 import { sharedScene } from './delivery-scene.ts'
@@ -20,11 +24,19 @@ describe('the room of a key for the children of other queues', () => {
     const { scene } = shared
     const upper = await directQueueIn(scene, `${name}-up`, ofUpper)
     const lower = await directQueueIn(scene, name, settings)
+    // Both have leaders that are ready after this.
+    for (const queue of [upper, lower]) await queue.states('none')
     const below = (id: string, count: number) =>
       Array.from({ length: count }, (_, i) => ({ queue: name, id: `${id}${i}`, value: id }))
     const flowOf = (id: string, count = 2) => ({
       add: { id, key: 'k', value: id, descendants: below(id, count) },
     })
+    async function sendAll(changes: Change[]): Promise<string[]> {
+      const outcomes: string[] = []
+      while (outcomes.length < changes.length)
+        outcomes.push(...outcomesOf(await upper.change(changes.slice(outcomes.length))))
+      return outcomes
+    }
     let jobs = 0
     return {
       upper,
@@ -32,13 +44,32 @@ describe('the room of a key for the children of other queues', () => {
       below,
       flowOf,
       /** One flow with two children for each letter. */
-      send: async (ids: string) => outcomesOf(await upper.change([...ids].map(id => flowOf(id)))),
+      send: (ids: string) => sendAll([...ids].map(id => flowOf(id))),
+      sendAll,
+      /** Takes room, and stores no flow. */
+      take: (...changes: Change[]) => upper.tracked().flows.keyRoom.take({ body: { changes } }),
       /** Resolves with how many more jobs the key has taken. */
       async fill() {
         const adds = Array.from({ length: 10 }, () => ({ add: { id: `own${jobs++}`, key: 'k', value: '' } }))
         return outcomesOf(await lower.change(adds)).filter(outcome => outcome !== FULL).length
       },
       limitKey: (maxJobs: number) => scene.write('POST', `/queues/${name}/keys`, { key: 'k', maxJobs }),
+    }
+  }
+
+  /** Lets the requests for room at a queue wait, and their senders give up. Returns a function that lets them go on. */
+  function silence(t: TestContext, queue: Awaited<ReturnType<typeof directQueueIn>>): () => void {
+    const { keys, broker } = queue.tracked().store
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const load = t.mock.method(keys.expected, 'load', () => promise)
+    const waits = Object.values(WAIT_MS).map(ms => timeoutOf(broker.clock, ms))
+    const timer = broker.timeouts.timer.bind(broker.timeouts)
+    const hasty = t.mock.method(broker.timeouts, 'timer', (ms: number, callback: () => unknown) =>
+      timer(waits.includes(ms) ? 0 : ms, callback),
+    )
+    return () => {
+      for (const { mock } of [load, hasty]) mock.restore()
+      resolve()
     }
   }
 
@@ -135,5 +166,97 @@ describe('the room of a key for the children of other queues', () => {
     assert.deepEqual(await plain.send('a'), ['a'])
     isAway = false
     assert.deepEqual(await sending, [FULL])
+  })
+
+  test('a flow is not refused for the room of an earlier one of its request that is not added', async () => {
+    const { upper, lower, send } = await newQueues('behind', { maxJobsPerKey: 2 })
+    await upper.add('a')
+    assert.deepEqual(await send('abc'), ['a', 'b', FULL])
+    await lower.until({ a0: undefined, b0: 'waiting', b1: 'waiting' })
+  })
+
+  test('flows that a full key refuses share one response, and hold no room in their other queues', async () => {
+    const roomy = await newQueues('roomy', { maxJobsPerKey: 2 })
+    const { upper, below, fill } = await newQueues('tight', { maxJobsPerKey: 1 })
+    await fill()
+    const flows = [...'abc'].map(id => ({
+      add: { id, key: 'k', value: id, descendants: [...roomy.below(id, 1), ...below(id, 1)] },
+    }))
+    assert.deepEqual(outcomesOf(await upper.change(flows)), [FULL, FULL, FULL])
+    assert.equal(await roomy.fill(), 2)
+  })
+
+  test('a queue that cannot commit takes no room', async t => {
+    const { upper, flowOf, take, fill } = await newQueues('stuck', { maxJobsPerKey: 2 })
+    t.mock.getter(upper.tracked().store, 'isCommitting', () => false)
+    await assert.rejects(take(flowOf('a')), NotNow)
+    assert.equal(await fill(), 2)
+  })
+
+  test('a flow that a leader does not answer leaves no room held, there or in its other queues', async t => {
+    const quick = await newQueues('quick', { maxJobsPerKey: 2 })
+    const { lower, below, take, fill } = await newQueues('slow', { maxJobsPerKey: 2 })
+    const goOn = silence(t, lower)
+    const descendants = [...quick.below('a', 2), ...below('a', 2)]
+    await assert.rejects(take({ add: { id: 'a', key: 'k', value: '', descendants } }), NotNow)
+    goOn()
+    assert.deepEqual([await quick.fill(), await fill()], [2, 2])
+  })
+
+  test('the children that a job gets later do not wait for a silent leader', async t => {
+    const { upper, lower, below, take } = await newQueues('silent', { maxJobsPerKey: 2 })
+    await upper.change([{ add: { id: 'a', key: 'k', value: 'a' } }])
+    t.after(silence(t, lower))
+    assert.deepEqual((await take({ attach: { id: 'a', descendants: below('a', 1) } })).faults, {})
+  })
+
+  test('the queues of a flow are asked at once', async () => {
+    const first = await newQueues('first', {})
+    const { upper, below } = await newQueues('second', {})
+    let open = 0
+    let openMax = 0
+    const keyRoom = new KeyRoom(upper.tracked().store, async () => {
+      openMax = Math.max(openMax, ++open)
+      await null
+      open -= 1
+      return [null]
+    })
+    const descendants = [...first.below('a', 1), ...below('a', 1)]
+    await keyRoom.take({ body: { changes: [{ add: { id: 'a', key: 'k', value: '', descendants } }] } })
+    assert.equal(openMax, 2)
+  })
+
+  test('a queue that is created anew gets room of its own', async () => {
+    const { scene } = shared
+    const { flowOf, take, fill } = await newQueues('anew', { maxJobsPerKey: 5 })
+    await take(flowOf('a'))
+    await scene.known(scene.write('DELETE', '/queues/anew-up'))
+    const upper = await directQueueIn(scene, 'anew-up')
+    await upper.add('loaded')
+    await upper.tracked().flows.keyRoom.take({ body: { changes: [flowOf('b')] } })
+    assert.equal(await fill(), 1)
+  })
+})
+
+describe('the room of a key at another node', () => {
+  const shared = sharedScene(2)
+
+  test('it is asked for while all slots for commits are taken', async t => {
+    const { scene } = shared
+    const upper = await directQueueIn(scene, 'up')
+    const leader = await scene.leaderOf('up.scheduled')
+    let queue = ''
+    let tries = 0
+    await until('a queue at the other node', async () => {
+      queue = `low${tries++}`
+      await (await directQueueIn(scene, queue, { maxJobsPerKey: 1 })).add('loaded')
+      return (await scene.leaderOf(`${queue}.scheduled`)) !== leader
+    })
+    await upper.add('loaded')
+    const { store, flows } = upper.tracked()
+    t.mock.method(store.broker.peerClient, 'askOnce', async () => UNKNOWN)
+    const descendants = [...'ab'].map(id => ({ queue, id, value: id }))
+    const changes = [{ add: { id: 'root', key: 'k', value: '', descendants } }]
+    assert.equal((await flows.keyRoom.take({ body: { changes } })).faults[0]?.code, FULL)
   })
 })

@@ -3,33 +3,46 @@
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { KeyRoomAsked } from '../../../shared/protocol/peers/flow-messages.ts'
+import { holdKeyRoom, type KeyRoomAsked } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { Change, ChangeError, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { NotNow } from '../schedule/not-now.ts'
+import { eraOf } from '../tracked/counters.ts'
 import { partsOf } from '../tracked/keys/key-cap.ts'
 import { keyIn } from '../tracked/keys/key-rows.ts'
 import type { Request, Room } from '../tracked/requests.ts'
 import { statusesOf } from '../tracked/statuses-of.ts'
 import type { Store } from '../tracked/store.ts'
 
-/** A queue without `maxJobsPerKey` may have a limit for one key. Its silence holds a flow up for no longer than this. */
-const UNLIMITED_MS = 1_000
+/**
+ * How long a leader is waited for. `needed`: the request cannot go on without its answer. A node that has passed that request on closes
+ * its session, with all other requests on it, if it hears nothing for 10 s.
+ */
+export const WAIT_MS = { needed: 3_000, optional: 1_000 }
 
-export type AskForRoom = (schedule: Topic, asked: KeyRoomAsked) => Promise<(ChangeError | null)[] | Unknown>
+type Verdicts = (ChangeError | null)[] | Unknown
+export type AskForRoom = (schedule: Topic, asked: KeyRoomAsked) => Promise<Verdicts>
 
 /** `index`: of its change. */
 type Asked = KeyRoomAsked['flows'][number] & { readonly index: number }
 
+/** `refused`: indexes of changes. `held`: the flows for which it holds room, or may. */
+type Answer = {
+  readonly queue: string
+  readonly isSilent: boolean
+  readonly refused: ReadonlyMap<number, ChangeError>
+  readonly held: readonly Asked[]
+}
+
 export class KeyRoom {
   readonly #store: Store
-  readonly #ask: AskForRoom
+  readonly #askHere: AskForRoom
   #tickets = 0
 
-  constructor(store: Store, ask: AskForRoom) {
+  constructor(store: Store, askHere: AskForRoom) {
     this.#store = store
-    this.#ask = ask
+    this.#askHere = askHere
   }
 
   isNeededBy(changes: readonly Change[]): boolean {
@@ -41,26 +54,23 @@ export class KeyRoom {
 
   /** Throws `NotNow` if a queue with a limit does not answer. */
   async take({ body, faults: refused }: Request): Promise<Room> {
+    // Flows that cannot be stored would fill the keys of other queues for as long as their senders try.
+    if (!this.#store.isCommitting) throw new NotNow()
     const byQueue = new Map<string, Asked[]>()
     for (const [index, change] of body.changes.entries())
       if (refused?.[index] === undefined) await this.#collect(byQueue, change, index)
 
-    const faults: Record<number, ChangeError> = {}
-    const holding = new Map<string, Asked[]>()
-    const settle = (added: readonly ChangeResult[]): Promise<unknown> =>
-      Promise.all(Array.from(holding, ([queue, all]) => this.#giveBack(queue, all, added)))
-    for (const [queue, all] of byQueue) {
-      const flows = all.filter(({ index }) => faults[index] === undefined)
-      const verdicts = await this.#askFor(queue, { flows, givesBack: [] })
-      if (verdicts === UNKNOWN && this.#isLimited(queue) && flows.some(({ isSend }) => isSend)) {
-        await settle([])
-        throw new NotNow()
-      }
-      holding.set(queue, flows)
-      for (const [i, { index }] of flows.entries())
-        if (verdicts !== UNKNOWN && verdicts[i]) faults[index] = verdicts[i]
+    const answers = await Promise.all(Array.from(byQueue, ([queue, flows]) => this.#answerOf(queue, flows)))
+    const room: Room = {
+      faults: Object.fromEntries(answers.flatMap(({ refused }) => [...refused])),
+      isInDoubt: results => isInDoubt(answers, results),
+      settle: added => Promise.all(answers.map(answer => this.#giveBack(answer, added))),
     }
-    return { faults, settle }
+    const isUnjudged = ({ queue, isSilent, held }: Answer): boolean =>
+      isSilent && this.#isLimited(queue) && held.some(({ index }) => room.faults[index] === undefined)
+    if (!answers.some(isUnjudged)) return room
+    await room.settle([])
+    throw new NotNow()
   }
 
   async #collect(byQueue: Map<string, Asked[]>, { add, attach, end }: Change, index: number): Promise<void> {
@@ -68,7 +78,8 @@ export class KeyRoom {
     const { id = '', descendants = [] } = add ?? attach ?? end ?? {}
     if (descendants.every(({ queue }) => queue === own)) return
     const key = add === undefined ? await this.#keyOf(id) : add.key
-    const ticket = `${own} ${schedule.held.leaderEpoch} ${++this.#tickets}`
+    // A queue that is created anew has the name and the leader epochs of the old one.
+    const ticket = `${schedule.held.topicId} ${eraOf(await this.#store.counters())} ${++this.#tickets}`
     for (const [queue, parts] of Map.groupBy(partsOf(key, descendants), part => part.queue)) {
       if (queue === own) continue
       if (!byQueue.has(queue)) byQueue.set(queue, [])
@@ -83,30 +94,48 @@ export class KeyRoom {
     return status?.keyHash === undefined ? undefined : keyIn(await store.dataAt(status.dataAt))
   }
 
-  async #giveBack(queue: string, all: readonly Asked[], added: readonly ChangeResult[]): Promise<void> {
-    const isAdded = (result: ChangeResult | undefined): boolean =>
-      result !== undefined && result.error === undefined && result.duplicateOf === undefined
-    const givesBack = all.flatMap(({ isSend, index, ticket }) =>
-      isSend && !isAdded(added[index]) ? ticket : [],
-    )
-    if (givesBack.length > 0) await this.#askFor(queue, { flows: [], givesBack }, false)
+  /** A queue without `maxJobsPerKey` is asked too, since it may have a limit for one key. */
+  async #answerOf(queue: string, flows: Asked[]): Promise<Answer> {
+    const isNeeded = this.#isLimited(queue) && flows.some(({ isSend }) => isSend)
+    const waitMs = isNeeded ? WAIT_MS.needed : WAIT_MS.optional
+    const verdicts = await this.#ask(queue, { flows, givesBack: [] }, waitMs)
+    const refused = new Map<number, ChangeError>()
+    if (verdicts !== UNKNOWN)
+      for (const [i, verdict] of verdicts.entries())
+        if (verdict !== null) refused.set(flows[i]!.index, verdict)
+    const held = flows.filter(({ isSend, index }) => isSend && !refused.has(index))
+    return { queue, isSilent: verdicts === UNKNOWN, refused, held }
+  }
+
+  async #giveBack({ queue, held }: Answer, added: readonly ChangeResult[]): Promise<void> {
+    const givesBack = held.flatMap(({ index, ticket }) => (isAdded(added[index]) ? [] : ticket))
+    if (givesBack.length > 0) await this.#ask(queue, { flows: [], givesBack }, WAIT_MS.optional)
   }
 
   #isLimited(queue: string): boolean {
     return shareRulesOf(this.#store.broker.clusterView.image.cluster, queue).jobsPerKey > 0
   }
 
-  async #askFor(
-    queue: string,
-    asked: KeyRoomAsked,
-    isPatient = this.#isLimited(queue),
-  ): ReturnType<AskForRoom> {
-    const { broker } = this.#store
-    const schedule = statusesOf(broker.clusterView.image, queue)
+  async #ask(queue: string, asked: KeyRoomAsked, waitMs: number): Promise<Verdicts> {
+    const { clusterView, peerClient, clock, timeouts } = this.#store.broker
+    const schedule = statusesOf(clusterView.image, queue)
     if (schedule === null) return UNKNOWN
-    const asking = this.#ask(schedule, asked)
-    return isPatient
-      ? asking
-      : within(asking, timeoutOf(broker.clock, UNLIMITED_MS), broker.timeouts, UNKNOWN)
+    const leader = peerClient.leaderOf({ topicId: schedule.id, partition: 0 })
+    // Not in a slot for commits. The flows that two nodes pass on to each other may have them all, and wait for this.
+    const asking =
+      leader === clusterView.brokerId
+        ? this.#askHere(schedule, asked)
+        : peerClient.ask(leader, holdKeyRoom, { topicId: schedule.id, ...asked })
+    return (await within<Verdicts | null>(asking, timeoutOf(clock, waitMs), timeouts, null)) ?? UNKNOWN
   }
+}
+
+function isAdded(result: ChangeResult | undefined): boolean {
+  return result !== undefined && result.error === undefined && result.duplicateOf === undefined
+}
+
+function isInDoubt(answers: readonly Answer[], results: readonly ChangeResult[]): boolean {
+  const refusing = answers.filter(({ refused }) => refused.has(results.length))
+  const isInVain = ({ index }: Asked): boolean => index < results.length && !isAdded(results[index])
+  return refusing.length > 0 && refusing.every(({ held }) => held.some(isInVain))
 }

@@ -92,11 +92,21 @@ export class ExpectedChildren {
       return 'holds' in child ? child : []
     })
     for (const child of children) child.holds += 1
+    this.#keep(ticket, children)
+  }
+
+  #keep(ticket: string, children: readonly HeldChild[]): void {
     this.#held.set(ticket, { children, until: this.#store.broker.expiryClock.monotonic() + HELD_MS })
   }
 
+  /** A leader that has waited for its answer in vain gives back room that may not be held yet. Then it never is. */
   giveBack(ticket: string): void {
-    for (const child of this.#held.get(ticket)?.children ?? [])
+    if (this.#held.has(ticket)) this.#release(ticket)
+    else if (this.hasLimits) this.#keep(ticket, [])
+  }
+
+  #release(ticket: string): void {
+    for (const child of this.#held.get(ticket)!.children)
       if (--child.holds === 0 && this.#byId.get(child.id) === child) this.#delete(child.id)
     this.#held.delete(ticket)
   }
@@ -104,7 +114,7 @@ export class ExpectedChildren {
   dropLapsed(): void {
     for (const [ticket, { until }] of this.#held) {
       if (until > this.#store.broker.expiryClock.monotonic()) return
-      this.giveBack(ticket)
+      this.#release(ticket)
     }
   }
 

@@ -59,6 +59,7 @@ export async function holdRoom(
   { flows, givesBack }: KeyRoomAsked,
 ): Promise<(ChangeError | null)[]> {
   const { expected } = store.keys
+  expected.dropLapsed()
   for (const ticket of givesBack) expected.giveBack(ticket)
   if (flows.length === 0 || !expected.hasLimits) return flows.map(() => null)
   await expected.load()
@@ -79,7 +80,6 @@ function holdRoomOf(
     key,
     ids: ids.filter(id => !isUnfinished(store.rowOf('status', id))),
   }))
-  expected.dropLapsed()
   const full = firstFault(absent, ({ key, ids }) =>
     fullFault(transaction, key, ids.filter(id => expected.keyHashOf(id) === undefined).length),
   )
