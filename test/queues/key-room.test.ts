@@ -236,6 +236,15 @@ describe('the room of a key for the children of other queues', () => {
     await upper.tracked().flows.keyRoom.take({ body: { changes: [flowOf('b')] } })
     assert.equal(await fill(), 1)
   })
+
+  test('a child whose id is taken leaves its room, and that of its descendants', async () => {
+    const { upper, lower, below, sendAll, fill } = await newQueues('taken', { maxJobsPerKey: 3 })
+    await lower.add('a0')
+    const descendants = [...below('a', 1), ...below('b', 2).map(child => ({ ...child, under: 0 }))]
+    await sendAll([{ add: { id: 'a', key: 'k', value: '', descendants } }])
+    await upper.until({ a: 'failed' })
+    assert.equal(await fill(), 3)
+  })
 })
 
 describe('the room of a key at another node', () => {

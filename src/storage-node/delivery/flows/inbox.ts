@@ -92,8 +92,12 @@ export class Inbox {
       // An item that fits into no write has not raised the fence.
       if (taken.size < some.length)
         isFenced ||= !(await store.write(transaction => enter(transaction, request)))
-      for (const item of isFenced ? [] : some)
-        results.set(item, taken.get(item) ?? { refused: tooLarge(store).error!.message })
+      for (const item of isFenced ? [] : some) {
+        const result = taken.get(item) ?? { refused: tooLarge(store).error!.message }
+        results.set(item, result)
+        if (item.type === 'add' && typeof result === 'object' && 'refused' in result)
+          store.keys.expected.dropHeld(item.jobs ?? [])
+      }
     }
 
     let small: FlowItem[] = []

@@ -105,6 +105,14 @@ export class ExpectedChildren {
     else if (this.hasLimits) this.#keep(ticket, [])
   }
 
+  /** For a child that is refused, with its descendants. None of them will come. */
+  dropHeld(all: readonly Descendant[]): void {
+    for (const { queue, id } of all) {
+      const child = queue === this.#store.queue ? this.#byId.get(id.toWellFormed()) : undefined
+      if (child !== undefined && 'holds' in child) this.#delete(child.id)
+    }
+  }
+
   #release(ticket: string): void {
     for (const child of this.#held.get(ticket)!.children)
       if (--child.holds === 0 && this.#byId.get(child.id) === child) this.#delete(child.id)
