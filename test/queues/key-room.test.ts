@@ -8,6 +8,7 @@ import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
 import { KeyRoom, WAIT_MS } from '../../src/storage-node/delivery/flows/key-room.ts'
+import { Staging } from '../../src/storage-node/delivery/flows/staging.ts'
 import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
 import { ExpectedChildren, HELD_MS } from '../../src/storage-node/delivery/tracked/keys/expected-children.ts'
 import { sharedScene } from './delivery-scene.ts'
@@ -244,6 +245,15 @@ describe('the room of a key for the children of other queues', () => {
     await sendAll([{ add: { id: 'a', key: 'k', value: '', descendants } }])
     await upper.until({ a: 'failed' })
     assert.equal(await fill(), 3)
+  })
+
+  test('a large flow is judged whole, and is not staged if it is refused', async t => {
+    const { lower, flowOf, sendAll } = await newQueues('large', { maxJobsPerKey: 402 })
+    const staged = t.mock.method(Staging.prototype, 'with')
+    const flows = [flowOf('a', 400), flowOf('b', 400), flowOf('c')]
+    assert.deepEqual(await sendAll(flows), ['a', FULL, 'c'])
+    assert.equal(staged.mock.callCount(), 1)
+    await lower.until({ a399: 'waiting', b0: undefined, c1: 'waiting' })
   })
 })
 

@@ -178,7 +178,7 @@ export function withStagedLinks<T>(
   const part = isWhole
     ? request
     : { ...request, body: { ...body, changes: body.changes.slice(0, Math.max(1, at)) } }
-  if (at > 0 || request.faults?.[0] !== undefined) return write(part)
+  if (at > 0 || (request.faults?.[0] ?? request.room?.faults[0]) !== undefined) return write(part)
   const { add, attach, end } = body.changes[0]!
   const { id = '', descendants } = (add ?? attach ?? end)!
   const parent = async (transaction: Transaction): Promise<NewParent | Status | undefined> => {
