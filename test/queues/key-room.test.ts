@@ -247,6 +247,13 @@ describe('the room of a key for the children of other queues', () => {
     assert.equal(await fill(), 3)
   })
 
+  test('a key counts as one, whether it is given as text or in Base64', async () => {
+    const { below, sendAll } = await newQueues('forms', { maxJobsPerKey: 3 })
+    const others = below('b', 2).map(child => ({ ...child, key: { base64: btoa('k') } }))
+    const descendants = [...below('a', 2), ...others]
+    assert.deepEqual(await sendAll([{ add: { id: 'a', key: 'k', value: '', descendants } }]), [FULL])
+  })
+
   test('a large flow is judged whole, and is not staged if it is refused', async t => {
     const { lower, flowOf, sendAll } = await newQueues('large', { maxJobsPerKey: 402 })
     const staged = t.mock.method(Staging.prototype, 'with')

@@ -101,7 +101,7 @@ export function partsOf(
   const parts = new Map<string, Part>()
   const count = ({ queue, id }: Pick<Descendant, 'queue' | 'id'>, key: Content | undefined): void => {
     if (key == null) return
-    const name = `${queue} ${JSON.stringify(key)}`
+    const name = `${queue} ${keyHashOf(key)}`
     if (!parts.has(name)) parts.set(name, { queue, key, ids: [] })
     parts.get(name)!.ids.push(id.toWellFormed())
   }
