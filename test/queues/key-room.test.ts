@@ -187,6 +187,25 @@ describe('the room of a key for the children of other queues', () => {
     assert.equal(await roomy.fill(), 2)
   })
 
+  test('no room is asked for a flow that is invalid, or for children in the queue of their root', async t => {
+    const limit = { maxJobsPerKey: 9 }
+    const { upper, lower, below, sendAll } = await newQueues('unasked', limit, limit)
+    const holds = [upper, lower].map(queue => t.mock.method(queue.tracked().store.keys.expected, 'hold'))
+    const flows = ['missing', 'unasked-up'].map(queue => ({
+      add: {
+        id: queue,
+        key: 'k',
+        value: '',
+        descendants: [...below(queue, 1), { queue, id: 'c', value: '' }],
+      },
+    }))
+    assert.deepEqual(await sendAll(flows), ['UNKNOWN_GROUP', 'unasked-up'])
+    assert.deepEqual(
+      holds.map(({ mock }) => mock.callCount()),
+      [0, 1],
+    )
+  })
+
   test('a queue that cannot commit takes no room', async t => {
     const { upper, flowOf, take, fill } = await newQueues('stuck', { maxJobsPerKey: 2 })
     t.mock.getter(upper.tracked().store, 'isCommitting', () => false)
@@ -261,6 +280,44 @@ describe('the room of a key for the children of other queues', () => {
     assert.deepEqual(await sendAll(flows), ['a', FULL, 'c'])
     assert.equal(staged.mock.callCount(), 1)
     await lower.until({ a399: 'waiting', b0: undefined, c1: 'waiting' })
+  })
+
+  test('the repeat of a flow whose children have arrived needs no room', async () => {
+    const { lower, flowOf, send, take } = await newQueues('arrived', { maxJobsPerKey: 2 })
+    await send('a')
+    await lower.until({ a0: 'waiting', a1: 'waiting' })
+    assert.deepEqual((await take(flowOf('a'))).faults, {})
+  })
+
+  test('room that is given back late is not that of a later child with the same id', async () => {
+    const { lower, flowOf, send, take, fill } = await newQueues('reused', { maxJobsPerKey: 3 })
+    const early = await take(flowOf('a'))
+    await send('a')
+    await lower.until({ a0: 'waiting', a1: 'waiting' })
+    await shared.scene.accept('reused', await shared.scene.take('reused', 2))
+    await shared.scene.advance(HELD_MS / 2)
+    await take(flowOf('a'))
+    await shared.scene.advance(HELD_MS / 2)
+    await early.settle([])
+    assert.equal(await fill(), 1)
+  })
+
+  test('children whose room has lapsed need room again', async () => {
+    const { lower, flowOf, take } = await newQueues('again', { maxJobsPerKey: 3 })
+    await take(flowOf('a'))
+    await shared.scene.advance(HELD_MS)
+    await lower.change([{ add: { id: 'own', key: 'k', value: '' } }])
+    assert.equal((await take(flowOf('a', 3))).faults[0]?.code, FULL)
+  })
+
+  test('a new leader counts the children of its own flows before it gives room', async t => {
+    const { scene } = shared
+    const { upper, lower, flowOf, send } = await newQueues('loads', { maxJobsPerKey: 4 })
+    t.mock.method(Inbox.prototype, 'take', notNow)
+    await lower.change([flowOf('a')])
+    await scene.bounce(1, ['loads.scheduled', 'loads-up.scheduled'])
+    await upper.add('loaded')
+    assert.deepEqual(await send('b'), [FULL])
   })
 })
 
