@@ -26,6 +26,8 @@ export type Layer = {
   restored?(cluster: RestoredCluster): Promise<void>
   detach?(): void
 
+  /** The topics that {@link restored} needs. No disk is lost there while it has the only replica of one that is in sync. */
+  readonly restoredTopics?: readonly string[]
   /** True if it creates queues. One entry of the Raft log may have several of them, and the topic of their groups. */
   readonly createsQueues?: boolean
   /** True if it changes the cluster until {@link settle}, so that there can be no long silence. */

@@ -1,3 +1,4 @@
+import { scheduleNameOf } from '../../src/shared/base/schedule-name.ts'
 import { shareRulesOf } from '../../src/shared/metadata/share-config.ts'
 import type { ChildrenPage } from '../../src/shared/protocol/rest/flow-schemas.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
@@ -18,6 +19,7 @@ const ENDS = ['fails', 'fails', 'isLate', 'crashes', ...Array<string>(14).fill('
 
 /** Flows over two direct queues, whose jobs fail, stall, add children, and are retried, cancelled, removed and purged. */
 export class Flowing extends DirectLayer {
+  readonly restoredTopics = QUEUES.flatMap(queue => [queue, scheduleNameOf(queue)])
   readonly #judge = new FlowInvariants(() => this.run.timeline.now)
   /** The purges that may still take effect. */
   #purges = 0

@@ -16,6 +16,8 @@ type Restore = {
   readonly invariants: RestoreInvariants
   /** True if all volumes were copied at the same moment. */
   readonly isOneInstant: boolean
+  /** Further topics that have to outlast the loss of a disk. */
+  readonly kept: readonly string[]
 }
 
 /** Goes on with the transactions of the twins in a clone, through a restart, and reads both from their start. */
@@ -26,6 +28,7 @@ export async function checkTwins({
   snapshots,
   invariants,
   isOneInstant,
+  kept,
 }: Restore): Promise<void> {
   const writer = new TwinWriter(cluster.newClient(), chance.fork(), name)
   const write = (count: number): Promise<void> => {
@@ -36,11 +39,11 @@ export async function checkTwins({
     )
   }
   await write(chance.pick([1, 20]))
-  await cluster.until(() => areTwinsInSync(cluster), 'the replicas of the twins are in sync')
+  await cluster.until(() => areInSync(cluster, [...TWINS, ...kept]), 'the replicas of the twins are in sync')
   cluster.restart(chance.pick(cluster.world.machines), { losesDisk: chance.happens(0.5) })
   await write(5)
   await cluster.pass(UPLOAD_MS)
-  await cluster.until(() => areTwinsInSync(cluster), 'the restarted broker is in sync')
+  await cluster.until(() => areInSync(cluster, TWINS), 'the restarted broker is in sync')
 
   const read = (topic: string): Promise<string[]> =>
     cluster.finish(readTwin(cluster.newClient(), topic, writer.committed.at(-1)!), `${topic} is read`)
@@ -49,8 +52,10 @@ export async function checkTwins({
   for (const values of twins) checkTwin(values, snapshots, invariants, { name, committed: writer.committed })
 }
 
-function areTwinsInSync({ image, world }: RestoredCluster): boolean {
-  const partitions = TWINS.flatMap(name => image?.partitionsOf(image.topic(name)!) ?? [])
+function areInSync({ image, world }: RestoredCluster, topics: readonly string[]): boolean {
+  const partitions = topics
+    .flatMap(name => image?.topic(name) ?? [])
+    .flatMap(topic => image!.partitionsOf(topic))
   const isRegistered = world.machines.every(
     ({ id, process }) => process?.node?.brokerEpoch === image?.broker(id)?.brokerEpoch,
   )

@@ -136,8 +136,17 @@ export class Restores {
     await cluster.pass(chance.between(0, UPLOAD_MS))
     bucket.faultShare = 0
     await readPromised(cluster, invariants)
+    const kept = run.layers.flatMap(layer => layer.restoredTopics ?? [])
     if (this.#writer !== null)
-      await checkTwins({ cluster, chance, name, snapshots, invariants, isOneInstant: this.#spreadMs === 0 })
+      await checkTwins({
+        cluster,
+        chance,
+        name,
+        snapshots,
+        invariants,
+        kept,
+        isOneInstant: this.#spreadMs === 0,
+      })
     await cluster.pass(UPLOAD_MS)
     invariants.checkDeleted(objects, cluster.image!, isClaimed)
     if (name === 'restore') for (const layer of run.layers) await layer.restored?.(cluster)
