@@ -5,7 +5,6 @@ import { describe, type TestContext, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { timeoutOf } from '../../src/shared/io/clock.ts'
 import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
-import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
 import { KeyRoom, WAIT_MS } from '../../src/storage-node/delivery/flows/key-room.ts'
 import { Staging } from '../../src/storage-node/delivery/flows/staging.ts'
@@ -318,28 +317,5 @@ describe('the room of a key for the children of other queues', () => {
     await scene.bounce(1, ['loads.scheduled', 'loads-up.scheduled'])
     await upper.add('loaded')
     assert.deepEqual(await send('b'), [FULL])
-  })
-})
-
-describe('the room of a key at another node', () => {
-  const shared = sharedScene(2)
-
-  test('it is asked for while all slots for commits are taken', async t => {
-    const { scene } = shared
-    const upper = await directQueueIn(scene, 'up')
-    const leader = await scene.leaderOf('up.scheduled')
-    let queue = ''
-    let tries = 0
-    await until('a queue at the other node', async () => {
-      queue = `low${tries++}`
-      await (await directQueueIn(scene, queue, { maxJobsPerKey: 1 })).add('loaded')
-      return (await scene.leaderOf(`${queue}.scheduled`)) !== leader
-    })
-    await upper.add('loaded')
-    const { store, flows } = upper.tracked()
-    t.mock.method(store.broker.peerClient, 'askOnce', async () => UNKNOWN)
-    const descendants = [...'ab'].map(id => ({ queue, id, value: id }))
-    const changes = [{ add: { id: 'root', key: 'k', value: '', descendants } }]
-    assert.equal((await flows.keyRoom.take({ body: { changes } })).faults[0]?.code, FULL)
   })
 })

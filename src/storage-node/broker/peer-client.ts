@@ -22,6 +22,13 @@ const STRAGGLER_MS = 1_000
 /** A topic that this node does not know for so long is deleted, and not new. */
 const METADATA_LAG_MS = 1_000
 
+/**
+ * By how much the in-flight slots to a peer are divided for each kind of request. One may wait for those of the kinds below it, and
+ * the last for a commit. Two nodes that filled each other's slots with requests that wait would deadlock.
+ */
+const SLOT_DIVISORS = { usual: 2, flowFlush: 8, flowCarry: 4 }
+export type SlotKind = keyof typeof SLOT_DIVISORS
+
 export type PeerClientParts = {
   readonly clock: Clock
   readonly clusterView: ClusterView
@@ -40,6 +47,7 @@ export type LeaderCall<Item, Request, Response, Result> = {
   /** The result where the topic is deleted. */
   readonly ifDeleted: NoInfer<Result> | Unknown
   readonly timeoutMs?: number
+  readonly slots?: SlotKind | undefined
   /** True: once some items have results, the others are not retried, and are waited for only briefly. */
   readonly isPartial?: boolean
 }
@@ -50,7 +58,7 @@ type LedItems = { readonly leader: ReturnType<PeerClient['leaderOf']>; readonly 
 export class PeerClient {
   readonly #parts: PeerClientParts
   /** By the id of the other node. */
-  readonly #commitSlots = new Map<number, Semaphore>()
+  readonly #slots = new Map<number, Record<SlotKind, Semaphore>>()
   #isStopped = false
 
   constructor(parts: PeerClientParts) {
@@ -110,18 +118,16 @@ export class PeerClient {
       : Promise.resolve(null)
   }
 
-  /**
-   * Sends a request once, whose response may wait for a commit. Such requests may use half of the in-flight slots to a peer. The
-   * commit itself needs a slot, so two nodes that filled each other's slots would deadlock.
-   */
+  /** Sends a request once, whose response may wait for a commit. That needs a slot too, so it has only the share of its kind. */
   askOnce<Request, Response>(
     brokerId: number,
     message: PeerMessage<Request, Response>,
     request: NoInfer<Request>,
+    kind: SlotKind = 'usual',
   ): Promise<Response | Unknown> {
     const { clock, peers, requestsMax } = this.#parts
-    const slots = this.#commitSlots.get(brokerId) ?? new Semaphore(Math.max(1, requestsMax >> 1))
-    this.#commitSlots.set(brokerId, slots)
+    if (!this.#slots.has(brokerId)) this.#slots.set(brokerId, newSlots(requestsMax))
+    const slots = this.#slots.get(brokerId)![kind]
     const sendBy = clock.monotonic() + timeoutOf(clock, COMMIT_TIMEOUT_MS)
     const asking = slots.run(async () =>
       clock.monotonic() < sendBy ? ((await peers.ask(brokerId, message, request)) ?? UNKNOWN) : UNKNOWN,
@@ -186,13 +192,13 @@ export class PeerClient {
   #resultsAt<Item, Request, Response, Result>(
     leader: LedItems['leader'],
     own: Item[],
-    { message, requestOf, resultsOf, here, ifDeleted }: LeaderCall<Item, Request, Response, Result>,
+    { message, requestOf, resultsOf, here, ifDeleted, slots }: LeaderCall<Item, Request, Response, Result>,
     began: number,
   ): Promise<readonly (Result | Unknown)[]> {
     const { clock, clusterView } = this.#parts
     if (here !== undefined && leader === clusterView.brokerId) return here(own)
     if (typeof leader === 'number')
-      return this.askOnce(leader, message, requestOf(own)).then(response =>
+      return this.askOnce(leader, message, requestOf(own), slots).then(response =>
         response === UNKNOWN ? [] : resultsOf(response, own),
       )
     // A node that has just started knows no topic yet.
@@ -216,4 +222,12 @@ export class PeerClient {
     })
     return result as Result | Unknown
   }
+}
+
+/** A kind for which there are too few shares the usual ones. */
+function newSlots(requestsMax: number): Record<SlotKind, Semaphore> {
+  const countOf = (kind: SlotKind): number => Math.floor(requestsMax / SLOT_DIVISORS[kind])
+  const usual = new Semaphore(Math.max(1, countOf('usual')))
+  const own = (kind: SlotKind): Semaphore => (countOf(kind) === 0 ? usual : new Semaphore(countOf(kind)))
+  return { usual, flowFlush: own('flowFlush'), flowCarry: own('flowCarry') }
 }

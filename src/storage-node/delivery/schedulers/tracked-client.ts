@@ -13,7 +13,7 @@ import type {
   ReadBody,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import { RETRY_TIMEOUT_MS, type SlotKind, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import type { AskForRoom } from '../flows/key-room.ts'
 import type { Carry } from '../flows/outbox.ts'
 import { NotNow } from '../schedule/not-now.ts'
@@ -85,15 +85,23 @@ export class TrackedClient {
     this.#hold = this.#call(messages.holdDirect, ({ direct }, { holdMs }) =>
       direct.hold(holdMs).then(() => true),
     )
-    this.#carryFlows = this.#call(messages.carryFlows, async ({ flows, store }, request) => {
-      const adds = request.items.reduce(
-        (sum, item) => sum + (item.type === 'add' ? (item.jobs?.length ?? 0) : 0),
-        0,
-      )
-      if (adds > 0) await schedules.makeRoom(store.schedule, adds)
-      return flows.inbox.take(request)
-    })
-    this.#flushFlows = this.#call(messages.flushFlows, ({ flows }) => flows.delivered().then(() => true))
+    this.#carryFlows = this.#call(
+      messages.carryFlows,
+      async ({ flows, store }, request) => {
+        const adds = request.items.reduce(
+          (sum, item) => sum + (item.type === 'add' ? (item.jobs?.length ?? 0) : 0),
+          0,
+        )
+        if (adds > 0) await schedules.makeRoom(store.schedule, adds)
+        return flows.inbox.take(request)
+      },
+      'flowCarry',
+    )
+    this.#flushFlows = this.#call(
+      messages.flushFlows,
+      ({ flows }) => flows.delivered().then(() => true),
+      'flowFlush',
+    )
     this.#holdKeyRoom = this.#call(messages.holdKeyRoom, ({ store }, asked) => holdRoom(store, asked))
     this.#children = this.#call(messages.readChildren, (tracked, { body }) => tracked.children(body))
     this.#presence = this.#call(messages.tellPresence, async ({ present }, { body }) =>
@@ -119,6 +127,7 @@ export class TrackedClient {
   #call<Request extends Asked, Response>(
     message: PeerMessage<Request, Response | null>,
     serve: NoInfer<Serve<Request, Response>>,
+    slots?: SlotKind,
   ) {
     const broker = this.#broker
     const here = async (request: Request, left?: EndSignal): Promise<Response | null> => {
@@ -147,6 +156,7 @@ export class TrackedClient {
         resultsOf: one => [one ?? UNKNOWN],
         here: async () => [(await here(request, left)) ?? UNKNOWN],
         ifDeleted: UNKNOWN,
+        slots,
         timeoutMs: Math.max(0, leftMs),
       })
       return response as Response | Unknown
