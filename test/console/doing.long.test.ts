@@ -134,6 +134,8 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
     await visit.press('Take back')
     await visit.sees(/State\s+online/)
     assert.equal((await broker(102)).drain, null)
+    // A later election would also change the plan that the next test has seen.
+    await until('it leads its partitions again', async () => (await broker(102)).leaders === leaders + 1)
   })
 
   test('a decommission shows its moves until it is done, and a rebalance brings replicas back', async () => {
