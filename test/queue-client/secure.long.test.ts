@@ -42,6 +42,8 @@ test('dmq/queue with TLS: logs in by password, token and certificate, and says w
     [password, /is not trusted.*tls\.ca/],
     [{ tls }, /connect takes user and password/],
     [{ urls: cluster.nodes.storage[0]!.url }, /write https:/],
+    [{ urls: cluster.nodes.storage[0]!.url, ...password }, /write https:.*DMQ_CA_FILE/],
+    [{ urls: cluster.nodes.metadata[0]!.url, ...password }, /write https:.*DMQ_CA_FILE/],
   ] as const) {
     await using connection = open(options)
     assert.match((await failureOf(connection.queue('mails').send(1))).message, message)

@@ -293,7 +293,7 @@ function adviceFor({ cause, code, message, answer }: RequestFailed, url: string)
   if (speaksNoTls(cause)) return `${url} speaks no TLS; write http://, or start that node with --tls-dir`
   if (answer?.status === 401)
     return `${message} (connect takes user and password, or token; dmq-bullmq/register reads DMQ_USER and DMQ_PASSWORD, or DMQ_TOKEN)`
-  if (answer?.status === 308)
+  if (answer?.status === 308 || code === 'TLS_REQUIRED')
     return `${url} wants TLS; write https://, and give the cluster's ca.crt ${AS_CA}`
   if (code === 'NOT_FOUND' && new URL(url).pathname !== '/')
     return `${url} has no such endpoint; leave its path out`
