@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
+import { parseEnv } from 'node:util'
 import { build } from 'esbuild'
 import { root } from '../../harness/program.ts'
 import { oldestNode, peerClient, peerModules } from '../../harness/queue-peers.ts'
@@ -13,6 +14,7 @@ import { type Redis, startRedis } from '../../harness/redis.ts'
 import { SecureCluster } from '../../harness/secure-cluster.ts'
 import { bundleBullMq } from '../../scripts/bundle.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { connect } from '../../src/clients/queue-library/index.ts'
 import { PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 
@@ -274,4 +276,27 @@ test('register with TLS, on Node 20: logs in by the variables of dmq, with a pas
   const { hasFailed, printed } = await add({ DMQ_CA_FILE })
   assert.ok(hasFailed)
   assert.match(printed, /DMQ_USER and DMQ_PASSWORD/)
+})
+
+/** Creates a user as the manual does. Resolves with what the command prints for each client. */
+async function createUser(
+  cluster: SecureCluster,
+  name: string,
+  queue: string,
+): Promise<(client: string) => string> {
+  const rights = ['--send', queue, '--work', queue, '--manage', queue]
+  const { out } = await cluster.dmq(['user', 'create', name, ...rights], cluster.admin)
+  await cluster.known()
+  return client => new RegExp(`^${client}.*:\\n((?:.+\\n?)+)`, 'm').exec(out)?.[1] ?? assert.fail(out)
+}
+
+test('dmq user create: prints settings with which dmq-bullmq/register and dmq-queue log in', async () => {
+  await using cluster = await SecureCluster.start(1, 1)
+  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1, track: true })
+  const settingsOf = await createUser(cluster, 'mailer', 'mails')
+  const env = { QUEUE: 'mails', ...parseEnv(settingsOf('dmq-bullmq/register')) }
+  assert.equal((await run('cjs', ADDS_ONE, { env })).printed, '')
+  const open = new Function('connect', 'fs', `return ${settingsOf('dmq-queue')}`)
+  await using connection: ReturnType<typeof connect> = open(connect, { readFileSync })
+  assert.equal((await connection.queue('mails').counts()).available, 1)
 })

@@ -13,7 +13,7 @@ import { BUILT_IN_ROLES } from '../../../shared/security/roles.ts'
 import { FOREIGN_LOGINS } from '../../../shared/security/user.ts'
 import { readPassword } from '../login/password-input.ts'
 import { adminOptions } from '../security/admin-options.ts'
-import { clientSettings, loginListener } from '../security/client-settings.ts'
+import { clientSettings, jobSettings, loginListener } from '../security/client-settings.ts'
 import type { RuleFlags } from '../security/rule-options.ts'
 import { aclsOf, aclsText, applicationOptions } from '../security/rule-options.ts'
 import type { Session } from '../session.ts'
@@ -168,15 +168,21 @@ async function withSecret(
   const listener = view && loginListener(view.body)
   const caFile = credentials.caFile && resolve(withHome(credentials.caFile))
   const settings = listener && clientSettings({ ...listener, caFile, user, secret })
-  const forClients = settings
+  const forKafka = settings
     ? [
         `kafkajs:\n${settings.kafkajs}`,
         `librdkafka (kcat -F, confluent-kafka):\n${settings.librdkafka}`,
         `Java:\n${settings.java}`,
       ]
     : ["No listener has SASL yet, so Kafka's clients cannot log in: see docs/operating/securing.md"]
+  const forJobs = jobSettings(client.urls, { caFile, user, secret })
+  const forClients = [
+    ...forKafka,
+    `dmq-queue:\n${forJobs.dmqQueue}`,
+    `dmq-bullmq/register (environment variables):\n${forJobs.dmqBullmq}`,
+  ]
   const isPerson = roles.some(role => BUILT_IN_ROLES.has(role)) && made.acls.length === 0
-  print({ ...made, settings }, () =>
+  print({ ...made, settings, jobSettings: forJobs }, () =>
     [
       userText(made),
       `The secret is shown only now:\n${secret}`,

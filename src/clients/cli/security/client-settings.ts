@@ -1,4 +1,5 @@
-import { hostPort } from '../../../shared/base/node-address.ts'
+import { hostPort, servedUrl } from '../../../shared/base/node-address.ts'
+import { shellWord } from '../../../shared/base/shell-word.ts'
 import type { SecurityView } from '../../../shared/protocol/rest/security-schemas.ts'
 
 export type ClientLogin = {
@@ -61,6 +62,25 @@ export function clientSettings({
       ...common,
       `sasl.jaas.config=${property(jaas)}`,
       ...(ca === null ? [] : ['ssl.truststore.type=PEM', `ssl.truststore.location=${property(ca)}`]),
+    ].join('\n'),
+  }
+}
+
+/** Returns the same for the libraries for jobs. They use REST, so they need no listener with SASL. */
+export function jobSettings(
+  restUrls: readonly string[],
+  { caFile, user, secret }: Pick<ClientLogin, 'caFile' | 'user' | 'secret'>,
+): Record<'dmqQueue' | 'dmqBullmq', string> {
+  const urls = [...new Set(restUrls.map(url => servedUrl(url, caFile !== null)))].sort().join()
+  const text = JSON.stringify
+  const tls = caFile === null ? '' : `, tls: { ca: fs.readFileSync(${text(caFile)}) }`
+  return {
+    dmqQueue: `connect({ urls: ${text(urls)},\n  user: ${text(user)}, password: '${secret}'${tls} })`,
+    dmqBullmq: [
+      `DMQ_URL=${urls}`,
+      `DMQ_USER=${shellWord(user)}`,
+      `DMQ_PASSWORD=${secret}`,
+      ...(caFile === null ? [] : [`DMQ_CA_FILE=${shellWord(caFile)}`]),
     ].join('\n'),
   }
 }
