@@ -1,17 +1,17 @@
 // moveFromRedis, on a queue that has a past.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, type TestContext, test } from 'node:test'
-import { root } from '../../harness/program.ts'
 import { peerClient } from '../../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../../harness/redis.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend, moveFromRedis } from '../../src/clients/bullmq-backend/index.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
+import { moveScript } from './move-script.ts'
 
 const STATES = ['waiting', 'prioritized', 'delayed', 'failed']
 const bullmq = peerClient('bullmq')
@@ -133,19 +133,19 @@ async function contentsOf(queue: any): Promise<unknown> {
 test("the manual's script copies each job as it is, with its time, and deletes nothing", async () => {
   const from = await withPast('emails')
   const before = await contentsOf(from)
-  const page = readFileSync(join(root, 'docs/using/from-bullmq.md'), 'utf8')
-  const script = /## Moving a running application.*?```js\n(.*?)```/s
-    .exec(page)![1]!
-    .replace(/^ *import .*$/gm, '')
+  const backend = dmqBackend({ urls: scene.cluster.restUrl })
   const names = {
-    Queue: bullmq.Queue,
+    // As dmq-bullmq/register would, which this process cannot load.
+    Queue: class extends bullmq.Queue {
+      constructor(name: string, options = {}, own = backend) {
+        super(name, options, own)
+      }
+    },
     createRedisBackend: bullmq.createRedisBackend,
-    dmqBackend,
     moveFromRedis,
-    connection: redis.connection,
-    process: { env: { DMQ_URL: scene.cluster.restUrl } },
     console: { log() {} },
   }
+  const script = moveScript(redis).replace(/^ *import .*$/gm, '')
   await (async () => {}).constructor(...Object.keys(names), script)(...Object.values(names))
 
   const to = present!.queue('emails')

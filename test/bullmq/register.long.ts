@@ -17,6 +17,7 @@ import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
+import { moveScript } from './move-script.ts'
 
 const REGISTER = 'dmq-bullmq/register'
 const NODES = { 'this Node': process.execPath, 'Node 20': oldestNode() }
@@ -299,4 +300,32 @@ test('dmq user create: prints settings with which dmq-bullmq/register and dmq-qu
   const open = new Function('connect', 'fs', `return ${settingsOf('dmq-queue')}`)
   await using connection: ReturnType<typeof connect> = open(connect, { readFileSync })
   assert.equal((await connection.queue('mails').counts()).available, 1)
+})
+
+test("the manual's move, with logins: fails before it pauses Redis if a permission is missing, and works with it", async () => {
+  await using cluster = await SecureCluster.start(1, 1)
+  await cluster.change('POST', '/queues', { name: 'emails', replicationFactor: 1, direct: true })
+  const env = parseEnv((await createUser(cluster, 'shop', 'emails'))('dmq-bullmq/register'))
+  const from = inRedis!.queue('emails')
+  await from.obliterate()
+  await from.add('welcome', {})
+
+  const refused = await run('mjs', moveScript(redis), { env })
+  const remedy = /dmq (acl add shop .*)/.exec(refused.printed)?.[1]
+  assert.equal(remedy, 'acl add shop --group emails --operation alter-configs', refused.printed)
+  assert.equal(await from.isPaused(), false)
+
+  await cluster.dmq(remedy.split(' '), cluster.admin)
+  await cluster.known()
+  const { hasFailed, printed } = await run('mjs', moveScript(redis), { env })
+  assert.match(printed, /waiting: 1,/)
+  assert.equal(hasFailed, false)
+})
+
+test("the manual's move: a queue that it creates takes flows, as those of the application do", async () => {
+  await inRedis!.queue('emails').obliterate()
+  assert.equal((await run('mjs', moveScript(redis))).hasFailed, false)
+  const job = { name: 'welcome', queueName: 'emails' }
+  await inDmq!.flows().add({ ...job, children: [job] })
+  assert.equal(await inDmq!.queue('emails').getWaitingChildrenCount(), 1)
 })
