@@ -54,7 +54,7 @@ for (const { room, folder, names } of DECLARED)
     writeFileSync(`${target}.d.ts`, text)
     writeFileSync(`${target}.d.cts`, text.replaceAll(/('\.\/[\w-]+)\.ts'/g, "$1.cts'"))
   }
-// It exports nothing.
-for (const name of ['register.d.ts', 'register.d.cts'])
-  writeFileSync(join(BULLMQ_FOLDER, name), 'export {}\n')
+// It exports nothing, but it may be an application's only import, and must then give BullMQ's jobs the option `group`.
+writeFileSync(join(BULLMQ_FOLDER, 'register.d.ts'), "import './types.js'\n")
+writeFileSync(join(BULLMQ_FOLDER, 'register.d.cts'), "import './types.cjs'\n")
 rmSync(types, { recursive: true })
