@@ -24,6 +24,12 @@ describe('dmq queue', () => {
     assert.match(err, expected)
   }
 
+  test("create: says of a queue that tracks its jobs that its attempts are not those of BullMQ's jobs", async () => {
+    for (const flag of ['track', 'direct'])
+      assert.match(await queue('create', `own-${flag}`, `--${flag}`), /a job of BullMQ always has its own\n$/)
+    for (const flag of ['track', 'direct']) await queue('delete', `own-${flag}`, '--yes')
+  })
+
   test('a job is sent, looked at, rejected, redriven and accepted; its text stays text', async () => {
     assert.equal(
       await queue('create', 'mails', '--attempts', '3', '--lock', '1h', '--backoff-max', '10m'),

@@ -151,7 +151,7 @@ function create(group: Command): void {
             'QUEUE_IS_DIRECT',
             `consumer groups and other queues of the topic ${created.topic} see only what Kafka producers write there, and no job that is sent to this queue. dmq explain queue ${name} names them`,
           )
-        print(created, () => createdText(created))
+        print(created, () => createdText(created, flags.track === true || flags.direct === true))
       }),
     )
 }
@@ -162,15 +162,10 @@ function configText(text: string, before: Record<string, string>): Record<string
   return Object.fromEntries(entries.map(([key, value]) => [key, value ?? '']))
 }
 
-function createdText({
-  name,
-  isNew,
-  createdTopics,
-  attempts,
-  retryMs,
-  letterTopic,
-  keptLimits = [],
-}: CreatedQueue): string {
+function createdText(
+  { name, isNew, createdTopics, attempts, retryMs, letterTopic, keptLimits = [] }: CreatedQueue,
+  isTracked: boolean,
+): string {
   const topics = createdTopics.length === 0 ? '' : `; new topics: ${createdTopics.join(', ')}`
   const kept =
     keptLimits.length === 0
@@ -180,7 +175,10 @@ function createdText({
   if (attempts === undefined || retryMs === undefined) return head
   const time = retryMs === 0 ? '' : ` over about ${durationText(retryMs)}`
   const end = letterTopic === null ? 'is dropped' : `goes to ${letterTopic}`
-  return `${head}\na failing job gets ${counted(attempts, 'attempt')}${time}, and then ${end}. --attempts and --backoff-max change that`
+  const own = isTracked
+    ? ". A job's own attempts and backoff come first, and a job of BullMQ always has its own"
+    : ''
+  return `${head}\na failing job gets ${counted(attempts, 'attempt')}${time}, and then ${end}. --attempts and --backoff-max change that${own}`
 }
 
 function look(group: Command): void {
