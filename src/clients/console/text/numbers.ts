@@ -5,7 +5,8 @@ export const UNKNOWN = '?'
 type Figure = number | null | undefined
 
 const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
-const SMALL = new Intl.NumberFormat('en', { maximumFractionDigits: 1 })
+/** A job a minute is not 0/s. */
+const SMALL = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 })
 
 export function count(number: Figure): string {
   return number == null ? UNKNOWN : WHOLE.format(number)

@@ -7,6 +7,7 @@ import { dmq } from '../../../../src/clients/console/text/commands.ts'
 import { shown } from '../../../../src/clients/console/text/content.ts'
 import { csv } from '../../../../src/clients/console/text/export.ts'
 import { lineDiff } from '../../../../src/clients/console/text/line-diff.ts'
+import { rate } from '../../../../src/clients/console/text/numbers.ts'
 import { clockText } from '../../../../src/clients/console/text/times.ts'
 import { indented } from '../../../../src/shared/base/indented-json.ts'
 
@@ -63,4 +64,14 @@ test('the difference of two texts keeps as many lines as it can, and has each li
     diff(`a${'b'.repeat(3_000)}`, `a${'c'.repeat(3_000)}`),
     ` a${'-b'.repeat(3_000)}${'+c'.repeat(3_000)}`,
   )
+})
+
+test('a small rate is not shown as none', () => {
+  assert.deepEqual([0, 1 / 60, 0.25, 3.14, 1234.5].map(rate), [
+    '0/s',
+    '0.017/s',
+    '0.25/s',
+    '3.1/s',
+    '1,235/s',
+  ])
 })
