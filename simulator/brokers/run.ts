@@ -40,7 +40,7 @@ import { BrokerWorld } from './world.ts'
 
 const ASK_AGAIN_MS = 2_000
 const ASK_MS = 10_000
-const SEGMENT_BYTES_OF_QUEUES = 16_384
+const SEGMENT_BYTES_OF_QUEUES = 32_768
 /** Why a follower may be unable to go on where the bucket ends. */
 const WAITS_FOR_BUCKET = /bucket|upload|the request has failed/
 

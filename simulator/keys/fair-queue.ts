@@ -57,14 +57,18 @@ export class FairQueue extends DirectLayer {
       const id = `k${this.#jobs++}`
       return { id, value: id, priority: chance.happens(0.1) ? 0 : 1 }
     }
-    const jobs = Array.from({ length: key === 'large' ? 20 : chance.between(1, 4) }, newJob)
+    const newJobs = (length: number) => Array.from({ length }, newJob)
     const rootQueue = chance.pick([null, null, QUEUE, ABOVE])
-    const flowOf = (children: typeof jobs) => ({
-      ...newJob(),
-      descendants: children.map(child => ({ ...child, queue: QUEUE })),
-    })
-    const sent = rootQueue === null ? jobs : [jobs.slice(0, 8), jobs.slice(8)].map(flowOf)
-    if (rootQueue === ABOVE) for (const { id } of jobs) this.#judge.sendingChild(id, this.run.timeline.now)
+    const newFlow = () => {
+      const descendants = newJobs(chance.between(0, 10)).map(child => ({ ...child, queue: QUEUE }))
+      if (rootQueue === ABOVE)
+        for (const { id } of descendants) this.#judge.sendingChild(id, this.run.timeline.now)
+      return { ...newJob(), descendants }
+    }
+    const sent =
+      rootQueue === null
+        ? newJobs(key === 'large' ? 20 : chance.between(1, 4))
+        : Array.from({ length: key === 'large' ? 8 : chance.between(1, 2) }, newFlow)
     const changes = sent.map(job => ({ add: { ...job, key } }))
     const results = await this.calls.change(rootQueue ?? QUEUE, client, changes)
     if (results.some(({ error }) => error?.code === 'KEY_IS_FULL'))
