@@ -189,7 +189,12 @@ export class Flowing extends DirectLayer {
       await Promise.all(this.#backups.map(backup => backup.taken))
       for (const backup of chosen) await backup.deleteQueue()
       for (const backup of chosen) await backup.restore()
-      const queues = { ask: calls.ask.bind(calls), timeline: run.timeline, pass: this.sleep.bind(this) }
+      const queues = {
+        ask: calls.ask.bind(calls),
+        askOnce: calls.askOnce.bind(calls),
+        timeline: run.timeline,
+        pass: this.sleep.bind(this),
+      }
       await finishRestoredFlows(queues, QUEUES, this.#judge, () => run.coverage.add('copiedParentsRun'))
     }
     await this.runToEnd(restore(), 'the restored flows come to rest')
@@ -200,6 +205,7 @@ export class Flowing extends DirectLayer {
     if (!QUEUES.every(queue => shareRulesOf(cluster.image!.cluster, queue).isDirect)) return
     const queues: RestoredQueues = {
       ask: (queue, path, body) => cluster.askBroker('POST', `/queues/${queue}/${path}`, body),
+      askOnce: (method, path, body) => cluster.askBrokerOnce(method, `/${path}`, body),
       timeline: cluster.timeline,
       pass: ms => cluster.pass(ms),
     }

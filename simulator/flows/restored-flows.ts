@@ -10,7 +10,7 @@ import { DRAIN_MS, unrestOf } from './unrest.ts'
 const LOCK_MS = 600_000
 const AGAIN_MS = 500
 
-export type RestoredQueues = Pick<QueueCalls, 'ask'> & {
+export type RestoredQueues = Pick<QueueCalls, 'ask' | 'askOnce'> & {
   readonly timeline: { readonly now: number }
   pass(ms: number): Promise<void>
 }
@@ -31,8 +31,11 @@ export async function finishRestoredFlows(
     })
     for (const { status } of results[0]!.taken.jobs) {
       const { id, lock, children } = status
-      if (children !== undefined) {
-        judge.toldOf(id, (await ask<ChildrenPage>(queue, 'tracked/children', { id })).children)
+      // A cancel from before the restore may remove it now.
+      const page =
+        children && (await cluster.askOnce<ChildrenPage>('POST', `queues/${queue}/tracked/children`, { id }))
+      if (page) {
+        judge.toldOf(id, page.children)
         parentHasRun()
       }
       const result = `${id} after a restore`
@@ -43,7 +46,7 @@ export async function finishRestoredFlows(
 
   const end = cluster.timeline.now + DRAIN_MS
   for (const job of judge.flows.flatMap(({ root }) => jobsIn(root)).reverse())
-    for (let why = await unrestOf({ ask }, job); why !== null; why = await unrestOf({ ask }, job)) {
+    for (let why = await unrestOf(cluster, job); why !== null; why = await unrestOf(cluster, job)) {
       if (cluster.timeline.now > end) violated('Q24', `not within ${DRAIN_MS} ms of a restore: ${why}`)
       for (const queue of queues) await runSome(queue)
       await cluster.pass(AGAIN_MS)

@@ -9,7 +9,7 @@ export const DRAIN_MS = 120_000
 
 /** Null: the job has finished or is gone, or it waits only for children that have failed, or that wait for such. */
 export async function unrestOf(
-  calls: Pick<QueueCalls, 'ask'>,
+  calls: Pick<QueueCalls, 'ask' | 'askOnce'>,
   { queue, id }: Pick<FlowJob, 'queue' | 'id'>,
   isAwaited = false,
 ): Promise<string | null> {
@@ -17,7 +17,13 @@ export async function unrestOf(
   const state = status == null ? 'gone' : anyStateOf(status)
   if (state !== WAITING_CHILDREN)
     return !isAwaited && ['gone', 'completed', 'failed'].includes(state) ? null : `${id} is ${state}`
-  const { children } = await calls.ask<ChildrenPage>(queue, 'tracked/children', { id, state: 'open' })
+  // It may have finished meanwhile, and need not be kept.
+  const page = await calls.askOnce<ChildrenPage>('POST', `queues/${queue}/tracked/children`, {
+    id,
+    state: 'open',
+  })
+  if (page === null) return `${id} waits, and its children are not listed`
+  const { children } = page
   if (children.length === 0) return `${id} waits, and has no open child`
   for (const child of children.filter(({ hasFailed }) => !hasFailed)) {
     const why = await unrestOf(calls, child, true)

@@ -130,19 +130,30 @@ export class RestoredCluster {
     return this.#ask(() => this.#chance.pick(this.world.machines).id, method, `/api/v1/storage${path}`, body)
   }
 
+  /** Null: it is refused, or has no response. */
+  async askBrokerOnce<Body>(method: string, path: string, body: object): Promise<Body | null> {
+    const { id } = this.#chance.pick(this.world.machines)
+    const answer = await this.#call(id, method, `/api/v1/storage${path}`, body)
+    return answer !== null && answer.status < 300 ? (answer.body as Body) : null
+  }
+
   async #ask<Body>(node: () => number, method: string, path: string, body?: object): Promise<Body> {
-    const request = { method, path, ...(body && { body: JSON.stringify(body) }) }
     for (const end = this.timeline.now + WAIT_MS; ; await this.pass(AGAIN_MS)) {
       await this.until(() => this.world.controller !== null, 'there is a controller')
-      const asked = this.world.wire.call(this.#operator, node(), request, REQUEST_MS)
-      const answer: Answer | null = await this.finish(
-        asked.catch(() => null),
-        `${path} is answered`,
-      )
+      const answer = await this.#call(node(), method, path, body)
       if (answer !== null && answer.status < 300) return answer.body as Body
       if (this.timeline.now > end)
         violated('R6', `${path} fails in a restored cluster: ${JSON.stringify(answer)}`)
     }
+  }
+
+  #call(node: number, method: string, path: string, body?: object): Promise<Answer | null> {
+    const request = { method, path, ...(body && { body: JSON.stringify(body) }) }
+    const asked = this.world.wire.call(this.#operator, node, request, REQUEST_MS)
+    return this.finish(
+      asked.catch(() => null),
+      `${path} is answered`,
+    )
   }
 
   /** Lets time pass until the work is done. */
