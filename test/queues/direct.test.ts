@@ -271,6 +271,25 @@ describe('a direct queue', () => {
     assert.deepEqual(valuesOf(await scene.take('dying', 1)), ['new'])
   })
 
+  for (const direct of [true, false])
+    test(`a dead job that is purged gets no late dead letter; direct: ${direct}`, async t => {
+      const { scene } = shared
+      const name = `purged-dying-${direct}`
+      const queue = await newQueue(name, { direct, track: true })
+      const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
+      const send = t.mock.method(letters, 'send', async () => 'it is away')
+      await queue.add('purged')
+      const [job] = await scene.take(name, 1)
+      await scene.acknowledge(name, { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
+      await until('the fault is told', async () => (await scene.describe(name)).letterFault === 'it is away')
+      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+      send.mock.restore()
+      await scene.advance(10_000)
+      await queue.add('later')
+      await scene.kill(name, 1)
+      assert.deepEqual(valuesOf(await scene.arrived(`dlq.${name}`, 1)), ['later'])
+    })
+
   test('takes in the records of its topic, and only so many while they wait', async () => {
     const { scene } = shared
     const queue = await newQueue('fed', { partitions: 2 })

@@ -255,11 +255,15 @@ export class QueueJobs {
   }
 
   purge(body: CoordinatedPurgeBody): Promise<void> {
-    return this.#access.jobs.queues.purge(this.topics.queue, body, async phase => {
+    const removeEach = async (phase: 'running' | 'blocked'): Promise<void> => {
       let after: string | undefined
       do after = (await this.actOnPage('remove', { phases: [phase], filter: null, after })).next ?? undefined
       while (after !== undefined)
-    })
+    }
+    // Single records are found only in a queue with one topic.
+    const finishRecords = async (all: readonly LeftLetter[]): Promise<void> =>
+      this.topics.topics.length === 1 ? this.#statuses.finishRecords(all) : undefined
+    return this.#access.jobs.queues.purge(this.topics.queue, body, { removeEach, finishRecords })
   }
 
   redrive(body: CoordinatedRedriveBody): Promise<Redriven> {

@@ -1,5 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { JOBS_HAVE_CHILDREN, supports } from '../../../shared/metadata/features.ts'
+import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NEXT_RUN, WAITING_CHILDREN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -30,12 +31,19 @@ const PURGED = {
   completed: [{ state: 'completed' }],
 } as const satisfies Record<string, readonly ChangeOf<'removeAll'>[]>
 
+/** `finishRecords`: for dead jobs, whose dead letters may be still to come. */
+export type Purge = {
+  readonly which: keyof typeof PURGED
+  readonly before: number
+  readonly finishRecords: (all: readonly LeftLetter[]) => Promise<void>
+}
+
 /** Removes the tracked jobs that a purge means. The next jobs of job schedulers stay. A purge of all frees the ids too. */
 export async function purgeTracked(
   { clusterView }: Broker,
   tracked: TrackedClient,
   queue: string,
-  { which, before }: { readonly which: keyof typeof PURGED; readonly before: number },
+  { which, before, finishRecords }: Purge,
 ): Promise<void> {
   const schedule = statusesOf(clusterView.image, queue)
   if (schedule === null) return
@@ -57,6 +65,7 @@ export async function purgeTracked(
           'COMMIT_TIMEOUT',
           `${queue} may still have some tracked jobs: ${schedule.name} has no leader that is ready. Purge again`,
         )
+      if (changed !== UNKNOWN && changed.leftLetters !== undefined) await finishRecords(changed.leftLetters)
       left = result.count
       from = result.passed!
     }

@@ -21,7 +21,7 @@ import { unknownQueue } from '../workers/receiver.ts'
 import { CoordinatorSide, noCoordinator } from './coordinator-side.ts'
 import { serveLogSide } from './log-side.ts'
 import { LongPurges } from './long-purges.ts'
-import { purgeTracked } from './purge-tracked.ts'
+import { type Purge, purgeTracked } from './purge-tracked.ts'
 import { clearSchedule } from './schedule-side.ts'
 import { serveSingleJobs } from './single-jobs.ts'
 
@@ -131,7 +131,12 @@ export class Queues {
   purge(
     group: string,
     body: CoordinatedPurgeBody,
-    removeEach: (phase: 'running' | 'blocked') => Promise<void>,
+    {
+      removeEach,
+      finishRecords,
+    }: Pick<Purge, 'finishRecords'> & {
+      readonly removeEach: (phase: 'running' | 'blocked') => Promise<void>
+    },
   ): Promise<void> {
     const which = body.state ?? (body.letterTopic === undefined ? 'all' : 'dead')
     return this.#longPurges.run(group, which, async () => {
@@ -140,7 +145,7 @@ export class Queues {
       const { clusterView, expiryClock } = this.#broker
       const before = Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
       const purgeStatuses = (): Promise<void> =>
-        purgeTracked(this.#broker, this.#tracked, group, { which, before })
+        purgeTracked(this.#broker, this.#tracked, group, { which, before, finishRecords })
       await purgeStatuses()
       await this.#purgeRecords(group, body)
       // A direct queue may have taken in records meanwhile.

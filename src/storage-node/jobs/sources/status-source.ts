@@ -266,17 +266,17 @@ export class StatusSource implements JobSource<ScheduleFacts> {
 
   async #lettersOf({ status, partition, offset }: FoundJob): Promise<Found | undefined> {
     if (partition === null || offset === null) return undefined
-    await this.#finishRecords([{ id: status!.id, partition, offset }])
+    await this.finishRecords([{ id: status!.id, partition, offset }])
     return (await this.#others.letters.find({ partition, offset }, newLookup()))[0]
   }
 
   async dropLeftLetters(all: readonly LeftLetter[]): Promise<void> {
-    await this.#finishRecords(all)
+    await this.finishRecords(all)
     await this.#others.letters.dropLeft(all)
   }
 
   /** A status is failed before the queue has heard of it. Once its record is finished, no dead letter can come any more. */
-  async #finishRecords(all: readonly TrackedRecord[]): Promise<void> {
+  async finishRecords(all: readonly TrackedRecord[]): Promise<void> {
     const topic = onlyTopicOf(this.#topics)
     const unfinished = await this.#others.topic.unfinishedAmong(all.filter(one => !isDirect(one)))
     if (unfinished.length === 0) return
