@@ -101,7 +101,9 @@ test(
     for (const seed of SEEDS) {
       const text = randomProto(new Chance(seed))
       const theirs = await protoc.call('compile', { text, imports: PROTO_IMPORTS })
-      const ours = orNull(() => new ProtobufSchema({ type: 'PROTOBUF', text, imports: IMPORTS }))
+      const read = orNull(() => new ProtobufSchema({ type: 'PROTOBUF', text, imports: IMPORTS }))
+      // The registry takes no new schema with a flaw.
+      const ours = read?.flaws().length === 0 ? read : null
       assert.deepEqual(described(ours?.serialized ?? null), described(theirs), `seed ${seed}: ${text}`)
       if (ours === null) {
         refused++

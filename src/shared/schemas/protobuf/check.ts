@@ -1,3 +1,4 @@
+import type { Registry } from '@bufbuild/protobuf'
 import type { DescriptorProto, EnumDescriptorProto } from '@bufbuild/protobuf/wkt'
 import { lowerBound } from '../../base/lower-bound.ts'
 import { invalidSchema } from '../schema.ts'
@@ -19,6 +20,15 @@ export function checkMessage(message: DescriptorProto, name: string, syntax: str
   checkReserved(message.field, name, [], [IMPLEMENTATION])
   checkDistinct(message.field, name, 'number', field => field.number)
   if (syntax !== '') checkDistinct(message.field, name, 'name in JSON', field => field.jsonName)
+}
+
+/** It is no error here, since a registry may have such a schema already. */
+export function mapFlawsOf({ options, field }: DescriptorProto, name: string, registry: Registry): string[] {
+  const type = options?.mapEntry ? registry.getEnum(field[1]?.typeName.slice(1) ?? '') : undefined
+  const first = type?.values[0]?.number ?? 0
+  return first === 0
+    ? []
+    : [`${name}: the values of a map are of ${type!.typeName}, whose first value is ${first}; expected 0`]
 }
 
 /** `isOpen`: it keeps numbers that it does not know, as in proto3. */

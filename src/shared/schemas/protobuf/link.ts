@@ -13,7 +13,7 @@ import type {
 } from '@bufbuild/protobuf/wkt'
 import { DmqError, lineOf } from '../../base/errors.ts'
 import { invalidSchema } from '../schema.ts'
-import { checkEnum, checkMessage } from './check.ts'
+import { checkEnum, checkMessage, mapFlawsOf } from './check.ts'
 import { qualified, states, Type } from './descriptors.ts'
 import { applyOption, type OptionHolder, type WrittenOption } from './options.ts'
 import type { ParsedFile } from './parse.ts'
@@ -23,7 +23,7 @@ export type LinkedFile = {
   readonly registry: FileRegistry
   /** The options that no import declares. They are in no descriptor, and still tell two schemas apart. */
   readonly undeclared: readonly string[]
-  /** Options of Confluent's that are in no descriptor. A client's rule would not find the tags in them. */
+  /** Options of Confluent's that are in no descriptor, so that no rule finds their tags; and maps that `protoc` refuses. */
   readonly flaws: readonly string[]
 }
 
@@ -56,7 +56,10 @@ export function link({ file, options }: ParsedFile, imports: Imports): LinkedFil
 
   const registry = describe(file, imports)
   for (const { holder, name } of declarations) {
-    if (holder.$typeName === 'google.protobuf.DescriptorProto') checkMessage(holder, name!, file.syntax)
+    if (holder.$typeName === 'google.protobuf.DescriptorProto') {
+      checkMessage(holder, name!, file.syntax)
+      flaws.push(...mapFlawsOf(holder, name!, registry))
+    }
     if (holder.$typeName === 'google.protobuf.EnumDescriptorProto')
       checkEnum(holder, name!, registry.getEnum(name!)!.open)
   }

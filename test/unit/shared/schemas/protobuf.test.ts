@@ -247,3 +247,13 @@ test('encoding: a value keeps its meaning, or is refused by its field', () => {
   for (const [json, message] of refused)
     assert.throws(() => schema.encode(json), { code: 'SCHEMA_MISMATCH', message })
 })
+
+test('a map of an enum that does not begin with 0 is a flaw: such a schema is still read', () => {
+  const flawsOf = (first: number) =>
+    parsed(
+      'PROTOBUF',
+      `syntax = "proto2"; enum E { V = ${first}; } message A { map<int32, E> m = 1; optional E e = 2; }`,
+    ).flaws()
+  assert.deepEqual(flawsOf(0), [])
+  assert.deepEqual(flawsOf(1), ['A.MEntry: the values of a map are of E, whose first value is 1; expected 0'])
+})
