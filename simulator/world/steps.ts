@@ -3,8 +3,8 @@ import { Violation } from '../invariants/violation.ts'
 
 /** The loop of the real process gets a turn after this many steps, so that signals and messages come through. */
 export const STEPS_PER_TURN = 20_000
-/** More steps than any run needs: a run that takes them goes round in circles. */
-export const STEPS_MAX = 2_000_000
+/** Twice the steps of the longest sound run, which has six features: a run that takes them goes round in circles. */
+export const STEPS_MAX = 6_000_000
 
 /** Emits `turn` whenever a timeline of this process has taken {@link STEPS_PER_TURN} further steps. */
 export const turns = new EventEmitter<{ turn: [] }>()
