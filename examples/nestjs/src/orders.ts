@@ -16,7 +16,7 @@ export class Orders implements OnModuleInit, OnModuleDestroy {
   constructor(@InjectQueue('receipts') receipts: Queue<Order>, @Inject(BROKERS) brokers: string[]) {
     this.#receipts = receipts
     this.#kafka = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING })
-    this.#consumer = this.#kafka.consumer({ groupId: 'shop' })
+    this.#consumer = this.#kafka.consumer({ groupId: 'shop', maxWaitTimeInMs: 500 })
   }
 
   async onModuleInit(): Promise<void> {
@@ -36,7 +36,16 @@ export class Orders implements OnModuleInit, OnModuleDestroy {
     })
   }
 
-  onModuleDestroy(): Promise<void> {
-    return this.#consumer.disconnect()
+  /**
+   * When a broker comes or goes, kafkajs replaces its fetchers, and a disconnect meanwhile sends it into an endless loop.
+   * Right after a fetch has started is a safe moment. The timeout is for a consumer that has crashed, and fetches no more.
+   */
+  async onModuleDestroy(): Promise<void> {
+    const consumer = this.#consumer
+    await new Promise(resolve => {
+      consumer.on(consumer.events.FETCH_START, resolve)
+      setTimeout(resolve, 20_000).unref()
+    })
+    await consumer.disconnect()
   }
 }
