@@ -142,7 +142,11 @@ export class LogInvariants {
     const counts = ({ transactionOf }: StoredRecord, at: number): boolean =>
       at >= real!.start && (transactionOf === undefined || outcomeOf(committed, at) === 'committed')
     const [before, after] = [records, compacted].map(all => valuesIn(all.filter(counts)))
-    if (before !== after) wrong('P13', log, `has the values ${after} after a compaction, and had ${before}`)
+    const changed = [...before!.keys(), ...after!.keys()].find(key => before!.get(key) !== after!.get(key))
+    if (changed !== undefined) {
+      const [was, is] = [before, after].map(values => JSON.stringify(values!.get(changed) ?? null))
+      wrong('P13', log, `has the value ${is} for key ${changed} after a compaction, and had ${was}`)
+    }
 
     const keys = new Set(compacted.slice(real!.start).map(({ key }) => key))
     if (records.slice(real!.start).some(({ key }) => key !== '' && !keys.has(key)))
@@ -214,9 +218,13 @@ export class LogInvariants {
 }
 
 /** Returns the value of each key that a reader of these records ends with. A record without a value deletes its key. */
-function valuesIn(records: readonly StoredRecord[]): string {
-  const newest = new Map(records.map(({ key, value }) => [key, value]))
-  return JSON.stringify([...newest].filter(([key, value]) => key !== '' && value !== '').sort())
+function valuesIn(records: readonly StoredRecord[]): Map<string, string> {
+  const newest = new Map<string, string>()
+  for (const { key, value } of records) {
+    if (value === '') newest.delete(key)
+    else if (key !== '') newest.set(key, value)
+  }
+  return newest
 }
 
 function checkEpoch(log: NamedLog, epoch: number): void {
