@@ -29,6 +29,8 @@ const COPIED = ['src', 'simulator', 'harness', 'package.json', 'tsconfig.json']
 const COPIED_FOR_TESTS = [...COPIED, 'test', 'scripts', 'bin']
 /** The files of tests that have passed without a bug. Several bugs may name one. */
 const passing = new Set<string>()
+/** What single seeds have shown without a bug, by their arguments. Most bugs are caught by one of the first few. */
+const withoutBug = new Map<string, FailedSeed | null>()
 
 const options = readOptions(process.argv.slice(2), MUTATIONS)
 if ('wrong' in options) {
@@ -118,17 +120,21 @@ function test(folder: string, mutation: Mutation, file: string): Verdict {
 
 function simulate(folder: string, mutation: Mutation): Verdict {
   return bySeeds(
-    withBug(folder, mutation, () => firstFailure(folder, mutation, FIRST_SEED, SEEDS_MAX)),
-    seed => firstFailure(folder, mutation, seed, 1),
+    withBug(folder, mutation, () => firstFailure(folder, argumentsOf(mutation, FIRST_SEED, SEEDS_MAX))),
+    seed => {
+      const args = argumentsOf(mutation, seed, 1)
+      const key = args.join(' ')
+      if (!withoutBug.has(key)) withoutBug.set(key, firstFailure(folder, args))
+      return withoutBug.get(key) ?? null
+    },
   )
 }
 
-function firstFailure(
-  folder: string,
+function argumentsOf(
   { nodes, brokers, clients, scenario, draws }: Mutation,
   seed: number,
   seeds: number,
-): FailedSeed | null {
+): string[] {
   const args = ['simulator/main.ts', '--seed', String(seed), '--seeds', String(seeds), '--json']
   if (nodes !== undefined) args.push('--nodes', String(nodes))
   if (brokers !== undefined) args.push('--brokers', String(brokers))
@@ -136,7 +142,10 @@ function firstFailure(
   if (scenario) args.push(`--${scenario}`)
   // Other features would only make each seed take longer.
   if (brokers !== undefined) args.push('--draw', draws?.join() ?? 'none')
+  return args
+}
 
+function firstFailure(folder: string, args: readonly string[]): FailedSeed | null {
   const { stdout, stderr } = spawnSync(process.execPath, args, {
     cwd: folder,
     encoding: 'utf8',

@@ -33,7 +33,12 @@ function interrupted(): () => boolean {
   return () => stopped
 }
 
-async function runAll(options: Options, totals: Totals, stopped: () => boolean): Promise<void> {
+export async function runAll(
+  options: Options,
+  totals: Totals,
+  stopped: () => boolean,
+  newSeat = (): Seat => new Seat(),
+): Promise<void> {
   const end = performance.now() + options.minutes * 60_000
   let next = options.seed
   const over = (): boolean =>
@@ -42,12 +47,23 @@ async function runAll(options: Options, totals: Totals, stopped: () => boolean):
     (options.minutes > 0 && performance.now() > end) ||
     (totals.failures.length > 0 && !options.keepGoing)
 
+  const running = new Map<number, Seat>()
+  /** Earlier seeds go on, so that the first failing seed is the same on every machine. */
+  const abandonAfter = (failed: number): void => {
+    for (const [seed, seat] of running) if (seed > failed && running.delete(seed)) seat.abandon()
+  }
+
   const take = async (): Promise<void> => {
-    const seat = new Seat()
+    const seat = newSeat()
     while (!over()) {
-      const result = await seat.run({ ...options, seed: next++ })
+      const seed = next++
+      running.set(seed, seat)
+      const result = await seat.run({ ...options, seed })
+      if (!running.delete(seed)) break
       totals.add(result)
-      if (result.failure !== null && !options.json) printFailure(result, options)
+      if (result.failure === null) continue
+      if (!options.json) printFailure(result, options)
+      if (!options.keepGoing) abandonAfter(seed)
     }
     seat.leave()
   }

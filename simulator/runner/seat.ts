@@ -51,8 +51,13 @@ export class Seat {
     })
   }
 
+  /** Ends the run that is under way, whose result then says that its process has ended. */
+  abandon(): void {
+    this.#child?.kill('SIGKILL')
+  }
+
   leave(): void {
-    this.#child?.disconnect()
+    if (this.#child?.connected) this.#child.disconnect()
     this.#child = null
   }
 }
