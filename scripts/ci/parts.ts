@@ -146,6 +146,21 @@ const SHARED: readonly Omit<Part, 'stage'>[] = [
     ],
   },
   {
+    name: 'features',
+    about: 'fixed seeds of the simulator for flows, fair queues, copies, schemas, hosts and joins',
+    files: ['test/simulation/{flows,keys,copies,schemas,hosts,joins}.long.test.ts'],
+  },
+  {
+    name: 'limits',
+    about: 'queues at their limits, fuzzed REST requests, and a history under faults',
+    files: [
+      'test/queues/{limits,queue-limit,large-results}.long.test.ts',
+      'test/queue-client/backlog.long.test.ts',
+      'test/api/fuzz.long.test.ts',
+      'test/soak/history.long.test.ts',
+    ],
+  },
+  {
     name: 'chart',
     about: 'the chart, the unit and the Compose files',
     install: '.ci/deploy-tools',
