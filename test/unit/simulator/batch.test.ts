@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import type { ChildProcess } from 'node:child_process'
 import { EventEmitter } from 'node:events'
 import { test } from 'node:test'
 import { runAll } from '../../../simulator/runner/batch.ts'
@@ -7,17 +8,18 @@ import { Seat } from '../../../simulator/runner/seat.ts'
 import { Totals } from '../../../simulator/runner/totals.ts'
 
 /** Starts the seeds 1 to 3 at once. The test ends each by hand. */
-function startBatch(...flags) {
+function startBatch(...flags: string[]) {
   const options = readOptions(['--seed', '1', '--seeds', '3', '--workers', '3', '--json', ...flags])
+  assert(!('wrong' in options))
   const totals = new Totals(options)
   const workers = new Map()
   const newWorker = () => {
-    const worker = Object.assign(new EventEmitter(), {
-      send: ({ seed }) => workers.set(seed, worker),
-      kill: signal => worker.emit('exit', null, signal),
+    const worker: EventEmitter = Object.assign(new EventEmitter(), {
+      send: ({ seed }: { seed: number }) => workers.set(seed, worker),
+      kill: (signal: string) => worker.emit('exit', null, signal),
       disconnect() {},
     })
-    return worker
+    return worker as ChildProcess
   }
   const done = runAll(
     options,
@@ -25,7 +27,7 @@ function startBatch(...flags) {
     () => false,
     () => new Seat(newWorker),
   )
-  const end = async (seed, invariant) => {
+  const end = async (seed: number, invariant?: string) => {
     const failure = invariant === undefined ? null : { invariant, text: invariant }
     workers.get(seed).emit('message', { seed, failure, steps: 1, virtualMs: 1, counts: {} })
     await new Promise(setImmediate)
