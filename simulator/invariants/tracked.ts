@@ -1,4 +1,5 @@
-import type { JobEvent, JobStatus } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import type { JobEvent } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
+import type { JobStatus } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { violated } from './violation.ts'
 
 const ENDS: readonly string[] = ['completed', 'failed', 'removed']

@@ -2,13 +2,8 @@ import type { Chance } from '../../harness/chance.ts'
 import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
 import { NO_PARTITION } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
-import type {
-  Change,
-  ChangeResult,
-  EventsAnswer,
-  JobStatus,
-  ReadAnswer,
-} from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import type { EventsAnswer, ReadAnswer } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
+import type { Change, ChangeResult, JobStatus } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { TrackedInvariants } from '../invariants/tracked.ts'
 import { violated } from '../invariants/violation.ts'
 import { Direct } from './direct.ts'

@@ -10,7 +10,7 @@ import { clientOf } from '../../harness/kafka/kafkajs.ts'
 import { until } from '../../harness/until.ts'
 import { nodeClock } from '../../src/shared/io/node-clock.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
-import type { JobView } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import type { JobView } from '../../src/shared/protocol/rest/letter-schemas.ts'
 import { HOUR_MS, QueueScene } from '../queues/queue-scene.ts'
 import { copied, OneTopic } from '../unit/clients/copy/scene.ts'
 

@@ -5,7 +5,7 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { explainQueue } from '../../src/metadata-node/insight/explain/explain-queue.ts'
 import { Image } from '../../src/shared/metadata/image.ts'
-import type { QueuePartition } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import type { QueuePartition } from '../../src/shared/protocol/rest/queue-view-schemas.ts'
 import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
 describe('explanations and metrics of queues', () => {

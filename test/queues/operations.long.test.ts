@@ -4,8 +4,9 @@ import { commit } from '../../harness/console/scene.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import type { LetterView } from '../../src/shared/protocol/rest/letter-schemas.ts'
 import { NOTHING_REDRIVEN, redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
-import type { LetterView, QueueView } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import type { QueueView } from '../../src/shared/protocol/rest/queue-view-schemas.ts'
 import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
 describe('operating queues over REST', () => {

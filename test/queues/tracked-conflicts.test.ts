@@ -4,13 +4,8 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
-import type {
-  Change,
-  ChangeResult,
-  ChangesBody,
-  ReadAnswer,
-  ReadBody,
-} from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import type { ReadAnswer, ReadBody } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
+import type { Change, ChangeResult, ChangesBody } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { sharedScene } from './delivery-scene.ts'
 
 describe('conflicts of tracked jobs', () => {

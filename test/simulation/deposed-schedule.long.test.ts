@@ -10,7 +10,8 @@ import { scheduleNameOf } from '../../src/shared/base/schedule-name.ts'
 import { ownConfigOf } from '../../src/shared/metadata/config-owners.ts'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../src/shared/metadata/internal-topics.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
-import type { Change, EventsAnswer, ReadAnswer } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import type { EventsAnswer, ReadAnswer } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
+import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 
 const QUEUE = { topic: TRACKED, partition: 0 }
 const SCHEDULE = { topic: scheduleNameOf(TRACKED), partition: 0 }

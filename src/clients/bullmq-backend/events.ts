@@ -3,7 +3,7 @@
 import type { IQueueBackend } from 'bullmq'
 import { deduplicationIdIn } from '../../shared/protocol/rest/bullmq-deduplication.ts'
 import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { JobEvent } from '../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobEvent } from '../../shared/protocol/rest/tracked-read-schemas.ts'
 import { type Fields, within } from './job-json.ts'
 import type { Link } from './link.ts'
 import { Waits } from './waits.ts'

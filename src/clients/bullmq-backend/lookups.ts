@@ -8,7 +8,7 @@ import {
   TRACKED_LIMITS,
   WAITING_CHILDREN,
 } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { TrackedCounts } from '../../shared/protocol/rest/tracked-schemas.ts'
+import type { TrackedCounts } from '../../shared/protocol/rest/tracked-read-schemas.ts'
 import { textOf } from '../queue-library/errors.ts'
 import { throughOutages } from '../queue-library/tracked/tracked-calls.ts'
 import { jobJsonOf, priorityOf } from './job-json.ts'

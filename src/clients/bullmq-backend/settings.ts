@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { IQueueBackend } from 'bullmq'
-import type { QueueView } from '../../shared/protocol/rest/queue-schemas.ts'
+import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { TRACKED_STATES, WAITING_CHILDREN, WINDOW_NOTES } from '../../shared/protocol/rest/tracked-limits.ts'

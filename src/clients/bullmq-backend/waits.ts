@@ -1,6 +1,6 @@
 // BullMQ's `waitUntilFinished` reads a job's state once, and then only listens for its event. After a gap that may never come.
 
-import type { EventsAnswer } from '../../shared/protocol/rest/tracked-schemas.ts'
+import type { EventsAnswer } from '../../shared/protocol/rest/tracked-read-schemas.ts'
 import { failedReasonOf, parsed } from './job-json.ts'
 import type { Link } from './link.ts'
 

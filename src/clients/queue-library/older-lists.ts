@@ -1,7 +1,7 @@
 // Lists of jobs by the routes of release 0.6. Each knows one place that stores jobs, so it misses the tracked jobs elsewhere.
 
+import type { JobView, LetterView } from '../../shared/protocol/rest/letter-schemas.ts'
 import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
-import type { JobView, LetterView } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import type { ScheduleView } from '../../shared/protocol/rest/routes/schedules.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'

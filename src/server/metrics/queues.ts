@@ -1,6 +1,6 @@
 import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
 import { phaseCountsOf } from '../../shared/protocol/rest/queue-counts.ts'
-import type { QueueRow } from '../../shared/protocol/rest/queue-schemas.ts'
+import type { QueueRow } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Jobs } from '../../storage-node/delivery/jobs.ts'
 import type { Scheduler } from '../../storage-node/delivery/schedulers/scheduler.ts'

@@ -1,7 +1,8 @@
 // The jobs of a direct queue, in the form of a list of records.
 
 import { NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
-import type { JobState, JobView } from '../../shared/protocol/rest/queue-schemas.ts'
+import type { JobView } from '../../shared/protocol/rest/letter-schemas.ts'
+import type { JobState } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { hashOf } from '../delivery/schedule/tracked-keys.ts'
 import type { StatusSource } from './sources/status-source.ts'
 

@@ -1,6 +1,6 @@
 import type { KeyAndValue } from '../../shared/protocol/kafka/records.ts'
+import type { DeadFilter } from '../../shared/protocol/rest/letter-schemas.ts'
 import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
-import type { DeadFilter } from '../../shared/protocol/rest/queue-schemas.ts'
 import { reasonGroupOf } from '../../shared/protocol/rest/reason-groups.ts'
 import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
 import { isOwnHeader } from '../delivery/tracked/own-headers.ts'

@@ -11,6 +11,7 @@ import type { LeftLetter } from '../../shared/protocol/peers/tracked-messages.ts
 import { INTAKE_WORKER, NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import { phaseOf } from '../../shared/protocol/rest/job-phases.ts'
+import type { CoordinatedRedriveBody, JobList, Redriven } from '../../shared/protocol/rest/letter-schemas.ts'
 import type {
   ChangedJobs,
   FindJobQuery,
@@ -18,13 +19,8 @@ import type {
   WhichJob,
 } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { ownPhasesOf } from '../../shared/protocol/rest/queue-counts.ts'
-import type {
-  CoordinatedPurgeBody,
-  CoordinatedRedriveBody,
-  JobList,
-  QueueView,
-  Redriven,
-} from '../../shared/protocol/rest/queue-schemas.ts'
+import type { CoordinatedPurgeBody } from '../../shared/protocol/rest/queue-schemas.ts'
+import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { NEXT_RUN } from '../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'

@@ -10,8 +10,8 @@ import {
   STATE_FILTERS,
   type StateFilter,
 } from '../../../shared/protocol/rest/job-phases.ts'
+import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import type { DeadFilter } from '../../../shared/protocol/rest/queue-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { type Action, changeMatches, countMatches, type Matches } from '../queues/change-matches.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'

@@ -8,8 +8,9 @@ import {
   STATE_FILTERS,
   type StateFilter,
 } from '../../../shared/protocol/rest/job-phases.ts'
+import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import { type DeadFilter, JOB_STATES, type JobState } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { JOB_STATES, type JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { TRACKED_STATES, type TrackedState } from '../../../shared/protocol/rest/tracked-limits.ts'

@@ -1,14 +1,10 @@
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { type Phase, phasesToChange } from '../../../shared/protocol/rest/job-phases.ts'
+import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { purgeAll, purgeBodyOf, totalOf } from '../../../shared/protocol/rest/purge-all.ts'
 import { purgedPhasesOf } from '../../../shared/protocol/rest/queue-counts.ts'
-import {
-  type DeadFilter,
-  PURGED_STATES,
-  type Purged,
-  type PurgedState,
-} from '../../../shared/protocol/rest/queue-schemas.ts'
+import { PURGED_STATES, type Purged, type PurgedState } from '../../../shared/protocol/rest/queue-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { changeMatches, countMatches } from '../queues/change-matches.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'

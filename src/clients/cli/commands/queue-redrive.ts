@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { DeadFilter } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { filterIn, filterOptions } from '../queues/job-filter.ts'
 import { countDead, takeDead } from '../queues/many-jobs.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'

@@ -1,8 +1,8 @@
 // Retries or removes all jobs that match. Dead jobs take a redrive, and the others a route of their own.
 
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import { type DeadFilter, LISTED_MAX, type Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { ownPhasesOf, phaseCountsOf } from '../../../shared/protocol/rest/queue-counts.ts'
-import { type DeadFilter, LISTED_MAX, type Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Session } from '../session.ts'

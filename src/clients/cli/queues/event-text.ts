@@ -1,6 +1,6 @@
 import { printable } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
-import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobEvent } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
 import { cell } from './queue-texts.ts'
 
 export function eventText({

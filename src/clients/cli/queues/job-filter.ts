@@ -1,7 +1,7 @@
 // The options that choose jobs.
 
 import { type Command, Option } from 'commander'
-import type { DeadFilter } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 
 export const STATE_WORDS = 'delayed: scheduled and retrying; active: running; failed: dead'
 

@@ -2,9 +2,9 @@
 
 import { counted } from '../../../shared/base/counted.ts'
 import type { StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
+import type { DeadFilter, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { JobPage } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { countAllReasons, redriveAll } from '../../../shared/protocol/rest/queue-counts.ts'
-import type { DeadFilter, Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'

@@ -3,13 +3,9 @@ import { durationText } from '../../../shared/base/duration.ts'
 import { shellWord } from '../../../shared/base/shell-word.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { PHASES, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import type { ReasonCounts, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { phaseCountsOf } from '../../../shared/protocol/rest/queue-counts.ts'
-import type {
-  QueueRow,
-  QueueView,
-  ReasonCounts,
-  Redriven,
-} from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { sheet, table } from '../table.ts'
 

@@ -6,13 +6,11 @@ import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/f
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type {
-  Change,
-  ChangeResult,
-  ChangesBody,
   EventsAnswer,
   ReadAnswer,
   ReadBody,
-} from '../../../shared/protocol/rest/tracked-schemas.ts'
+} from '../../../shared/protocol/rest/tracked-read-schemas.ts'
+import type { Change, ChangeResult, ChangesBody } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../errors.ts'
 import { changeLine } from '../job-lines.ts'
 import type { Nodes } from '../nodes.ts'

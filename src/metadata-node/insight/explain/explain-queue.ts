@@ -6,12 +6,8 @@ import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
-import type {
-  JobView,
-  QueuePartition,
-  QueueRow,
-  QueueView,
-} from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { JobView } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { QueuePartition, QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { type Finding, finding } from './finding.ts'
 

@@ -4,7 +4,7 @@ import type {
   LedTopics,
   TimeSums,
 } from '../../../shared/protocol/rest/figure-schemas.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 
 export type CommittedAt = { readonly topic: string; readonly partition: number; readonly offset?: number }
 export type Position = CommittedAt & {

@@ -1,7 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
-import type { QueueView } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { type RestRequest, requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

@@ -2,7 +2,8 @@
 
 import Type, { type Static, type TSchema } from 'typebox'
 import { Nullable } from '../rest/fields.ts'
-import { JOB_STATES, JobList, QueueView, ShownRecord } from '../rest/queue-schemas.ts'
+import { JobList, ShownRecord } from '../rest/letter-schemas.ts'
+import { JOB_STATES, QueueView } from '../rest/queue-view-schemas.ts'
 import { jsonMessage } from './message.ts'
 
 const Text = Type.String()

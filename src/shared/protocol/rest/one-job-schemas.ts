@@ -3,8 +3,9 @@ import { closed, Nullable } from './fields.ts'
 import { OUTCOMES_MAX } from './job-limits.ts'
 import type { StateFilter } from './job-phases.ts'
 import { PHASES, STATE_FILTERS } from './job-phases.ts'
+import { Before, DeadFilter, LISTED_MAX, ShownRecord } from './letter-schemas.ts'
 import { NameQuery } from './named-path.ts'
-import { Before, DeadFilter, JOB_STATES, LISTED_MAX, ShownRecord } from './queue-schemas.ts'
+import { JOB_STATES } from './queue-view-schemas.ts'
 import { JobStatus } from './tracked-schemas.ts'
 
 /** Finding, retrying and removing a single job. */

@@ -1,16 +1,9 @@
 import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { Phase } from './job-phases.ts'
 import { PHASES_OF } from './job-phases.ts'
-import type {
-  JobCounts,
-  PhaseCounts,
-  Purged,
-  PurgedState,
-  QueuePartition,
-  QueueRow,
-  ReasonCounts,
-  Redriven,
-} from './queue-schemas.ts'
+import type { ReasonCounts, Redriven } from './letter-schemas.ts'
+import type { Purged, PurgedState } from './queue-schemas.ts'
+import type { JobCounts, PhaseCounts, QueuePartition, QueueRow } from './queue-view-schemas.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
 type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'

@@ -5,7 +5,7 @@
 
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
 import { phaseCountsOf, totalsOf } from '../../protocol/rest/queue-counts.ts'
-import type { FlowCounts, QueueRow, QueueView } from '../../protocol/rest/queue-schemas.ts'
+import type { FlowCounts, QueueRow, QueueView } from '../../protocol/rest/queue-view-schemas.ts'
 import type { TransactionView } from '../../protocol/rest/transaction-schemas.ts'
 import type { Access } from '../../security/access.ts'
 import { onCluster, onGroup, onTopic, onTransaction } from '../../security/acl.ts'

@@ -8,14 +8,8 @@ import { isRedriveGroup, shareRulesOf } from '../../../shared/metadata/share-con
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { DyingJobs, GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
-import type {
-  JobList,
-  JobState,
-  JobView,
-  QueuePartition,
-  QueueView,
-  ShownRecord,
-} from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { JobList, JobView, ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { JobState, QueuePartition, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { bucketTroubleOf } from '../../broker/tiers/bucket-trouble.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'

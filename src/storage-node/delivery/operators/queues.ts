@@ -5,12 +5,9 @@ import { isRedriveGroup, redriveGroupOf, shareRulesOf } from '../../../shared/me
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { JobList } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { totalsOf } from '../../../shared/protocol/rest/queue-counts.ts'
-import type {
-  CoordinatedPurgeBody,
-  JobList,
-  OpenQueueBody,
-} from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { CoordinatedPurgeBody, OpenQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'

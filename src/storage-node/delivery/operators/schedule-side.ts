@@ -7,8 +7,8 @@ import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/sched
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { DirectFacts } from '../../../shared/protocol/peers/tracked-messages.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
-import type { TrackedSummary } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import type { TrackedSummary } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 

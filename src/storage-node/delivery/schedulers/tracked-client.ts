@@ -7,11 +7,11 @@ import type { ChildrenBody } from '../../../shared/protocol/rest/flow-schemas.ts
 import type { KeyList, KeysAsked, KeyView, SetKeyBody } from '../../../shared/protocol/rest/key-schemas.ts'
 import type { Presence, PresenceBody } from '../../../shared/protocol/rest/presence-schemas.ts'
 import type {
-  ChangesBody,
   EventsAnswer,
   ReadAnswer,
   ReadBody,
-} from '../../../shared/protocol/rest/tracked-schemas.ts'
+} from '../../../shared/protocol/rest/tracked-read-schemas.ts'
+import type { ChangesBody } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, type SlotKind, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import type { AskForRoom } from '../flows/key-room.ts'

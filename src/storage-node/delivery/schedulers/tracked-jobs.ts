@@ -12,16 +12,14 @@ import type {
 } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { ChildrenBody } from '../../../shared/protocol/rest/flow-schemas.ts'
 import type { KeyView, SetKeyBody } from '../../../shared/protocol/rest/key-schemas.ts'
-import type { StatusCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { StatusCounts } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type {
-  Change,
-  ChangesBody,
   EventsAnswer,
   ReadAnswer,
   ReadBody,
-  Taken,
   TrackedSummary,
-} from '../../../shared/protocol/rest/tracked-schemas.ts'
+} from '../../../shared/protocol/rest/tracked-read-schemas.ts'
+import type { Change, ChangesBody, Taken } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { TimesByQueue } from '../../queues/job-times.ts'
 import type { Family } from '../../queues/tracked/family.ts'

@@ -1,5 +1,5 @@
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import type { ShownRecord } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 
 /** A list shows so much of each key, value and header, and so many headers. */

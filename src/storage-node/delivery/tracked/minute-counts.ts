@@ -1,6 +1,7 @@
 // The counts of finished jobs by the minute. The present one is among the counters, and the earlier ones have a row.
 
-import type { ChangeOf, ReadAnswer } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { ReadAnswer } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
+import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { minutesAfter } from '../../queues/tracked/minutes.ts'
 import type { Store } from './store.ts'
 import type { Transaction } from './transaction.ts'

@@ -3,7 +3,6 @@
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import type {
   CoordinatedRedriveBody,
   LetterList,
@@ -11,7 +10,8 @@ import type {
   ReasonCounts,
   Redriven,
   RedrivePlace,
-} from '../../../shared/protocol/rest/queue-schemas.ts'
+} from '../../../shared/protocol/rest/letter-schemas.ts'
+import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { JobTest } from '../job-filter.ts'
 import { jobTestOf, searchedOf } from '../job-filter.ts'
 import type { JobAccess } from '../record-access.ts'

@@ -3,7 +3,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { JobView } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { JobView } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { scheduleOf } from '../../delivery/operators/schedule-side.ts'

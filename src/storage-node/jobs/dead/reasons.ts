@@ -1,4 +1,4 @@
-import type { ReasonCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { ReasonCounts } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
 
 const REASONS_MAX = 1_000

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../../shared/base/printable.ts'
-import type { QueueView } from '../../../../shared/protocol/rest/queue-schemas.ts'
+import type { QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'

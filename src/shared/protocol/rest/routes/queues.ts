@@ -2,6 +2,17 @@ import Type from 'typebox'
 import { onGroup } from '../../../security/acl.ts'
 import { closed } from '../fields.ts'
 import { QueueParams } from '../job-schemas.ts'
+import {
+  CoordinatedRedriveBody,
+  JobList,
+  JobsQuery,
+  LetterList,
+  LettersQuery,
+  ReasonCounts,
+  ReasonsQuery,
+  RedriveBody,
+  Redriven,
+} from '../letter-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, textIn } from '../needs.ts'
 import {
@@ -18,28 +29,18 @@ import {
 } from '../one-job-schemas.ts'
 import {
   CoordinatedPurgeBody,
-  CoordinatedRedriveBody,
   CoordinatedResumeBody,
   CreatedQueue,
   CreateQueueBody,
   DeletedQueue,
   DeleteQueueQuery,
-  JobList,
-  JobsQuery,
-  LetterList,
-  LettersQuery,
   LimitsBody,
   OpenedQueue,
   OpenQueueBody,
   PurgeBody,
   Purged,
-  QueueList,
-  QueueView,
-  ReasonCounts,
-  ReasonsQuery,
-  RedriveBody,
-  Redriven,
 } from '../queue-schemas.ts'
+import { QueueList, QueueView } from '../queue-view-schemas.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
 import { WriteQuery } from '../schemas.ts'
 

@@ -2,7 +2,7 @@
 
 import { firstOf } from '../../../../shared/base/heap.ts'
 import type { KeyList, KeysAsked, KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
-import type { KeyCounts } from '../../../../shared/protocol/rest/queue-schemas.ts'
+import type { KeyCounts } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { type KeyLanes, Lane } from '../../../queues/keys/key-lanes.ts'
 import { endOf, isHeld, stopOf } from '../../../queues/keys/lane.ts'

@@ -2,8 +2,8 @@
 
 import { printable } from '../../../../../shared/base/printable.ts'
 import type { Phase } from '../../../../../shared/protocol/rest/job-phases.ts'
+import type { DeadFilter, Redriven } from '../../../../../shared/protocol/rest/letter-schemas.ts'
 import { redriveAll } from '../../../../../shared/protocol/rest/queue-counts.ts'
-import type { DeadFilter, Redriven } from '../../../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, send, write } from '../../../api/client.ts'

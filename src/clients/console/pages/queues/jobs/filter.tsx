@@ -7,7 +7,8 @@ import {
   STATE_FILTERS,
   type StateFilter,
 } from '../../../../../shared/protocol/rest/job-phases.ts'
-import type { DeadFilter, PhaseCounts } from '../../../../../shared/protocol/rest/queue-schemas.ts'
+import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
+import type { PhaseCounts } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { go, hrefWith, useQuery } from '../../../state/route.ts'
 import { count } from '../../../text/numbers.ts'
 

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../../shared/base/printable.ts'
-import type { DeadFilter } from '../../../../../shared/protocol/rest/queue-schemas.ts'
+import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, typedRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'

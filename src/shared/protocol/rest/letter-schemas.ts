@@ -1,0 +1,230 @@
+// The lists of jobs in the topic and of dead letters, and the redrive of those.
+
+import Type, { type Static } from 'typebox'
+import { closed, described, Nullable } from './fields.ts'
+import { PHASES } from './job-phases.ts'
+import { NameQuery } from './named-path.ts'
+import { count, oneOf } from './queue-fields.ts'
+import { JOB_STATES } from './queue-view-schemas.ts'
+import { recordContent } from './record-schemas.ts'
+
+export const LISTED_MAX = 1_000
+const limit = Type.Optional(
+  Type.Integer({
+    minimum: 1,
+    maximum: LISTED_MAX,
+    description: 'the maximum number of jobs in the response. Left out: 100',
+  }),
+)
+
+const page = {
+  ...NameQuery.properties,
+  partition: Type.Optional(
+    Type.Integer({ minimum: 0, description: 'lists only this partition. Left out: all' }),
+  ),
+  from: Type.Optional(Type.Integer({ minimum: 0, description: 'the lowest offset' })),
+  limit,
+}
+
+const filterText = (description: string) =>
+  Type.Optional(Type.String({ minLength: 1, maxLength: 2_000, description }))
+
+export const DeadFilter = Type.Object(
+  {
+    jobName: filterText('the whole name of the job'),
+    key: filterText('the whole key of the job'),
+    reason: filterText('a part of the reason, or its whole group in the counts by reason'),
+    search: filterText('a part of the id, name, key, value, a header or the reason'),
+    where: filterText('comparisons on the value, such as customer = "c-7"'),
+  },
+  { ...closed, description: 'the jobs that match all of it' },
+)
+export type DeadFilter = Static<typeof DeadFilter>
+
+export const Before = Type.Optional(
+  Type.String({
+    pattern: '^\\d{1,7}:\\d{1,15}(,\\d{1,7}:\\d{1,15})*$',
+    maxLength: 200_000,
+    description: 'offsets in the dead-letter queue, such as 0:250: the `next` of the last response',
+  }),
+)
+
+export const LettersQuery = Type.Object(
+  {
+    ...page,
+    ...DeadFilter.properties,
+    newestFirst: Type.Optional(Type.Boolean({ description: 'a filter implies it' })),
+    before: Before,
+  },
+  closed,
+)
+
+export type LettersQuery = Static<typeof LettersQuery>
+
+export const ReasonsQuery = Type.Object(
+  {
+    ...NameQuery.properties,
+    ...DeadFilter.properties,
+    before: Type.Optional(
+      Type.String({
+        pattern: '^(\\d{1,7}:\\d{1,15}(,\\d{1,7}:\\d{1,15})*|s[\\d .-]{0,80})$',
+        maxLength: 200_000,
+        description: 'the `next` of the last response',
+      }),
+    ),
+  },
+  closed,
+)
+
+const searchedOn = Nullable(
+  Type.String({ description: 'pass as `before` for older ones. One request reads 64 MiB, for 5 s at most' }),
+)
+
+export const ReasonCounts = Type.Object({
+  count: count('dead jobs that match'),
+  reasons: Type.Array(
+    Type.Object({
+      reason: Type.String({
+        description:
+          'without its stack frames, and with words such as <id> in the place of ids, addresses and numbers',
+      }),
+      count: Type.Integer({ description: 'the number of dead jobs with this reason' }),
+      lastDiedAt: count('epoch milliseconds'),
+    }),
+    { description: 'the 1,000 newest, the most frequent first' },
+  ),
+  next: searchedOn,
+})
+export type ReasonCounts = Static<typeof ReasonCounts>
+
+export const JobsQuery = Type.Object(
+  {
+    ...page,
+    topic: Type.Optional(Type.String({ description: 'for a share group that reads several' })),
+    state: Type.Optional(oneOf([...JOB_STATES, 'acquired'], "acquired is Kafka's word for running")),
+  },
+  closed,
+)
+
+export const ShownRecord = Type.Object({
+  timestamp: Type.Integer({ description: 'of the record, in epoch milliseconds' }),
+  ...recordContent,
+  isCut: Type.Boolean({ description: 'true: only the beginning of a long record is shown' }),
+})
+export type ShownRecord = Static<typeof ShownRecord>
+
+const jobId = Type.Optional(
+  Nullable(Type.String({ description: 'as its handler sees it; null: its record is not shown' })),
+)
+
+export const JobView = Type.Object({
+  id: jobId,
+  name: Type.Optional(Nullable(Type.String({ description: 'as it was sent; null: it has none' }))),
+  phase: Type.Optional(oneOf(PHASES, 'its state, in the words that fit every job')),
+  topic: Type.String({ description: 'the topic of its record' }),
+  partition: Type.Integer({ description: 'the partition of its record; -1: a direct queue has the job' }),
+  offset: Type.Integer({ description: 'the offset of its record' }),
+  state: oneOf(JOB_STATES, 'as the counts of a queue have them'),
+  sentAt: Nullable(count('the timestamp of its record; null: that cannot be read now')),
+  deliveryCount: Type.Integer({ description: 'how often it was delivered to a worker' }),
+  worker: Nullable(Type.String({ description: 'the name of the worker that holds it, if it is running' })),
+  runningSince: Type.Optional(Nullable(count('epoch milliseconds at which its attempt began'))),
+  until: Nullable(count('epoch milliseconds at which its lock or its backoff ends')),
+  failure: Nullable(
+    Type.String({ description: "how its last attempt ended; the worker's words need READ on the topic" }),
+  ),
+  record: Nullable(Type.Object(ShownRecord.properties, { description: 'it needs READ on the topic' })),
+})
+export type JobView = Static<typeof JobView>
+
+export const JobList = Type.Object({
+  jobs: Type.Array(JobView, { description: 'by partition and offset' }),
+  hasMore: Type.Boolean({ description: 'true: more jobs match than `limit`' }),
+})
+export type JobList = Static<typeof JobList>
+
+export const LetterView = Type.Object({
+  id: jobId,
+  partition: Type.Integer({ description: 'the partition of the dead letter in the dead-letter queue' }),
+  offset: Type.Integer({ description: 'the offset of the dead letter' }),
+  diedAt: count('epoch milliseconds'),
+  job: Type.Object(
+    {
+      topic: Type.String({ description: 'the topic of the job' }),
+      partition: Type.Integer({ description: 'the partition of the job' }),
+      offset: Type.Integer({ description: 'the offset of the job' }),
+    },
+    { description: 'the position of the original record' },
+  ),
+  deliveryCount: Type.Integer({ description: 'how often the job was delivered before it died' }),
+  reason: Type.String({ description: 'why its last attempt failed' }),
+  omitted: Nullable(Type.String({ description: 'why the dead letter has no whole copy of its record' })),
+  record: described(ShownRecord, "the copy of the job's record"),
+})
+export type LetterView = Static<typeof LetterView>
+
+export const LetterList = Type.Object({
+  letters: Type.Array(LetterView, { description: 'by partition and offset, or the newest first' }),
+  hasMore: Type.Boolean({ description: 'true: this page is not the last one' }),
+  next: Type.Optional(searchedOn),
+})
+export type LetterList = Static<typeof LetterList>
+
+const RedrivePlace = Type.Object(
+  {
+    node: Type.String({
+      maxLength: 100,
+      description: 'the process that has served the last request; pass it back unchanged',
+    }),
+    letterTopicId: Type.String({
+      maxLength: 100,
+      description: 'the id of the topic of the dead-letter queue; pass it back unchanged',
+    }),
+    ends: Type.Array(Type.Integer({ minimum: 0 }), {
+      description:
+        'by partition, the offset in the dead-letter queue at which the redrive ends; pass it back unchanged',
+    }),
+    statuses: Type.Optional(
+      Type.String({
+        maxLength: 100,
+        description: 'how far it has come with the jobs that have no dead letter; pass it back unchanged',
+      }),
+    ),
+  },
+  { ...closed, description: 'how far a redrive has come' },
+)
+export type RedrivePlace = Static<typeof RedrivePlace>
+
+export const RedriveBody = Type.Object(
+  {
+    append: Type.Optional(
+      Type.Boolean({
+        description: 'true: where the record of a job is deleted, its dead letter is sent as a new job',
+      }),
+    ),
+    filter: Type.Optional(DeadFilter),
+    drop: Type.Optional(Type.Boolean({ description: 'true: the jobs are dropped, and not run again' })),
+    next: Type.Optional(RedrivePlace),
+  },
+  closed,
+)
+
+export const CoordinatedRedriveBody = Type.Object({
+  ...RedriveBody.properties,
+  letterTopic: Type.String({ description: 'empty: the queue has none' }),
+  topics: Type.Array(Type.String(), { description: 'those for which the caller has the permissions' }),
+})
+export type CoordinatedRedriveBody = Static<typeof CoordinatedRedriveBody>
+
+export const Redriven = Type.Object({
+  reopened: count('jobs that are available again'),
+  appended: count('letters that were sent as new jobs'),
+  dropped: Type.Optional(count('jobs that were dropped')),
+  repeated: count('second letters of one death, which were dropped'),
+  deleted: count('letters that stay dead: their records are deleted. `append` sends them'),
+  unusable: count('letters that stay dead: their records are deleted, and they cannot be sent'),
+  idTaken: Type.Optional(count('unique jobs that stay dead: other jobs have their ids')),
+  stalled: Nullable(Type.String({ description: 'why the redrive has ended early' })),
+  next: Nullable(RedrivePlace),
+})
+export type Redriven = Static<typeof Redriven>

@@ -1,0 +1,282 @@
+// A queue as it is now: its partitions, its counts and its workers.
+
+import Type, { type Static } from 'typebox'
+import { described, Nullable } from './fields.ts'
+import { count, oneOf } from './queue-fields.ts'
+import { TrackedSummary } from './tracked-read-schemas.ts'
+
+export const JOB_STATES = ['available', 'running', 'waiting', 'blocked', 'dying'] as const
+export type JobState = (typeof JOB_STATES)[number]
+
+const counts = {
+  available: count('jobs that a worker can get now'),
+  running: count('jobs that a worker holds'),
+  waiting: count('jobs in a backoff'),
+  blocked: count('jobs that wait for their key, or for their children'),
+  dying: count('dead jobs whose letters are not written yet'),
+  lag: count('all of these'),
+  deleted: count('jobs that retention, compaction or DeleteRecords removed unfinished, since the last purge'),
+  oldestAvailableMs: count('the age of the oldest available job; 0: there is none'),
+}
+export type JobCounts = Record<keyof typeof counts, number>
+
+/** Nodes of release 0.4 tell none of these. */
+const limitsAndTotals = {
+  limitedBy: Type.Optional(
+    Nullable(
+      oneOf(
+        ['hold', 'running', 'rate'],
+        'the limit that is reached: a hold by a handler, the number of running jobs, or the rate',
+      ),
+    ),
+  ),
+  heldUntil: Type.Optional(Nullable(count('epoch milliseconds at which a hold ends'))),
+  finished: Type.Optional(count('jobs that have succeeded, since the last purge')),
+  failed: Type.Optional(count('attempts that have failed, since the last purge')),
+  oldestRunningMs: Type.Optional(count('how long the oldest attempt has been running; 0: there is none')),
+  oldestBlockedMs: Type.Optional(count('the age of the oldest job that waits for its key; 0: there is none')),
+}
+
+export const QueuePartition = Type.Object({
+  topic: Type.String({ description: 'the topic of the partition' }),
+  partition: Type.Integer({ description: 'the number of the partition' }),
+  ...counts,
+  ...limitsAndTotals,
+  start: Nullable(count('the first offset that is not done')),
+  end: Nullable(count('null: no leader answers, and jobs that nobody has fetched yet are not counted')),
+  unfinished: count('jobs that the group has met and not finished; they take memory'),
+  unfinishedMax: count('with this number of them, the partition hands out no new job'),
+  isolated: Type.Optional(
+    count('jobs that a worker gets few at a time, since one of them may have killed their earlier workers'),
+  ),
+  longestLine: Nullable(
+    Type.Object(
+      {
+        offset: count('of the job that they wait for'),
+        jobs: Type.Integer({ description: 'the number of jobs that wait for it' }),
+      },
+      { description: 'the key with the most blocked jobs' },
+    ),
+  ),
+  isLeaderFull: Type.Boolean({ description: 'the memory for jobs at the leader is used up' }),
+  waitsForTransaction: Type.Boolean({ description: 'an open transaction holds records back' }),
+  letterFault: Nullable(Type.String({ description: 'why dead letters are not written' })),
+})
+export type QueuePartition = Static<typeof QueuePartition>
+
+export const PhaseCounts = Type.Object(
+  {
+    scheduled: Nullable(count('jobs that wait for the time with which they were sent; null: not known now')),
+    available: count('jobs that wait only for a worker'),
+    running: count('jobs that a worker holds'),
+    retrying: count('jobs in a backoff'),
+    blocked: count('jobs that wait for their key, or for their children'),
+    completed: Nullable(count('tracked jobs that have succeeded, and are still kept; null: not known now')),
+    dead: Nullable(count('jobs whose last attempt has failed; null: not known now')),
+  },
+  { description: 'all jobs of the queue by their states, whether they are tracked or not' },
+)
+export type PhaseCounts = Static<typeof PhaseCounts>
+
+const QueueWorker = Type.Object({
+  name: Type.String({ description: 'the name of the worker' }),
+  protocol: oneOf(['http', 'kafka'], 'kafka: a member of the share group'),
+  running: Type.Integer({ description: '0: it is idle' }),
+})
+
+export const DirectCounts = Type.Object(
+  {
+    running: count('that the leader of the schedule has locked'),
+    oldestRunningMs: count('how long the oldest of those has been running'),
+    dying: count('that have failed, and whose dead letters are not written yet'),
+    letterFault: QueuePartition.properties.letterFault,
+    isolated: count('that may be poison jobs, and are kept apart'),
+    limitedBy: limitsAndTotals.limitedBy,
+    heldUntil: limitsAndTotals.heldUntil,
+    finished: count('jobs that have succeeded'),
+    failed: count('attempts that have failed'),
+  },
+  { description: 'the jobs that a direct queue has handed out. Left out: it has never been direct' },
+)
+export type DirectCounts = Static<typeof DirectCounts>
+
+export const FlowCounts = Type.Object(
+  {
+    parents: count('jobs that wait for their children. They are among the blocked ones'),
+    children: count('of all parents that are kept. Each takes the room of a job at their leader'),
+    oldestParentMs: count('how long the first of them has waited'),
+    unsent: Type.Array(
+      Type.Object({
+        queue: Nullable(
+          Type.String({ description: 'the other queue. Null: the caller lacks DESCRIBE on its topic' }),
+        ),
+        count: count('children for it, and ends of children whose parents are there'),
+        reason: Nullable(Type.String({ description: 'why it does not take them. Null if queue is null' })),
+      }),
+      { description: 'up to 10 queues that hold up flows of this one' },
+    ),
+  },
+  { description: 'left out: no job has children or owes its parent a report' },
+)
+export type FlowCounts = Static<typeof FlowCounts>
+
+export const KeyCounts = Type.Object(
+  {
+    count: count(
+      'keys that have unfinished jobs, settings or a hold, or whose rate has counted a job lately',
+    ),
+    blocked: count('jobs that could run but for their key. They are among the blocked ones'),
+    held: count('those of them whose key is paused, held, or at its rate'),
+    oldestBlockedMs: count('the age of the oldest of the others; 0: there is none'),
+  },
+  { description: 'left out: the queue is not direct, or its keys make no difference' },
+)
+export type KeyCounts = Static<typeof KeyCounts>
+
+export const StatusCounts = Type.Object(
+  {
+    retrying: count('in a backoff'),
+    dead: count('that have failed, and have no dead letter'),
+    oldestAvailableMs: count('how long the oldest has been available; 0: there is none'),
+    nextRuns: Type.Object(
+      {
+        scheduled: count('of the scheduled jobs'),
+        retrying: count('of those in a backoff'),
+        available: count('of the available jobs'),
+        running: count('of the running jobs'),
+      },
+      { description: 'the next jobs of job schedulers of BullMQ, which a purge leaves' },
+    ),
+    direct: Type.Optional(DirectCounts),
+    flows: Type.Optional(FlowCounts),
+    keys: Type.Optional(KeyCounts),
+  },
+  { description: 'tracked jobs that only their statuses know of. The other counts include them' },
+)
+export type StatusCounts = Static<typeof StatusCounts>
+
+export const QueueRow = Type.Object({
+  name: Type.String({ description: 'the name of the queue' }),
+  displayName: Type.Optional(
+    Type.String({
+      description: 'the name that its application gave it. For a queue of BullMQ it may differ',
+    }),
+  ),
+  isBullmq: Type.Optional(
+    Type.Boolean({
+      description: "true: BullMQ decides on attempts and backoffs, and the queue's own do not apply",
+    }),
+  ),
+  phases: Type.Optional(PhaseCounts),
+  ofStatuses: Type.Optional(StatusCounts),
+  coordinator: Type.Integer({ description: 'the id of the broker that coordinates its share group' }),
+  topics: Type.Array(Type.String(), { description: 'the topics that hold its jobs' }),
+  isPaused: Type.Boolean({ description: 'true: workers get no jobs until the queue is resumed' }),
+  isComplete: Type.Boolean({ description: 'false: a leader does not answer, so there may be more jobs' }),
+  ...counts,
+  ...limitsAndTotals,
+  letterTopic: Nullable(
+    Type.String({ description: 'the topic of its dead-letter queue; null: it has none' }),
+  ),
+  letterFault: QueuePartition.properties.letterFault,
+  tracked: Type.Optional(described(TrackedSummary, 'its tracked jobs; left out if it never had one')),
+  dead: Nullable(count('dead jobs that were not redriven yet, but for those in `dying`; null: not known')),
+  lettersOfDying: Type.Optional(
+    count('jobs that are in both `dying` and `dead`, since their dead letters have just been written'),
+  ),
+  schedule: Nullable(
+    Type.Object(
+      {
+        topic: Type.String({ description: 'the topic that holds its delayed, unique and repeating jobs' }),
+        count: Nullable(count('jobs that wait for their time; null: its leader does not answer')),
+        nextDueAt: Nullable(count('epoch milliseconds')),
+        lateMs: count('for so long the first job has been due'),
+        fault: Nullable(Type.String({ description: 'why due jobs are not delivered' })),
+        refused: count('jobs that the topic of the queue refuses; 100 at most are counted'),
+        repeating: Type.Optional(count("repeating jobs, with BullMQ's job schedulers")),
+        paused: Type.Optional(count('those of them that are paused')),
+        nextRunAt: Type.Optional(Nullable(count('when the next of them is due'))),
+        skipping: Type.Optional(
+          Type.Array(Type.String(), { description: 'up to 10 of them whose last run was skipped' }),
+        ),
+        takenIds: Type.Optional(count('ids of unique jobs that were delivered, and are still taken')),
+        isFull: Type.Optional(Type.Boolean({ description: 'its leader has no room for new ids' })),
+      },
+      { description: 'null: the queue has none' },
+    ),
+  ),
+})
+export type QueueRow = Static<typeof QueueRow>
+
+export const QueueView = Type.Object({
+  ...QueueRow.properties,
+  settings: Nullable(
+    Type.Object(
+      {
+        attempts: Type.Integer({ description: 'the maximum number of attempts of a job' }),
+        lockMs: Type.Integer({
+          description: 'the lock duration: a job is redelivered if its worker is silent this long',
+        }),
+        locksMax: Type.Integer({ description: 'the maximum number of locked jobs in one partition' }),
+        backoff: Type.String({ description: 'how the retry delay grows: off, fixed or exponential' }),
+        backoffMs: Type.Integer({ description: 'the first retry delay' }),
+        backoffMaxMs: Type.Integer({ description: 'the maximum retry delay' }),
+        order: Type.String({ description: 'none, or key: one job at a time for each key' }),
+        rate: Type.Optional(
+          Nullable(Type.String({ description: 'the rate limit, such as 100/1m; null: it has none' })),
+        ),
+        burst: Type.Optional(
+          Nullable(Type.Integer({ description: 'how many jobs of the rate limit may start at once' })),
+        ),
+        maxRunning: Type.Optional(
+          Nullable(
+            Type.Integer({
+              description: 'the maximum number of running jobs in all workers together; null: no limit',
+            }),
+          ),
+        ),
+        maxRunningPerKey: Type.Optional(
+          Nullable(
+            Type.Integer({ description: 'the maximum number of running jobs with one key; null: no limit' }),
+          ),
+        ),
+        fair: Type.Optional(Type.Boolean({ description: "true: its keys share the workers' slots" })),
+        ratePerKey: Type.Optional(
+          Nullable(Type.String({ description: 'the rate limit of each key; null: there is none' })),
+        ),
+        maxJobsPerKey: Type.Optional(
+          Nullable(
+            Type.Integer({
+              description: 'the maximum number of unfinished jobs with one key; null: no limit',
+            }),
+          ),
+        ),
+        areLimitsPinned: Type.Optional(
+          Type.Boolean({ description: 'true: creating the queue again changes none of its limits' }),
+        ),
+        track: Type.Optional(
+          Type.Boolean({ description: 'true: every job is tracked, at the latest when a worker takes it' }),
+        ),
+        direct: Type.Optional(
+          Type.Boolean({ description: 'true: the leader of its schedule hands out the jobs' }),
+        ),
+        historyMax: Type.Optional(
+          Type.Integer({ description: 'how many completed tracked jobs are kept, and how many failed ones' }),
+        ),
+        historyMs: Type.Optional(Type.Integer({ description: 'how long a finished tracked job is kept' })),
+      },
+      { description: 'null: the caller may not see the configs of the group' },
+    ),
+  ),
+  isCoordinatorFull: Type.Boolean({ description: 'the memory for jobs at the coordinator is used up' }),
+  workers: Type.Array(QueueWorker, {
+    description: 'members, and the workers over HTTP that hold jobs or wait for some',
+  }),
+  partitions: Type.Array(QueuePartition, { description: 'its jobs by state in each partition' }),
+})
+export type QueueView = Static<typeof QueueView>
+
+export const QueueList = Type.Object({
+  queues: Type.Array(QueueRow, { description: 'the queues that the caller may describe' }),
+  silent: Type.Optional(Type.Array(Type.Integer(), { description: 'brokers whose queues are missing' })),
+})

@@ -1,0 +1,22 @@
+// What the schemas of tracked jobs are made of.
+
+import Type, { type TProperties } from 'typebox'
+import { closed } from './fields.ts'
+import { ALL_STATES } from './tracked-limits.ts'
+
+export const optional = Type.Optional
+export const flag = (description: string) => optional(Type.Boolean({ description }))
+export const whole = (description: string, maximum = Number.MAX_SAFE_INTEGER) =>
+  Type.Integer({ minimum: 0, maximum, description })
+export const time = (description: string) => whole(`${description}, in epoch milliseconds`)
+export const text = (description: string, maxLength: number) => Type.String({ maxLength, description })
+export const object = <T extends TProperties>(description: string, fields: T) =>
+  Type.Object(fields, { ...closed, description })
+
+export const AnyState = Type.Enum([...ALL_STATES], { description: 'as a status has it, or waiting-children' })
+export const QueueName = Type.String({ minLength: 1, maxLength: 249, description: 'the name of its queue' })
+export const NoteName = Type.String({ minLength: 1, maxLength: 1_000, description: 'of the note' })
+export const Fields = Type.Record(Type.String(), Type.String(), {
+  description:
+    'texts of the client, which the cluster only keeps. Those that are given replace the stored ones',
+})
