@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
+import { DmqError } from '../../src/shared/base/errors.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { settingsIn } from '../../src/storage-node/delivery/runs/run-record.ts'
@@ -271,18 +272,32 @@ describe('a direct queue', () => {
     assert.deepEqual(valuesOf(await scene.take('dying', 1)), ['new'])
   })
 
-  for (const direct of [true, false])
-    test(`a dead job that is purged gets no late dead letter; direct: ${direct}`, async t => {
+  for (const kind of ['direct', 'tracked', 'plain', 'forgotten', 'purged-twice'])
+    test(`a dead job that is purged gets no late dead letter: ${kind}`, async t => {
       const { scene } = shared
-      const name = `purged-dying-${direct}`
-      const queue = await newQueue(name, { direct, track: true })
-      const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
-      const send = t.mock.method(letters, 'send', async () => 'it is away')
-      await queue.add('purged')
+      const name = `purged-dying-${kind}`
+      const queue = await newQueue(name, {
+        direct: kind === 'direct',
+        track: kind !== 'plain',
+        ...(kind === 'forgotten' && { historyMax: 0 }),
+      })
+      const { jobs } = scene.cluster.nodes.running[0]!
+      const send = t.mock.method(jobs.delivery.letters, 'send', async () => 'it is away')
+      const purge = () => scene.write('POST', `/queues/${name}/purge`, { dead: true })
+      await (kind === 'plain' ? scene.send(name, ['purged']) : queue.add('purged'))
       const [job] = await scene.take(name, 1)
       await scene.acknowledge(name, { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
       await until('the fault is told', async () => (await scene.describe(name)).letterFault === 'it is away')
-      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+      if (kind === 'forgotten') {
+        await scene.advance(HOUR_MS)
+        await queue.until({ purged: undefined })
+      }
+      if (kind === 'purged-twice') {
+        const fail = () => Promise.reject(new DmqError('INVALID_REQUEST', 'halfway'))
+        t.mock.method(jobs.queues, 'unfinished').mock.mockImplementationOnce(fail)
+        await assert.rejects(purge(), /halfway/)
+      }
+      await purge()
       send.mock.restore()
       await scene.advance(10_000)
       await queue.add('later')

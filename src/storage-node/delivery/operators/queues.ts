@@ -131,8 +131,10 @@ export class Queues {
     {
       removeEach,
       finishRecords,
+      removeDying,
     }: Pick<Purge, 'finishRecords'> & {
       readonly removeEach: (phase: 'running' | 'blocked') => Promise<void>
+      readonly removeDying: () => Promise<void>
     },
   ): Promise<void> {
     const which = body.state ?? (body.letterTopic === undefined ? 'all' : 'dead')
@@ -144,6 +146,8 @@ export class Queues {
       const purgeStatuses = (): Promise<void> =>
         purgeTracked(this.#broker, this.#tracked, group, { which, before, finishRecords })
       await purgeStatuses()
+      // No status names these: they are plain, or theirs has gone with the history, or with a purge that has failed halfway.
+      if (which === 'dead') await removeDying()
       await this.#purgeRecords(group, body)
       // A direct queue may have taken in records meanwhile.
       if (shareRulesOf(clusterView.image.cluster, group).isDirect) await purgeStatuses()
