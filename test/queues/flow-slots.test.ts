@@ -4,19 +4,21 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { BROKER_LIMITS } from '../../src/storage-node/broker/limits.ts'
+import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
 describe('flows between two nodes', () => {
   const shared = sharedScene(2)
 
-  test('room is held, and children are sent and awaited, while other requests have all their slots', async t => {
+  /** Makes a queue for roots, and one for their children at the other node. */
+  async function newQueues(name: string) {
     const { scene } = shared
-    const upper = await directQueueIn(scene, 'up')
-    const leader = await scene.leaderOf('up.scheduled')
+    const upper = await directQueueIn(scene, name)
+    const leader = await scene.leaderOf(`${name}.scheduled`)
     let tries = 0
     const { queue, lower } = await until('a queue at the other node', async () => {
-      const queue = `low${tries++}`
+      const queue = `${name}-low${tries++}`
       const lower = await directQueueIn(scene, queue, { maxJobsPerKey: 2 })
       return (await scene.leaderOf(`${queue}.scheduled`)) !== leader && { queue, lower }
     })
@@ -26,6 +28,33 @@ describe('flows between two nodes', () => {
       node => node.broker.clusterView.brokerId === leader,
     )!
     const schedule = broker.clusterView.image.topic(`${queue}.scheduled`)!
+    const flowOf = (id: string) => {
+      const descendants = [1, 2].map(i => ({ queue, id: `${id}${i}`, value: id }))
+      return { add: { id, key: 'k', value: id, descendants } }
+    }
+    return { upper, lower, jobs, schedule, flowOf }
+  }
+
+  test('requests for room that get no response leave slots to other requests', async t => {
+    const { upper, lower, jobs, schedule, flowOf } = await newQueues('silent')
+    const end = Promise.withResolvers<void>()
+    const load = t.mock.method(lower.tracked().store.keys.expected, 'load', () => end.promise)
+    const { keyRoom } = upper.tracked().flows
+    const asking = Array.from({ length: BROKER_LIMITS.peerRequestsMax }, (_, i) =>
+      keyRoom.take({ body: { changes: [flowOf(`${i}`)] } }),
+    )
+    const settled = Promise.allSettled(asking)
+    await until('a request waits', async () => load.mock.callCount() > 0)
+    const read = await jobs.tracked.read(schedule, { ids: ['loaded'] })
+    const waiting = load.mock.callCount()
+    end.resolve()
+    await settled
+    assert.notEqual(read, UNKNOWN)
+    assert.ok(waiting <= 4, `${waiting} requests have waited at the other node`)
+  })
+
+  test('room is held, and children are sent and awaited, while other requests have all their slots', async t => {
+    const { upper, lower, jobs, schedule, flowOf } = await newQueues('busy')
     const end = Promise.withResolvers<null>()
     t.after(() => end.resolve(null))
     const read = t.mock.method(lower.tracked(), 'read', () => end.promise)
@@ -33,10 +62,6 @@ describe('flows between two nodes', () => {
     for (let i = 0; i <= slots; i++) void jobs.tracked.read(schedule, {})
     await until('all slots are taken', async () => read.mock.callCount() === slots)
 
-    const flowOf = (id: string) => {
-      const descendants = [1, 2].map(i => ({ queue, id: `${id}${i}`, value: id }))
-      return { add: { id, key: 'k', value: id, descendants } }
-    }
     const { results } = await upper.tracked().change({ changes: [flowOf('a'), flowOf('b')] })
     assert.deepEqual(
       results.map(({ id, error }) => error?.code ?? id),

@@ -26,7 +26,7 @@ const METADATA_LAG_MS = 1_000
  * By how much the in-flight slots to a peer are divided for each kind of request. One may wait for those of the kinds below it, and
  * the last for a commit. Two nodes that filled each other's slots with requests that wait would deadlock.
  */
-const SLOT_DIVISORS = { usual: 2, flowFlush: 8, flowCarry: 4 }
+const SLOT_DIVISORS = { usual: 2, flowFlush: 8, flowCarry: 6, keyRoom: 12 }
 export type SlotKind = keyof typeof SLOT_DIVISORS
 
 export type PeerClientParts = {
@@ -229,5 +229,5 @@ function newSlots(requestsMax: number): Record<SlotKind, Semaphore> {
   const countOf = (kind: SlotKind): number => Math.floor(requestsMax / SLOT_DIVISORS[kind])
   const usual = new Semaphore(Math.max(1, countOf('usual')))
   const own = (kind: SlotKind): Semaphore => (countOf(kind) === 0 ? usual : new Semaphore(countOf(kind)))
-  return { usual, flowFlush: own('flowFlush'), flowCarry: own('flowCarry') }
+  return { usual, flowFlush: own('flowFlush'), flowCarry: own('flowCarry'), keyRoom: own('keyRoom') }
 }

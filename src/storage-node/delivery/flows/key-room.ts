@@ -121,11 +121,12 @@ export class KeyRoom {
     const schedule = statusesOf(clusterView.image, queue)
     if (schedule === null) return UNKNOWN
     const leader = peerClient.leaderOf({ topicId: schedule.id, partition: 0 })
-    // Not in a slot for commits. The flows that two nodes pass on to each other may have them all, and wait for this.
+    if (typeof leader !== 'number') return UNKNOWN
+    // Not in a usual slot. The flows that two nodes pass on to each other may have them all, and wait for this.
     const asking =
       leader === clusterView.brokerId
         ? this.#askHere(schedule, asked)
-        : peerClient.ask(leader, holdKeyRoom, { topicId: schedule.id, ...asked })
+        : peerClient.askOnce(leader, holdKeyRoom, { topicId: schedule.id, ...asked }, 'keyRoom')
     return (await within<Verdicts | null>(asking, timeoutOf(clock, waitMs), timeouts, null)) ?? UNKNOWN
   }
 }
