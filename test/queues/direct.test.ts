@@ -6,6 +6,8 @@ import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
+import type { OwnSettings } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { settingsIn } from '../../src/storage-node/delivery/runs/run-record.ts'
 import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
@@ -228,23 +230,53 @@ describe('a direct queue', () => {
     assert.deepEqual([await scene.receive('redriven'), await scene.records('redriven')], [[], []])
   })
 
+  /** Resolves with the only attempt of a job that has died, and whose status is no longer kept. */
+  async function leaveOnlyLetter(
+    name: string,
+    queue: Awaited<ReturnType<typeof newQueue>>,
+    job: { id: string } & OwnSettings,
+  ) {
+    const { scene } = shared
+    await queue.change([{ add: { ...job, value: 'a' } }])
+    const [first] = await scene.take(name, 1)
+    await scene.acknowledge(name, { reject: [{ receipt: first!.receipt, reason: 'no good' }] })
+    await scene.untilDead(name, 1)
+    await scene.advance(HOUR_MS)
+    await queue.until({ [job.id]: undefined })
+    return first
+  }
+
+  for (const [name, now, kept] of [
+    ['now-ordered', { order: 'key' }, 99],
+    ['now-ordered-topic', { direct: false, order: 'key' }, undefined],
+    ['now-limited-topic', { direct: false, maxRunningPerKey: 2 }, undefined],
+  ] as const)
+    test(`a job is added again from its dead letter without the settings that its queue now refuses: ${name}`, async () => {
+      const { scene } = shared
+      const queue = await newQueue(name, { historyMax: 0 })
+      await leaveOnlyLetter(name, queue, { id: 'a', priority: 7, attempts: 99 })
+      await scene.known(scene.create({ name, ...now }))
+      const { reopened, unusable } = await scene.write('POST', `/queues/${name}/redrive`, {})
+      assert.deepEqual([reopened, unusable], [1, 0])
+      const { store } = queue.tracked()
+      const status = (await store.statusAt(store.rowOf('status', 'a')))!
+      assert.deepEqual([status.priority, status.attemptsMax], [0, kept])
+    })
+
   test('a job that is added again from its dead letter has its runId and its own settings', async () => {
     const { scene } = shared
     const queue = await newQueue('revived', { historyMax: 0 })
     const backoff = { mode: 'fixed', firstMs: 2 * HOUR_MS, maxMs: 2 * HOUR_MS } as const
-    await queue.change([{ add: { id: 'a', value: 'a', priority: 7, attempts: 9, backoff } }])
-    const [first] = await scene.take('revived', 1)
-    await scene.acknowledge('revived', { reject: [{ receipt: first!.receipt, reason: 'no good' }] })
-    await scene.untilDead('revived', 1)
-    await scene.advance(HOUR_MS)
-    await queue.until({ a: undefined })
+    // Its runId is longer than any id.
+    const id = 'a'.repeat(TRACKED_LIMITS.idLength)
+    const first = await leaveOnlyLetter('revived', queue, { id, priority: 7, attempts: 9, backoff })
     await queue.redrive()
 
     const [again] = await scene.take('revived', 1)
     const runIdOf = (job: typeof first) => job!.headers.find(({ name }) => name === 'dmq-run-id')!.value
     assert.equal(runIdOf(again), runIdOf(first))
     const { store } = queue.tracked()
-    const status = (await store.statusAt(store.rowOf('status', 'a')))!
+    const status = (await store.statusAt(store.rowOf('status', id)))!
     assert.deepEqual([status.priority, status.attemptsMax, status.backoff], [7, 9, backoff])
     for (const forged of ['{"attempts":0}', '{"id":"b"}', '{', 'null'])
       assert.deepEqual(settingsIn(`run 1 0 settings=${forged}`), {})

@@ -22,6 +22,8 @@ export const TRACKED_LIMITS = {
   changes: 1_000,
   page: 1_000,
   idLength: 500,
+  /** It may be the job's id, with a time and the name of a queue. */
+  runIdLength: 1_000,
   priority: 2_097_152,
   attempts: 1_000_000,
   /** The most that `jobBytesMax` of a queue may be. */

@@ -15,7 +15,7 @@ import { enterWindow } from '../tracked/rate-window.ts'
 import { carryOut, dataRecord, forget, keepForLetter, keyHashOf, tellQueue } from '../tracked/steps.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { viewOf } from '../tracked/views.ts'
-import { RUN_ID_LENGTH_MAX, type RunHeader, runAt, runHeaderIn } from './run-record.ts'
+import { type RunHeader, runAt, runHeaderIn } from './run-record.ts'
 
 export type Beginner = {
   /** Null: a direct queue takes the job in, and accepts its record. */
@@ -123,7 +123,10 @@ async function adopt(
     name: text(NAME_HEADER)?.slice(0, 1_000),
     keyHash: keyHashOf(record.key),
     // Later attempts get what the library makes of this record.
-    runId: (text(SCHEDULE_HEADERS.runId) ?? text(SCHEDULE_HEADERS.id) ?? job.id).slice(0, RUN_ID_LENGTH_MAX),
+    runId: (text(SCHEDULE_HEADERS.runId) ?? text(SCHEDULE_HEADERS.id) ?? job.id).slice(
+      0,
+      TRACKED_LIMITS.runIdLength,
+    ),
     firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,
     list: 'ready',
     turn: 0,

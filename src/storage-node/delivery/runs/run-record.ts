@@ -5,18 +5,10 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
-import {
-  FLOW_HEADER,
-  NAME_HEADER,
-  RUN_HEADER,
-  TRACKED_LIMITS,
-} from '../../../shared/protocol/rest/tracked-limits.ts'
+import { FLOW_HEADER, NAME_HEADER, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { OwnSettings } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import type { Status } from '../../queues/tracked/status.ts'
-
-/** The run id that a record brings may be its job's id. */
-export const RUN_ID_LENGTH_MAX = TRACKED_LIMITS.idLength
 
 /** `isFirst`: other queues on the topic take only this run. `isRedriven`: it is a dead letter that was sent as a new record. */
 export type RunHeader = {

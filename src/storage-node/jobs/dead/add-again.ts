@@ -1,13 +1,14 @@
 // A job of a direct queue has no record to reopen. When its status is no longer kept, its dead letter is all that is left of it.
 
-import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
-import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { RUN_ID_LENGTH_MAX, settingsIn } from '../../delivery/runs/run-record.ts'
+import { settingsIn } from '../../delivery/runs/run-record.ts'
+import { keyFault } from '../../delivery/tracked/add.ts'
 import { isOwnHeader } from '../../delivery/tracked/own-headers.ts'
 import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import { statusesNotServed } from '../faults.ts'
@@ -24,12 +25,12 @@ export async function addAgain(
   all: readonly WholeLetter[],
 ): Promise<ChangeResult[]> {
   const schedule = statusesOf(broker.clusterView.image, queue)
-  const { isOrdered } = shareRulesOf(broker.clusterView.image.cluster, queue)
+  const rules = shareRulesOf(broker.clusterView.image.cluster, queue)
   const results: ChangeResult[] = []
   while (results.length < all.length) {
     if (schedule === null)
       return all.map(() => ({ error: { code: 'UNKNOWN_TOPIC', message: `${queue} has no schedule` } }))
-    const changes = all.slice(results.length).map(one => changeOf(one, isOrdered))
+    const changes = all.slice(results.length).map(one => changeOf(one, rules))
     const client = { id: jobs.tracked.newCall(), request: 1 }
     const changed = await jobs.tracked.change(schedule, queue, { changes, client })
     if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
@@ -38,8 +39,7 @@ export async function addAgain(
   return results
 }
 
-/** `isOrdered`: the queue refuses priorities, though it may have taken them when the job was sent. */
-function changeOf({ letter, key, value, headers: stored }: WholeLetter, isOrdered: boolean): Change {
+function changeOf({ letter, key, value, headers: stored }: WholeLetter, rules: ShareRules): Change {
   const all = stored.map(({ name, value }) => ({ name: name.toString(), value }))
   const name = jobNameOf(all)
   const headers = all
@@ -47,10 +47,13 @@ function changeOf({ letter, key, value, headers: stored }: WholeLetter, isOrdere
     .map(({ name, value }) => ({ name, value: contentOf(value) }))
   const job = { id: jobIdOf(all, letter), key: contentOf(key), value: contentOf(value), headers }
   const text = (name: string): string => all.findLast(one => one.name === name)?.value?.toString() ?? ''
-  const runId = text(SCHEDULE_HEADERS.runId).slice(0, RUN_ID_LENGTH_MAX)
+  const runId = text(SCHEDULE_HEADERS.runId).slice(0, TRACKED_LIMITS.runIdLength)
+  // The queue may refuse a setting now that it took when the job was sent.
+  const settings = Object.entries(settingsIn(text(RUN_HEADER))).filter(
+    ([name, value]) => keyFault({ rules }, { [name]: value }) === null,
+  )
   const own = {
-    ...settingsIn(text(RUN_HEADER)),
-    ...(isOrdered && { priority: 0 }),
+    ...Object.fromEntries(settings),
     ...(runId !== '' && { past: { attempts: 0, starts: 0, runId } }),
   }
   return { add: { ...job, ...own, ...(name !== null && { name }), replaces: ['completed', 'failed'] } }
