@@ -149,7 +149,10 @@ test('Raft: the copy of a voter is refused while its original answers, and still
   )
   assert.equal((await ask('GET', `${copy.url}/api/v1/metadata/controller`)).status, 503)
 
-  for (const node of [original, other]) node.start()
+  // A node that has restarted knows of no refusal, so it can tell the copy only while the original answers.
+  original.start()
+  await answers(original, '/health/ready')
+  other.start()
   await cluster.ready()
   await assertUnharmed(cluster)
 })
