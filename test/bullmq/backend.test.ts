@@ -203,7 +203,7 @@ test('with logins, a refusal names the permission and the command that gives it'
   )
   assert.match(
     (await failureOf(as('sender').queue('missing').add('a', {}))).message,
-    /does not exist.*dmq queue create missing --track/,
+    /does not exist.*dmq queue create missing --direct --attempts 100$/,
   )
   as('runner').worker('guarded', async (job: any) =>
     Promise.all([job.updateProgress(1), job.log('a line')]).then(() => 'done'),
