@@ -14,6 +14,7 @@ type Job = {
   /** When its completion, or its removal, was confirmed. */
   endedAt: number
   mayBeRemoved: boolean
+  mayBePurged: boolean
   /** The results with which workers have tried to complete it. */
   readonly successes: Set<string>
   /** That of the attempt whose completion was confirmed. */
@@ -49,6 +50,7 @@ export class TrackedInvariants {
       addedAt: never,
       endedAt: never,
       mayBeRemoved: this.#purges > 0,
+      mayBePurged: this.#purges > 0,
       successes: new Set(),
       result: null,
       events: [],
@@ -67,7 +69,7 @@ export class TrackedInvariants {
   purging(): () => void {
     this.disturbing()
     this.#purges += 1
-    for (const job of this.jobs.values()) job.mayBeRemoved = true
+    for (const job of this.jobs.values()) Object.assign(job, { mayBeRemoved: true, mayBePurged: true })
     return () => {
       this.#purges -= 1
     }
@@ -145,12 +147,14 @@ export class TrackedInvariants {
   }
 
   heard(event: JobEvent): void {
-    const { events } = this.jobs.get(event.id ?? '') ?? {}
+    const { events, mayBePurged } = this.jobs.get(event.id ?? '') ?? {}
     if (events === undefined) return
     if (event.event === 'completed') this.#checkSuccess(event.id!, event.result)
     const before = events.at(-1)?.event
     if (event.event === 'failed') this.lastFailed = event.id
-    const isRetried = before === 'failed' && event.event === 'waiting'
+    // A purge takes the status before the dead letter. A retry in between reopens the record, whose worker begins a new status.
+    const isRetried =
+      before === 'failed' && (event.event === 'waiting' || (event.event === 'active' && mayBePurged))
     const fits =
       before === undefined
         ? event.event === 'added'
