@@ -177,6 +177,26 @@ test('a tree is not removed while a descendant runs, and a drain takes a parent 
   await untilState(upper, 'other', 'waiting')
 })
 
+test('a bulk of flows with one job that is too large adds none', async () => {
+  const [upper, lower] = [newQueue(), newQueue()]
+  const withBytes = (bytes: number, job: object) => ({ ...job, data: 'x'.repeat(bytes) })
+  const bulks = (bytes: number) => ({
+    child: [node(upper, 'b', {}, [withBytes(bytes, node(lower, 'child'))])],
+    parent: [withBytes(bytes, node(upper, 'parent', {}, [node(lower, 'c')]))],
+    alone: [withBytes(bytes, node(lower, 'alone'))],
+  })
+  const small = node(upper, 'a', {}, [node(lower, 'a')])
+  const flows = app.flows()
+  for (const [name, large] of Object.entries(bulks(2 ** 21))) {
+    const { message } = await failureOf(flows.addBulk([small, ...large]))
+    assert.match(message, new RegExp(`no job of the bulk is added, since the one named "${name}" has`))
+  }
+  assert.deepEqual([await upper.count(), await lower.count()], [0, 0])
+
+  await flows.addBulk([small, ...Object.values(bulks(2 ** 16)).flat()])
+  await until('all are there', async () => (await upper.count()) === 3 && (await lower.count()) === 4)
+})
+
 test('a flow gives nobody access to a queue that they may not use', async () => {
   const [upper, lower] = [{ name: 'upper' }, { name: 'lower' }]
   const tree = (id: string) => node(upper, id, {}, [node(lower, id)])

@@ -6,6 +6,7 @@ import { USUAL_PREFIX } from '../../../shared/base/bullmq-names.ts'
 import { flowFault } from '../../../shared/protocol/rest/flow-limits.ts'
 import type { ChangeOf, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../../queue-library/errors.ts'
+import { mayBeTooLarge, requireFit } from '../bulk-size.ts'
 import { addOf, delayMsOf, ifFailedOf } from '../job-json.ts'
 import type { Link } from '../link.ts'
 import { jobKeyOf, queueKeyOf } from '../names.ts'
@@ -40,6 +41,7 @@ export async function addFlow(
         : () => addLeaf(root.queueKey, root.job, root.id),
     ),
   )
+  if (roots.length > 1) await requireAllFit(linkTo, nodes)
   const results = await Promise.allSettled(adds.map(add => add()))
   for (const [i, result] of results.entries())
     if (result.status === 'fulfilled') outcomes.set(roots[i]!, result.value)
@@ -47,6 +49,13 @@ export async function addFlow(
     else if (isAboutJob(result.reason)) outcomes.set(roots[i]!, result.reason.code)
     else throw result.reason
   return nodes.map(node => [null, outcomes.get(node) ?? node.id])
+}
+
+async function requireAllFit(linkTo: LinkTo, nodes: readonly Node[]): Promise<void> {
+  for (const { job, id, queueKey } of nodes) {
+    const add = addOf(job, id)
+    if (mayBeTooLarge(add)) await requireFit(linkTo(queueKey), add, `named ${JSON.stringify(job.name)}`)
+  }
 }
 
 /** Resolves with a function that adds a job to the parent that its options name. */

@@ -1,0 +1,29 @@
+// The cluster judges each job or tree of a bulk alone. So sizes are checked here first, or a retry would repeat those that fit.
+
+import { tooLargeFor } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../queue-library/errors.ts'
+import type { Link } from './link.ts'
+
+type Add = ChangeOf<'add'>
+
+/** The limit of a queue is asked for only before a bulk with a larger job. */
+const SMALL_JOB_BYTES = 8 * 1024
+
+export function mayBeTooLarge(add: Add): boolean {
+  return bytesOf(add) > SMALL_JOB_BYTES
+}
+
+/** Throws unless the job fits into the queue. `which` names it for the user. */
+export async function requireFit(link: Link, add: Add, which: string): Promise<void> {
+  const bytes = bytesOf(add)
+  const bytesMax = await link.jobBytesMax(bytes)
+  if (bytesMax === null || bytes <= bytesMax) return
+  const what = `no job of the bulk is added, since the one ${which}`
+  throw new QueueError('MESSAGE_TOO_LARGE', tooLargeFor(link.queue, what, bytes, bytesMax))
+}
+
+/** Returns no less than what the cluster counts for a job. */
+function bytesOf({ id = '', name = '', value, fields }: Add): number {
+  return 64 + 3 * Buffer.byteLength(id) + Buffer.byteLength(`${name}${value}${fields?.opts ?? ''}`)
+}
