@@ -337,6 +337,51 @@ describe('a direct queue', () => {
       assert.deepEqual(valuesOf(await scene.arrived(`dlq.${name}`, 1)), ['later'])
     })
 
+  test('a purge finishes the record of a dead job whose queue has yet to hear of its death', async t => {
+    const { scene } = shared
+    const queue = await newQueue('unheard', { direct: false, track: true })
+    const { leaders } = scene.cluster.nodes.running[0]!.jobs
+    await queue.add('purged')
+    const [job] = await scene.take('unheard', 1)
+    const acknowledge = leaders.acknowledge.bind(leaders)
+    t.mock.method(leaders, 'acknowledge').mock.mockImplementationOnce(async (...given) => {
+      await queue.until({ purged: 'failed' })
+      await scene.write('POST', '/queues/unheard/purge', { dead: true })
+      return acknowledge(...given)
+    })
+    await scene.acknowledge('unheard', { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
+    await queue.add('later')
+    await scene.kill('unheard', 1)
+    assert.deepEqual(valuesOf(await scene.arrived('dlq.unheard', 1)), ['later'])
+  })
+
+  test('a purge of another state leaves a job that waits for its dead letter', async t => {
+    const { scene } = shared
+    await newQueue('spared', { direct: false })
+    t.mock.method(scene.cluster.nodes.running[0]!.jobs.delivery.letters, 'send', async () => 'it is away')
+    await scene.send('spared', ['a'])
+    const [job] = await scene.take('spared', 1)
+    await scene.acknowledge('spared', { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
+    for (const state of ['available', 'retrying', 'scheduled', 'completed']) {
+      await scene.write('POST', '/queues/spared/purge', { state })
+      assert.equal((await scene.describe('spared')).dying, 1, state)
+    }
+  })
+
+  test('dead tracked jobs are purged also when their share group has got a second topic', async () => {
+    const { scene } = shared
+    const queue = await newQueue('wide', { direct: false, track: true })
+    await queue.add('a')
+    await scene.kill('wide', 1)
+    await scene.known(
+      scene.write('POST', '/topics', { topicName: 'wide-more', numPartitions: 1, replicationFactor: 1 }),
+    )
+    const { running, image } = scene.cluster.nodes
+    await running[0]!.jobs.queues.open('wide', { version: image.version, topic: 'wide-more' })
+    await scene.write('POST', '/queues/wide/purge', { dead: true })
+    assert.deepEqual([await queue.states('a'), (await scene.describe('wide')).dead], [[undefined], 0])
+  })
+
   test('takes in the records of its topic, and only so many while they wait', async () => {
     const { scene } = shared
     const queue = await newQueue('fed', { partitions: 2 })
