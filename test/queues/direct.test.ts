@@ -10,7 +10,7 @@ import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts
 import type { OwnSettings } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { settingsIn } from '../../src/storage-node/delivery/runs/run-record.ts'
-import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
+import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
@@ -280,6 +280,30 @@ describe('a direct queue', () => {
     assert.deepEqual([status.priority, status.attemptsMax, status.backoff], [7, 9, backoff])
     for (const forged of ['{"attempts":0}', '{"id":"b"}', '{', 'null'])
       assert.deepEqual(settingsIn(`run 1 0 settings=${forged}`), {})
+  })
+
+  test('the runId that a record brings is cut at its own limit, not at that of an id', async () => {
+    const { scene } = shared
+    await newQueue('long-run')
+    const long = 'r'.repeat(TRACKED_LIMITS.runIdLength + 1)
+    await scene.send('long-run', [{ value: 'a', headers: [{ name: 'dmq-run-id', value: long }] }])
+    const [taken] = await scene.take('long-run', 1)
+    assert.equal(headersOf(taken!)['dmq-run-id'], long.slice(0, -1))
+  })
+
+  test('a job is added again from a dead letter that a producer has given too long a runId', async () => {
+    const { scene } = shared
+    const queue = await newQueue('long-letter', { historyMax: 0 })
+    await leaveOnlyLetter('long-letter', queue, { id: 'a' })
+    const [letter] = await scene.recordsOf('dlq.long-letter')
+    await scene.write('POST', '/queues/long-letter/purge', { dead: true })
+    const long = 'r'.repeat(TRACKED_LIMITS.runIdLength + 1)
+    const headers = [...letter.headers, { name: 'dmq-run-id', value: long }]
+    await scene.send('dlq.long-letter', [{ value: 'a', headers }])
+    await queue.redrive()
+    assert.deepEqual(await queue.states('a'), ['waiting'])
+    const [again] = await scene.take('long-letter', 1)
+    assert.equal(headersOf(again!)['dmq-run-id'], long.slice(0, -1))
   })
 
   test('a dead job is kept until its dead letter is written, also if another takes its id', async t => {
