@@ -14,6 +14,7 @@ type Job = {
   /** When its completion, or its removal, was confirmed. */
   endedAt: number
   mayBeRemoved: boolean
+  /** True if a purge of dead jobs may have met it. */
   mayBePurged: boolean
   /** The results with which workers have tried to complete it. */
   readonly successes: Set<string>
@@ -29,7 +30,7 @@ export class TrackedInvariants {
   lastFailed: string | undefined
   readonly #now: () => number
   /** The purges that may still take effect. */
-  #purges = 0
+  readonly #purges = new Set<{ readonly takesDead: boolean }>()
   /** True once the queue may have dropped records, and the schedule statuses, without an event. */
   #isDisturbed = false
   readonly #mayGoOn = new Set<string>()
@@ -49,8 +50,8 @@ export class TrackedInvariants {
       sentAt: this.#now(),
       addedAt: never,
       endedAt: never,
-      mayBeRemoved: this.#purges > 0,
-      mayBePurged: this.#purges > 0,
+      mayBeRemoved: this.#purges.size > 0,
+      mayBePurged: this.#purges.values().some(({ takesDead }) => takesDead),
       successes: new Set(),
       result: null,
       events: [],
@@ -66,13 +67,15 @@ export class TrackedInvariants {
   }
 
   /** Returns a function for when the purge is known to be over. */
-  purging(): () => void {
+  purging(takesDead: boolean): () => void {
     this.disturbing()
-    this.#purges += 1
-    for (const job of this.jobs.values()) Object.assign(job, { mayBeRemoved: true, mayBePurged: true })
-    return () => {
-      this.#purges -= 1
+    const purge = { takesDead }
+    this.#purges.add(purge)
+    for (const job of this.jobs.values()) {
+      job.mayBeRemoved = true
+      job.mayBePurged ||= takesDead
     }
+    return () => void this.#purges.delete(purge)
   }
 
   /** For a retry or redrive without a response, which may take effect after the workers have stopped. `id` left out: any job. */
@@ -152,14 +155,16 @@ export class TrackedInvariants {
     if (event.event === 'completed') this.#checkSuccess(event.id!, event.result)
     const before = events.at(-1)?.event
     if (event.event === 'failed') this.lastFailed = event.id
-    // A purge takes the status before the dead letter. A retry in between reopens the record, whose worker begins a new status.
-    const isRetried =
-      before === 'failed' && (event.event === 'waiting' || (event.event === 'active' && mayBePurged))
+    // A purge takes the status before the dead letter. A retry in between adds a direct job again, or reopens a record, whose worker
+    // begins a new status.
+    const beginsAnew = before === 'failed' && mayBePurged && ['added', 'active'].includes(event.event)
+    const isRetried = before === 'failed' && event.event === 'waiting'
     const fits =
       before === undefined
         ? event.event === 'added'
-        : event.event !== 'added' &&
-          (!ENDS.includes(before) || isRetried || (event.event === 'removed' && before !== 'removed'))
+        : beginsAnew ||
+          (event.event !== 'added' &&
+            (!ENDS.includes(before) || isRetried || (event.event === 'removed' && before !== 'removed')))
     if (!fits)
       violated('Q17', `${event.id} has the event ${event.event} after [${events.map(one => one.event)}]`)
     events.push(event)

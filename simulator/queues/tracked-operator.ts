@@ -100,9 +100,9 @@ export class TrackedOperator {
 
   /** One without an answer may take effect at any later time. */
   async #purge(): Promise<void> {
-    const ended = this.#judge.purging()
-    this.#directJudge?.purging()
     const body = this.#chance.pick(PURGES)
+    const ended = this.#judge.purging(body.letterTopic !== undefined)
+    this.#directJudge?.purging()
     if ((await this.#calls.asController(TRACKED, jobs => jobs.purge(body))) === null) return
     ended()
     this.#run.coverage.add('trackedQueuesPurged')

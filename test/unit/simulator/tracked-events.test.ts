@@ -10,16 +10,19 @@ function deadJob(judge: TrackedInvariants, id: string): (event: string) => void 
   return hear
 }
 
-test('the judge of events lets a dead job run without the event waiting only if a purge may have met it', () => {
+test('the judge of events lets a dead job run without the event waiting only if a purge of dead jobs may have met it', () => {
   const judge = new TrackedInvariants(() => 0)
   const before = deadJob(judge, 'before')
-  assert.throws(() => before('active'), /Q17/)
+  judge.purging(false)
+  for (const event of ['active', 'added']) assert.throws(() => before(event), /Q17/)
 
-  const ended = judge.purging()
+  const ended = judge.purging(true)
   const during = deadJob(judge, 'during')
   ended()
   const after = deadJob(judge, 'after')
   assert.throws(() => before('failed'), /Q17/)
   assert.throws(() => after('active'), /Q17/)
-  for (const hear of [before, during]) hear('active')
+  before('active')
+  during('added')
+  assert.throws(() => during('added'), /Q17/)
 })
