@@ -17,22 +17,24 @@ describe('flows between two nodes', () => {
     const upper = await directQueueIn(scene, name)
     const leader = await scene.leaderOf(`${name}.scheduled`)
     let tries = 0
-    const { queue, lower } = await until('a queue at the other node', async () => {
-      const queue = `${name}-low${tries++}`
-      const lower = await directQueueIn(scene, queue, { maxJobsPerKey: 2 })
-      return (await scene.leaderOf(`${queue}.scheduled`)) !== leader && { queue, lower }
-    })
+    const newLower = () =>
+      until('a queue at the other node', async () => {
+        const queue = `${name}-low${tries++}`
+        const lower = await directQueueIn(scene, queue, { maxJobsPerKey: 2 })
+        return (await scene.leaderOf(`${queue}.scheduled`)) !== leader && { queue, lower }
+      })
+    const { queue, lower } = await newLower()
     for (const one of [upper, lower]) await one.add('loaded')
 
     const { broker, jobs } = scene.cluster.nodes.running.find(
       node => node.broker.clusterView.brokerId === leader,
     )!
     const schedule = broker.clusterView.image.topic(`${queue}.scheduled`)!
-    const flowOf = (id: string) => {
-      const descendants = [1, 2].map(i => ({ queue, id: `${id}${i}`, value: id }))
+    const flowOf = (id: string, below = queue) => {
+      const descendants = [1, 2].map(i => ({ queue: below, id: `${id}${i}`, value: id }))
       return { add: { id, key: 'k', value: id, descendants } }
     }
-    return { upper, lower, jobs, schedule, flowOf }
+    return { upper, lower, jobs, schedule, flowOf, newLower }
   }
 
   test('requests for room that get no response leave slots to other requests', async t => {
@@ -51,6 +53,26 @@ describe('flows between two nodes', () => {
     await settled
     assert.notEqual(read, UNKNOWN)
     assert.ok(waiting <= 4, `${waiting} requests have waited at the other node`)
+  })
+
+  test('a queue that does not answer leaves slots for the room of other queues at its node', async t => {
+    const { upper, lower, flowOf, newLower } = await newQueues('slow')
+    const other = await newLower()
+    await other.lower.add('loaded')
+    const end = Promise.withResolvers<void>()
+    const load = t.mock.method(lower.tracked().store.keys.expected, 'load', () => end.promise)
+    const { keyRoom } = upper.tracked().flows
+    const settled = Promise.allSettled(
+      Array.from({ length: 8 }, (_, i) => keyRoom.take({ body: { changes: [flowOf(`${i}`)] } })),
+    )
+    t.after(() => {
+      end.resolve()
+      return settled
+    })
+    await until('a request waits', async () => load.mock.callCount() > 0)
+    const changes = ['a', 'b'].map(id => flowOf(id, other.queue))
+    const { faults } = await keyRoom.take({ body: { changes } })
+    assert.deepEqual([faults[0], faults[1]?.code], [undefined, 'KEY_IS_FULL'])
   })
 
   test('room is held, and children are sent and awaited, while other requests have all their slots', async t => {

@@ -27,3 +27,24 @@ export class Semaphore {
     }
   }
 }
+
+/** A {@link Semaphore} for each key, for as long as somebody uses it. */
+export class KeyedSemaphore {
+  readonly #permits: number
+  readonly #byKey = new Map<string, { readonly semaphore: Semaphore; users: number }>()
+
+  constructor(permits: number) {
+    this.#permits = permits
+  }
+
+  async run<T>(key: string, work: () => Promise<T>): Promise<T> {
+    const own = this.#byKey.get(key) ?? { semaphore: new Semaphore(this.#permits), users: 0 }
+    this.#byKey.set(key, own)
+    own.users += 1
+    try {
+      return await own.semaphore.run(work)
+    } finally {
+      if (--own.users === 0) this.#byKey.delete(key)
+    }
+  }
+}

@@ -1,5 +1,5 @@
 import { assert } from '../../shared/base/assert.ts'
-import { Semaphore } from '../../shared/base/semaphore.ts'
+import { KeyedSemaphore, Semaphore } from '../../shared/base/semaphore.ts'
 import type { TopicIdPartition } from '../../shared/base/topic-partition.ts'
 import { type Clock, sleep, timeoutOf, within } from '../../shared/io/clock.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../shared/metadata/internal-topics.ts'
@@ -52,6 +52,7 @@ export type LeaderCall<Item, Request, Response, Result> = {
   readonly isPartial?: boolean
 }
 
+type Slots = Pick<Semaphore, 'run'>
 type LedItems = { readonly leader: ReturnType<PeerClient['leaderOf']>; readonly indexes: number[] }
 
 /** Finds the leader of a partition or the coordinator of a group, and retries with a backoff until it responds. */
@@ -59,10 +60,14 @@ export class PeerClient {
   readonly #parts: PeerClientParts
   /** By the id of the other node. */
   readonly #slots = new Map<number, Record<SlotKind, Semaphore>>()
+  readonly #roomRequests: KeyedSemaphore
   #isStopped = false
 
   constructor(parts: PeerClientParts) {
     this.#parts = parts
+    this.#roomRequests = new KeyedSemaphore(
+      Math.max(1, Math.floor(slotCountOf('keyRoom', parts.requestsMax) / 2)),
+    )
   }
 
   /** Ends all retries after their present attempts. */
@@ -125,9 +130,34 @@ export class PeerClient {
     request: NoInfer<Request>,
     kind: SlotKind = 'usual',
   ): Promise<Response | Unknown> {
-    const { clock, peers, requestsMax } = this.#parts
-    if (!this.#slots.has(brokerId)) this.#slots.set(brokerId, newSlots(requestsMax))
-    const slots = this.#slots.get(brokerId)![kind]
+    return this.#askIn(this.#slotsTo(brokerId)[kind], brokerId, message, request)
+  }
+
+  /** Does the same for the room of keys. One queue gets only half of those slots, since it answers late while it loads. */
+  askForRoom<Request extends { readonly topicId: string }, Response>(
+    brokerId: number,
+    message: PeerMessage<Request, Response>,
+    request: NoInfer<Request>,
+  ): Promise<Response | Unknown> {
+    const { keyRoom } = this.#slotsTo(brokerId)
+    const slots: Slots = {
+      run: work => this.#roomRequests.run(`${brokerId} ${request.topicId}`, () => keyRoom.run(work)),
+    }
+    return this.#askIn(slots, brokerId, message, request)
+  }
+
+  #slotsTo(brokerId: number): Record<SlotKind, Semaphore> {
+    if (!this.#slots.has(brokerId)) this.#slots.set(brokerId, newSlots(this.#parts.requestsMax))
+    return this.#slots.get(brokerId)!
+  }
+
+  #askIn<Request, Response>(
+    slots: Slots,
+    brokerId: number,
+    message: PeerMessage<Request, Response>,
+    request: Request,
+  ): Promise<Response | Unknown> {
+    const { clock, peers } = this.#parts
     const sendBy = clock.monotonic() + timeoutOf(clock, COMMIT_TIMEOUT_MS)
     const asking = slots.run(async () =>
       clock.monotonic() < sendBy ? ((await peers.ask(brokerId, message, request)) ?? UNKNOWN) : UNKNOWN,
@@ -224,9 +254,13 @@ export class PeerClient {
   }
 }
 
+function slotCountOf(kind: SlotKind, requestsMax: number): number {
+  return Math.floor(requestsMax / SLOT_DIVISORS[kind])
+}
+
 /** A kind for which there are too few shares the usual ones. */
 function newSlots(requestsMax: number): Record<SlotKind, Semaphore> {
-  const countOf = (kind: SlotKind): number => Math.floor(requestsMax / SLOT_DIVISORS[kind])
+  const countOf = (kind: SlotKind): number => slotCountOf(kind, requestsMax)
   const usual = new Semaphore(Math.max(1, countOf('usual')))
   const own = (kind: SlotKind): Semaphore => (countOf(kind) === 0 ? usual : new Semaphore(countOf(kind)))
   return { usual, flowFlush: own('flowFlush'), flowCarry: own('flowCarry'), keyRoom: own('keyRoom') }

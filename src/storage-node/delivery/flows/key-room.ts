@@ -126,7 +126,7 @@ export class KeyRoom {
     const asking =
       leader === clusterView.brokerId
         ? this.#askHere(schedule, asked)
-        : peerClient.askOnce(leader, holdKeyRoom, { topicId: schedule.id, ...asked }, 'keyRoom')
+        : peerClient.askForRoom(leader, holdKeyRoom, { topicId: schedule.id, ...asked })
     return (await within<Verdicts | null>(asking, timeoutOf(clock, waitMs), timeouts, null)) ?? UNKNOWN
   }
 }
