@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
-import { DmqError } from '../../src/shared/base/errors.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import type { OwnSettings } from '../../src/shared/protocol/rest/tracked-schemas.ts'
@@ -285,7 +284,7 @@ describe('a direct queue', () => {
   test('the runId that a record brings is cut at its own limit, not at that of an id', async () => {
     const { scene } = shared
     await newQueue('long-run')
-    const long = 'r'.repeat(TRACKED_LIMITS.runIdLength + 1)
+    const long = `${'😀'.repeat(TRACKED_LIMITS.runIdLength)}r`
     await scene.send('long-run', [{ value: 'a', headers: [{ name: 'dmq-run-id', value: long }] }])
     const [taken] = await scene.take('long-run', 1)
     assert.equal(headersOf(taken!)['dmq-run-id'], long.slice(0, -1))
@@ -297,7 +296,7 @@ describe('a direct queue', () => {
     await leaveOnlyLetter('long-letter', queue, { id: 'a' })
     const [letter] = await scene.recordsOf('dlq.long-letter')
     await scene.write('POST', '/queues/long-letter/purge', { dead: true })
-    const long = 'r'.repeat(TRACKED_LIMITS.runIdLength + 1)
+    const long = `${'😀'.repeat(TRACKED_LIMITS.runIdLength)}r`
     const headers = [...letter.headers, { name: 'dmq-run-id', value: long }]
     await scene.send('dlq.long-letter', [{ value: 'a', headers }])
     await queue.redrive()
@@ -326,84 +325,6 @@ describe('a direct queue', () => {
     await scene.untilDead('dying', 2)
     assert.deepEqual(valuesOf(await scene.records('dlq.dying')).sort(), ['a', 'b'])
     assert.deepEqual(valuesOf(await scene.take('dying', 1)), ['new'])
-  })
-
-  for (const kind of ['direct', 'tracked', 'plain', 'forgotten', 'purged-twice'])
-    test(`a dead job that is purged gets no late dead letter: ${kind}`, async t => {
-      const { scene } = shared
-      const name = `purged-dying-${kind}`
-      const queue = await newQueue(name, {
-        direct: kind === 'direct',
-        track: kind !== 'plain',
-        ...(kind === 'forgotten' && { historyMax: 0 }),
-      })
-      const { jobs } = scene.cluster.nodes.running[0]!
-      const send = t.mock.method(jobs.delivery.letters, 'send', async () => 'it is away')
-      const purge = () => scene.write('POST', `/queues/${name}/purge`, { dead: true })
-      await (kind === 'plain' ? scene.send(name, ['purged']) : queue.add('purged'))
-      const [job] = await scene.take(name, 1)
-      await scene.acknowledge(name, { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
-      await until('the fault is told', async () => (await scene.describe(name)).letterFault === 'it is away')
-      if (kind === 'forgotten') {
-        await scene.advance(HOUR_MS)
-        await queue.until({ purged: undefined })
-      }
-      if (kind === 'purged-twice') {
-        const fail = () => Promise.reject(new DmqError('INVALID_REQUEST', 'halfway'))
-        t.mock.method(jobs.queues, 'unfinished').mock.mockImplementationOnce(fail)
-        await assert.rejects(purge(), /halfway/)
-      }
-      await purge()
-      send.mock.restore()
-      await scene.advance(10_000)
-      await queue.add('later')
-      await scene.kill(name, 1)
-      assert.deepEqual(valuesOf(await scene.arrived(`dlq.${name}`, 1)), ['later'])
-    })
-
-  test('a purge finishes the record of a dead job whose queue has yet to hear of its death', async t => {
-    const { scene } = shared
-    const queue = await newQueue('unheard', { direct: false, track: true })
-    const { leaders } = scene.cluster.nodes.running[0]!.jobs
-    await queue.add('purged')
-    const [job] = await scene.take('unheard', 1)
-    const acknowledge = leaders.acknowledge.bind(leaders)
-    t.mock.method(leaders, 'acknowledge').mock.mockImplementationOnce(async (...given) => {
-      await queue.until({ purged: 'failed' })
-      await scene.write('POST', '/queues/unheard/purge', { dead: true })
-      return acknowledge(...given)
-    })
-    await scene.acknowledge('unheard', { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
-    await queue.add('later')
-    await scene.kill('unheard', 1)
-    assert.deepEqual(valuesOf(await scene.arrived('dlq.unheard', 1)), ['later'])
-  })
-
-  test('a purge of another state leaves a job that waits for its dead letter', async t => {
-    const { scene } = shared
-    await newQueue('spared', { direct: false })
-    t.mock.method(scene.cluster.nodes.running[0]!.jobs.delivery.letters, 'send', async () => 'it is away')
-    await scene.send('spared', ['a'])
-    const [job] = await scene.take('spared', 1)
-    await scene.acknowledge('spared', { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
-    for (const state of ['available', 'retrying', 'scheduled', 'completed']) {
-      await scene.write('POST', '/queues/spared/purge', { state })
-      assert.equal((await scene.describe('spared')).dying, 1, state)
-    }
-  })
-
-  test('dead tracked jobs are purged also when their share group has got a second topic', async () => {
-    const { scene } = shared
-    const queue = await newQueue('wide', { direct: false, track: true })
-    await queue.add('a')
-    await scene.kill('wide', 1)
-    await scene.known(
-      scene.write('POST', '/topics', { topicName: 'wide-more', numPartitions: 1, replicationFactor: 1 }),
-    )
-    const { running, image } = scene.cluster.nodes
-    await running[0]!.jobs.queues.open('wide', { version: image.version, topic: 'wide-more' })
-    await scene.write('POST', '/queues/wide/purge', { dead: true })
-    assert.deepEqual([await queue.states('a'), (await scene.describe('wide')).dead], [[undefined], 0])
   })
 
   test('takes in the records of its topic, and only so many while they wait', async () => {

@@ -106,6 +106,7 @@ export const RESULTS_HAVE_RECORDS = 20
 export const QUEUES_CAN_BE_DIRECT = 20
 export const JOBS_HAVE_CHILDREN = 20
 export const QUEUES_CAN_BE_FAIR = 20
+export const PURGES_TAKE_DYING_JOBS = 20
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

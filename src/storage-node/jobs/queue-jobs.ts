@@ -259,8 +259,7 @@ export class QueueJobs {
     // Single records are found only in a queue with one topic.
     const finishRecords = async (all: readonly LeftLetter[]): Promise<void> =>
       this.topics.topics.length === 1 ? this.#statuses.finishRecords(all) : undefined
-    const removeDying = (): Promise<void> => this.#topic.removeDying()
-    return this.#access.jobs.queues.purge(this.topics.queue, body, { removeEach, finishRecords, removeDying })
+    return this.#access.jobs.queues.purge(this.topics.queue, body, { removeEach, finishRecords })
   }
 
   redrive(body: CoordinatedRedriveBody): Promise<Redriven> {

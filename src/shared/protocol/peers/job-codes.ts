@@ -19,8 +19,8 @@ export const FINISHED_RESULTS = ['finished', 'unfinished', 'unknown'] as const
 export const PUT_RESULTS = ['stored', 'duplicate', 'noRoom', 'unknown'] as const
 /** `fenced`: the batch is not in the partition, and never will be. `searching`: it does not lie before the offset of the response. */
 export const SETTLE_RESULTS = ['appended', 'fenced', 'searching', 'unknown'] as const
-/** The jobs that a leader drops. `available` has the blocked ones too. */
-export const DROPPED_STATES = ['available', 'waiting'] as const
+/** The jobs that a leader drops. `available` has the blocked ones too. `dying` is sent only from level 20 on. */
+export const DROPPED_STATES = ['available', 'waiting', 'dying'] as const
 /**
  * What has become of the record of a tracked job. `lost`: the log no longer has the record. `accepted`: by a share consumer; only a
  * request that names its runs gets that. `finished`: the queue is done with it, and does not know why.

@@ -103,7 +103,7 @@ export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[]): Purge
   const dyingInTopic = queue.dying - (queue.ofStatuses?.direct?.dying ?? 0)
   const dying = phases === PHASES_OF.unfinished ? dyingInTopic : 0
   // A status may outlive its dead letter.
-  const dead = Math.max(queue.dead ?? 0, (queue.tracked?.failed ?? 0) - dyingInTopic)
+  const dead = Math.max(counts.dead ?? queue.dying, queue.tracked?.failed ?? 0)
   return {
     jobs: dropped('available') + dropped('blocked') + dropped('retrying') + dropped('running') + dying,
     scheduled: dropped('scheduled'),

@@ -1,8 +1,10 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { timeoutOf } from '../../../shared/io/clock.ts'
+import { PURGES_TAKE_DYING_JOBS, supports } from '../../../shared/metadata/features.ts'
 import { isRedriveGroup, redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { DROPPED_STATES } from '../../../shared/protocol/peers/job-codes.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { JobList } from '../../../shared/protocol/rest/letter-schemas.ts'
@@ -131,10 +133,8 @@ export class Queues {
     {
       removeEach,
       finishRecords,
-      removeDying,
     }: Pick<Purge, 'finishRecords'> & {
       readonly removeEach: (phase: 'running' | 'blocked') => Promise<void>
-      readonly removeDying: () => Promise<void>
     },
   ): Promise<void> {
     const which = body.state ?? (body.letterTopic === undefined ? 'all' : 'dead')
@@ -142,15 +142,20 @@ export class Queues {
       if (which === 'running' || which === 'blocked') return removeEach(which)
       // Statuses go first, since a job whose record alone is purged runs again.
       const { clusterView, expiryClock } = this.#broker
-      const before = Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
-      const purgeStatuses = (): Promise<void> =>
+      const now = (): number => Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
+      const purgeStatuses = (before: number): Promise<void> =>
         purgeTracked(this.#broker, this.#tracked, group, { which, before, finishRecords })
-      await purgeStatuses()
-      // No status names these: they are plain, or theirs has gone with the history, or with a purge that has failed halfway.
-      if (which === 'dead') await removeDying()
+      const began = now()
+      await purgeStatuses(began)
+      if (which === 'dead') {
+        // That may have taken minutes, and the jobs that have died meanwhile are about to lose their dead letters.
+        await purgeStatuses(now())
+        // No status names these: they are plain, or theirs has gone with the history, or with a purge that has failed halfway.
+        if (supports(clusterView.image.cluster, PURGES_TAKE_DYING_JOBS)) await this.#drop(group, 'dying')
+      }
       await this.#purgeRecords(group, body)
       // A direct queue may have taken in records meanwhile.
-      if (shareRulesOf(clusterView.image.cluster, group).isDirect) await purgeStatuses()
+      if (shareRulesOf(clusterView.image.cluster, group).isDirect) await purgeStatuses(began)
     })
   }
 
@@ -170,9 +175,11 @@ export class Queues {
     await this.#ask(messages.startQueue, { group, movesToEnd: 'all' })
   }
 
-  async #drop(group: string, state: 'available' | 'waiting'): Promise<void> {
+  async #drop(group: string, state: (typeof DROPPED_STATES)[number]): Promise<void> {
     const { partitions } = await this.#ask(messages.describeQueue, { group })
-    const ends = partitions.map(({ topic, partition, end }) => {
+    // Dead letters can be purged while a partition of the queue has no leader.
+    const concerned = partitions.filter(({ dying }) => state !== 'dying' || dying > 0)
+    const ends = concerned.map(({ topic, partition, end }) => {
       const topicId = this.#broker.clusterView.image.topic(topic)?.id
       if (topicId !== undefined && end !== null) return { topicId, partition, offset: end }
       throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)

@@ -42,11 +42,12 @@ export function serveSingleJobs(delivery: Delivery): void {
     const results = await inShares<JobPosition, ChangeResult>(
       delivery,
       { group, items, ifGone: 'changed', ifNotBegun: 'begins' },
-      (share, own) =>
-        own.map(({ offset }) => {
-          share.partition.drop(state, Math.min(offset, share.source.end), share.now)
-          return 'changed'
-        }),
+      async (share, own) => {
+        for (const { offset } of own)
+          if (state === 'dying') await dropDying(share, offset)
+          else share.partition.drop(state, Math.min(offset, share.source.end), share.now)
+        return own.map(() => 'changed')
+      },
     )
     return { results }
   })
@@ -59,6 +60,13 @@ export function serveSingleJobs(delivery: Delivery): void {
     )
     return { results }
   })
+}
+
+/** Only the leader knows which still wait for their dead letters. One that has got its letter may have been retried since. */
+async function dropDying(share: SharePartitionLeader, end: number): Promise<void> {
+  for (const offset of [...share.partition.dead]) if (offset < end) share.partition.remove(offset)
+  // So the purge of the dead letters, which follows, finds each that these will ever get.
+  await share.letterWrite
 }
 
 async function reopen(

@@ -1,5 +1,4 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { JOBS_CAN_BE_REMOVED, supports } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -37,8 +36,6 @@ import { changeAt, positionOf } from './positions.ts'
 const PAGE_MAX = 500
 /** A page of a search has whole values, and ends when those have so many bytes. */
 const SEARCHED_BYTES = 16 * 1024 * 1024
-
-const REMOVED_AT_ONCE = 1_000
 
 const STATES: Partial<Record<Phase, JobState>> = {
   available: 'available',
@@ -230,21 +227,6 @@ export class TopicSource implements JobSource<TopicFacts> {
         unfinished.push(one)
     }
     return unfinished
-  }
-
-  /** Removes the jobs that wait for their dead letters, so that they get none. */
-  async removeDying(): Promise<void> {
-    if (!supports(this.#records.broker.clusterView.image.cluster, JOBS_CAN_BE_REMOVED)) return
-    const { dyingJobs = [] } = await this.count()
-    const positions = dyingJobs.flatMap(({ topic, partition, ranges }) => {
-      const topicId = this.#topics.topics.find(({ name }) => name === topic)?.id
-      if (topicId === undefined) return []
-      return ranges.flatMap(([from, to]) =>
-        Array.from({ length: to - from }, (_, i) => ({ topicId, partition, offset: from + i })),
-      )
-    })
-    for (let i = 0; i < positions.length; i += REMOVED_AT_ONCE)
-      await changeAt(this.#records, this.#topics, 'remove', positions.slice(i, i + REMOVED_AT_ONCE))
   }
 
   /** A status outlives its record, so its position may be that of another job: the topic was created again, or an unclean election has cut it. */

@@ -1,0 +1,163 @@
+// A purge of dead jobs takes several steps, beside jobs that die, get their dead letters, or are retried.
+
+import assert from 'node:assert/strict'
+import { describe, type TestContext, test } from 'node:test'
+import { until } from '../../harness/until.ts'
+import { DmqError } from '../../src/shared/base/errors.ts'
+import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { type DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
+import { HOUR_MS } from './queue-scene.ts'
+
+/** Makes a queue with a plain job that waits for its dead letter. Resolves with a function that lets that be written. */
+async function withDyingJob(t: TestContext, scene: DeliveryScene, name: string): Promise<() => void> {
+  await scene.known(scene.create({ name, partitions: 1 }))
+  const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
+  const send = t.mock.method(letters, 'send', async () => 'it is away')
+  await scene.send(name, ['a'])
+  const [job] = await scene.take(name, 1)
+  await scene.acknowledge(name, { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
+  await until('the fault is told', async () => (await scene.describe(name)).letterFault === 'it is away')
+  return () => send.mock.restore()
+}
+
+describe('a purge of dead jobs', () => {
+  const shared = sharedScene(1)
+  const newQueue = (name: string, settings: Partial<CreateQueueBody> = {}) =>
+    directQueueIn(shared.scene, name, settings)
+
+  for (const kind of ['direct', 'tracked', 'plain', 'forgotten', 'purged-twice'])
+    test(`a dead job that is purged gets no late dead letter: ${kind}`, async t => {
+      const { scene } = shared
+      const name = `purged-dying-${kind}`
+      const queue = await newQueue(name, {
+        direct: kind === 'direct',
+        track: kind !== 'plain',
+        ...(kind === 'forgotten' && { historyMax: 0 }),
+      })
+      const { jobs } = scene.cluster.nodes.running[0]!
+      const send = t.mock.method(jobs.delivery.letters, 'send', async () => 'it is away')
+      const purge = () => scene.write('POST', `/queues/${name}/purge`, { dead: true })
+      await (kind === 'plain' ? scene.send(name, ['purged']) : queue.add('purged'))
+      const [job] = await scene.take(name, 1)
+      await scene.acknowledge(name, { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
+      await until('the fault is told', async () => (await scene.describe(name)).letterFault === 'it is away')
+      if (kind === 'forgotten') {
+        await scene.advance(HOUR_MS)
+        await queue.until({ purged: undefined })
+      }
+      if (kind === 'purged-twice') {
+        const fail = () => Promise.reject(new DmqError('INVALID_REQUEST', 'halfway'))
+        t.mock.method(jobs.queues, 'unfinished').mock.mockImplementationOnce(fail)
+        await assert.rejects(purge(), /halfway/)
+      }
+      assert.equal((await purge()).dead, 1)
+      send.mock.restore()
+      await scene.advance(10_000)
+      await queue.add('later')
+      await scene.kill(name, 1)
+      assert.deepEqual(valuesOf(await scene.arrived(`dlq.${name}`, 1)), ['later'])
+    })
+
+  test('a purge finishes the record of a dead job whose queue has yet to hear of its death', async t => {
+    const { scene } = shared
+    const queue = await newQueue('unheard', { direct: false, track: true })
+    const { leaders } = scene.cluster.nodes.running[0]!.jobs
+    await queue.add('purged')
+    const [job] = await scene.take('unheard', 1)
+    const acknowledge = leaders.acknowledge.bind(leaders)
+    t.mock.method(leaders, 'acknowledge').mock.mockImplementationOnce(async (...given) => {
+      await queue.until({ purged: 'failed' })
+      await scene.write('POST', '/queues/unheard/purge', { dead: true })
+      return acknowledge(...given)
+    })
+    await scene.acknowledge('unheard', { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
+    await queue.add('later')
+    await scene.kill('unheard', 1)
+    assert.deepEqual(valuesOf(await scene.arrived('dlq.unheard', 1)), ['later'])
+  })
+
+  test('a purge of another state leaves a job that waits for its dead letter', async t => {
+    const { scene } = shared
+    await newQueue('spared', { direct: false })
+    t.mock.method(scene.cluster.nodes.running[0]!.jobs.delivery.letters, 'send', async () => 'it is away')
+    await scene.send('spared', ['a'])
+    const [job] = await scene.take('spared', 1)
+    await scene.acknowledge('spared', { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
+    for (const state of ['available', 'retrying', 'scheduled', 'completed']) {
+      await scene.write('POST', '/queues/spared/purge', { state })
+      assert.equal((await scene.describe('spared')).dying, 1, state)
+    }
+  })
+
+  test('dead tracked jobs are purged also when their share group has got a second topic', async () => {
+    const { scene } = shared
+    const queue = await newQueue('wide', { direct: false, track: true })
+    await queue.add('a')
+    await scene.kill('wide', 1)
+    await scene.known(
+      scene.write('POST', '/topics', { topicName: 'wide-more', numPartitions: 1, replicationFactor: 1 }),
+    )
+    const { running, image } = scene.cluster.nodes
+    await running[0]!.jobs.queues.open('wide', { version: image.version, topic: 'wide-more' })
+    await scene.write('POST', '/queues/wide/purge', { dead: true })
+    assert.deepEqual([await queue.states('a'), (await scene.describe('wide')).dead], [[undefined], 0])
+  })
+
+  for (const how of ['retry', 'redrive'])
+    test(`leaves a job that has got its dead letter and a ${how} since the purge has seen it`, async t => {
+      const { scene } = shared
+      const name = `revived-${how}`
+      const allowLetters = await withDyingJob(t, scene, name)
+      const { peerClient } = scene.cluster.nodes.running[0]!.broker
+      const askLeaders = peerClient.askLeaders.bind(peerClient)
+      const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
+        if (call.message.name !== 'jobs-drop') return askLeaders(items, call)
+        asking.mock.restore()
+        allowLetters()
+        await scene.untilDead(name, 1)
+        await scene.write(
+          'POST',
+          `/queues/${name}/${how}`,
+          how === 'retry' ? { partition: 0, offset: 0 } : {},
+        )
+        return askLeaders(items, call)
+      })
+      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+      assert.equal((await scene.describe(name)).available, 1)
+      assert.deepEqual(valuesOf(await scene.take(name, 1)), ['a'])
+    })
+
+  for (const direct of [true, false])
+    test(`leaves no status without a dead letter of a job that dies while statuses are removed; direct: ${direct}`, async t => {
+      const { scene } = shared
+      const name = `meanwhile-${direct}`
+      const queue = await newQueue(name, { direct, track: true })
+      await queue.add('a')
+      const { tracked } = scene.cluster.nodes.running[0]!.jobs
+      const change = tracked.change.bind(tracked)
+      t.mock.method(tracked, 'change').mock.mockImplementationOnce(async (...given) => {
+        const changed = await change(...given)
+        await scene.advance(1_000)
+        await scene.kill(name, 1)
+        await queue.until({ a: 'failed' })
+        await scene.advance(1_000)
+        return changed
+      })
+      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+      assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+    })
+})
+
+describe('a purge of dead jobs at level 19', () => {
+  const shared = sharedScene(1, { level: 19 })
+
+  test('leaves a job that waits for its dead letter, since a leader of 0.6 cannot drop it', async t => {
+    const { scene } = shared
+    const allowLetters = await withDyingJob(t, scene, 'older')
+    await scene.write('POST', '/queues/older/purge', { dead: true })
+    assert.equal((await scene.describe('older')).dying, 1)
+    allowLetters()
+    await scene.untilDead('older', 1)
+  })
+})
