@@ -1,3 +1,5 @@
+import { charactersIn } from '../base/characters.ts'
+
 /** JSON Schema, as far as the endpoints use it. */
 export type Schema = {
   readonly type?: keyof typeof TYPES
@@ -102,11 +104,6 @@ function textFault({ minLength = 0, maxLength = Infinity, pattern }: Schema, tex
     return fault(`must NOT have more than ${maxLength} characters`)
   if (pattern !== undefined && !matches(pattern, text)) return fault(`must match pattern "${pattern}"`)
   return null
-}
-
-/** Counts characters: some take two units of a string. */
-function charactersIn(text: string): number {
-  return [...text].length
 }
 
 const patterns = new Map<string, RegExp>()

@@ -1,5 +1,6 @@
 // The beginning of an attempt at a tracked job whose record a worker has locked.
 
+import { firstCharacters } from '../../../shared/base/characters.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
@@ -123,8 +124,8 @@ async function adopt(
     name: text(NAME_HEADER)?.slice(0, 1_000),
     keyHash: keyHashOf(record.key),
     // Later attempts get what the library makes of this record.
-    runId: (text(SCHEDULE_HEADERS.runId) ?? text(SCHEDULE_HEADERS.id) ?? job.id).slice(
-      0,
+    runId: firstCharacters(
+      text(SCHEDULE_HEADERS.runId) ?? text(SCHEDULE_HEADERS.id) ?? job.id,
       TRACKED_LIMITS.runIdLength,
     ),
     firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,

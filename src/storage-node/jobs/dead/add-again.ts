@@ -1,5 +1,6 @@
 // A job of a direct queue has no record to reopen. When its status is no longer kept, its dead letter is all that is left of it.
 
+import { firstCharacters } from '../../../shared/base/characters.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
@@ -47,7 +48,7 @@ function changeOf({ letter, key, value, headers: stored }: WholeLetter, rules: S
     .map(({ name, value }) => ({ name, value: contentOf(value) }))
   const job = { id: jobIdOf(all, letter), key: contentOf(key), value: contentOf(value), headers }
   const text = (name: string): string => all.findLast(one => one.name === name)?.value?.toString() ?? ''
-  const runId = text(SCHEDULE_HEADERS.runId).slice(0, TRACKED_LIMITS.runIdLength)
+  const runId = firstCharacters(text(SCHEDULE_HEADERS.runId), TRACKED_LIMITS.runIdLength)
   // The queue may refuse a setting now that it took when the job was sent.
   const settings = Object.entries(settingsIn(text(RUN_HEADER))).filter(
     ([name, value]) => keyFault({ rules }, { [name]: value }) === null,
