@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
+import type { TopicIdPartition } from '../../src/shared/base/topic-partition.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { type DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
@@ -102,6 +103,62 @@ describe('a purge of dead jobs', () => {
     await running[0]!.jobs.queues.open('wide', { version: image.version, topic: 'wide-more' })
     await scene.write('POST', '/queues/wide/purge', { dead: true })
     assert.deepEqual([await queue.states('a'), (await scene.describe('wide')).dead], [[undefined], 0])
+  })
+
+  test('waits for a dead letter that is being written, and takes it too', async t => {
+    const { scene } = shared
+    await scene.known(scene.create({ name: 'in-flight', partitions: 1 }))
+    const { delivery } = scene.cluster.nodes.running[0]!.jobs
+    const [made, allowed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    t.after(() => allowed.resolve())
+    const send = delivery.letters.send.bind(delivery.letters)
+    t.mock.method(delivery.letters, 'send', (...[name, make]: Parameters<typeof send>) =>
+      send(name, async bytesMax => {
+        const letters = await make(bytesMax)
+        if (name !== 'dlq.in-flight') return letters
+        made.resolve()
+        await allowed.promise
+        return letters
+      }),
+    )
+    await scene.send('in-flight', ['a'])
+    const [job] = await scene.take('in-flight', 1)
+    await scene.acknowledge('in-flight', { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
+    await made.promise
+
+    // The letter goes out as soon as somebody waits for it, or else after the purge.
+    const topicId = scene.cluster.nodes.image.topic('in-flight')!.id
+    const share = delivery.loaded({ group: 'in-flight', topicId, partition: 0 })!
+    const writing = share.letterWrite!
+    share.letterWrite = {
+      // biome-ignore lint/suspicious/noThenProperty: a promise does not tell that it is awaited.
+      then(resolve: (fault: unknown) => void) {
+        allowed.resolve()
+        return writing.then(resolve)
+      },
+    } as Promise<unknown>
+    await scene.write('POST', '/queues/in-flight/purge', { dead: true })
+    allowed.resolve()
+    assert.equal(await writing, null)
+    assert.equal((await scene.describe('in-flight')).dead, 0)
+  })
+
+  test('needs no leader for a partition in which no job waits for its dead letter', async t => {
+    const { scene } = shared
+    await scene.known(scene.create({ name: 'leaderless', partitions: 1 }))
+    await scene.send('leaderless', ['a'])
+    await scene.kill('leaderless', 1)
+    const { image, running } = scene.cluster.nodes
+    const { peerClient } = running[0]!.broker
+    const leaderOf = peerClient.leaderOf.bind(peerClient)
+    const away = t.mock.method(peerClient, 'leaderOf', (asked: TopicIdPartition) =>
+      asked.topicId === image.topic('leaderless')!.id ? 'noLeader' : leaderOf(asked),
+    )
+    assert.equal((await scene.write('GET', '/queues/leaderless')).isComplete, false)
+    const { status, body } = await scene.cluster.write('POST', '/queues/leaderless/purge', { dead: true })
+    assert.deepEqual([status, body.dead], [200, 1], JSON.stringify(body))
+    away.mock.restore()
+    assert.equal((await scene.describe('leaderless')).dead, 0)
   })
 
   for (const how of ['retry', 'redrive'])
