@@ -197,6 +197,15 @@ test('a bulk of flows with one job that is too large adds none', async () => {
   await until('all are there', async () => (await upper.count()) === 3 && (await lower.count()) === 4)
 })
 
+test('the error for a single flow that is too large speaks of no bulk', async () => {
+  const [upper, lower] = [newQueue(), newQueue()]
+  const child = { ...node(lower, 'child'), data: 'x'.repeat(2 ** 21) }
+  const { message } = await failureOf(app.flows().add(node(upper, 'parent', {}, [child])))
+  assert.match(message, /jobBytesMax/)
+  assert.doesNotMatch(message, /bulk/)
+  assert.deepEqual([await upper.count(), await lower.count()], [0, 0])
+})
+
 test('a flow gives nobody access to a queue that they may not use', async () => {
   const [upper, lower] = [{ name: 'upper' }, { name: 'lower' }]
   const tree = (id: string) => node(upper, id, {}, [node(lower, id)])
