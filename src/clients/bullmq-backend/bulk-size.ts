@@ -6,6 +6,8 @@ import { QueueError } from '../queue-library/errors.ts'
 import type { Link } from './link.ts'
 
 type Add = ChangeOf<'add'>
+/** `which` names it for the user. */
+type JobOfBulk = { readonly link: Link; readonly add: Add; readonly which: string }
 
 /** The limit of a queue is asked for only before a bulk with a larger job. */
 const SMALL_JOB_BYTES = 8 * 1024
@@ -14,13 +16,18 @@ export function mayBeTooLarge(add: Add): boolean {
   return bytesOf(add) > SMALL_JOB_BYTES
 }
 
-/** Throws unless the job fits into the queue. `which` names it for the user. */
-export async function requireFit(link: Link, add: Add, which: string): Promise<void> {
-  const bytes = bytesOf(add)
-  const bytesMax = await link.jobBytesMax(bytes)
-  if (bytesMax === null || bytes <= bytesMax) return
-  const what = `no job of the bulk is added, since the one ${which}`
-  throw new QueueError('MESSAGE_TOO_LARGE', tooLargeFor(link.queue, what, bytes, bytesMax))
+/** Throws unless each job fits into its queue. */
+export async function requireFit(all: readonly JobOfBulk[]): Promise<void> {
+  for (const { link, add, which } of all) {
+    if (!mayBeTooLarge(add)) continue
+    const bytes = bytesOf(add)
+    const bytesMax = await link.jobBytesMax(bytes)
+    // Below level 20 no queue tells its limit.
+    if (bytesMax === null) return
+    if (bytes <= bytesMax) continue
+    const what = `no job of the bulk is added, since the one ${which}`
+    throw new QueueError('MESSAGE_TOO_LARGE', tooLargeFor(link.queue, what, bytes, bytesMax))
+  }
 }
 
 /** Returns no less than what the cluster counts for a job. */

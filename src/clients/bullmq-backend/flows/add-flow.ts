@@ -6,7 +6,7 @@ import { USUAL_PREFIX } from '../../../shared/base/bullmq-names.ts'
 import { flowFault } from '../../../shared/protocol/rest/flow-limits.ts'
 import type { ChangeOf, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../../queue-library/errors.ts'
-import { mayBeTooLarge, requireFit } from '../bulk-size.ts'
+import { requireFit } from '../bulk-size.ts'
 import { addOf, delayMsOf, ifFailedOf } from '../job-json.ts'
 import type { Link } from '../link.ts'
 import { jobKeyOf, queueKeyOf } from '../names.ts'
@@ -51,11 +51,14 @@ export async function addFlow(
   return nodes.map(node => [null, outcomes.get(node) ?? node.id])
 }
 
-async function requireAllFit(linkTo: LinkTo, nodes: readonly Node[]): Promise<void> {
-  for (const { job, id, queueKey } of nodes) {
-    const add = addOf(job, id)
-    if (mayBeTooLarge(add)) await requireFit(linkTo(queueKey), add, `named ${JSON.stringify(job.name)}`)
-  }
+function requireAllFit(linkTo: LinkTo, nodes: readonly Node[]): Promise<void> {
+  return requireFit(
+    nodes.map(({ job, id, queueKey }) => ({
+      link: linkTo(queueKey),
+      add: addOf(job, id),
+      which: `named ${JSON.stringify(job.name)}`,
+    })),
+  )
 }
 
 /** Resolves with a function that adds a job to the parent that its options name. */
