@@ -145,18 +145,27 @@ describe('a purge of dead jobs', () => {
 
   test('needs no leader for a partition in which no job waits for its dead letter', async t => {
     const { scene } = shared
-    await scene.known(scene.create({ name: 'leaderless', partitions: 1 }))
-    await scene.send('leaderless', ['a'])
+    await scene.known(scene.create({ name: 'leaderless', partitions: 1, attempts: 1 }))
+    await scene.send('leaderless', ['dead'])
     await scene.kill('leaderless', 1)
+    await scene.send('leaderless', ['its last lock ends'])
+    await scene.take('leaderless', 1)
     const { image, running } = scene.cluster.nodes
+    // Without a leader nobody ends the lock, and only the count of the coordinator takes the job for dying.
+    const position = { group: 'leaderless', topicId: image.topic('leaderless')!.id, partition: 0 }
+    const { partition } = running[0]!.jobs.delivery.loaded(position)!
+    t.mock.method(partition, 'expireTimers', () => {})
+    t.mock.getter(partition, 'deadline', () => Number.POSITIVE_INFINITY)
     const { peerClient } = running[0]!.broker
     const leaderOf = peerClient.leaderOf.bind(peerClient)
     const away = t.mock.method(peerClient, 'leaderOf', (asked: TopicIdPartition) =>
       asked.topicId === image.topic('leaderless')!.id ? 'noLeader' : leaderOf(asked),
     )
-    assert.equal((await scene.write('GET', '/queues/leaderless')).isComplete, false)
+    await scene.advance(2 * HOUR_MS)
+    const { isComplete, dying } = await scene.write('GET', '/queues/leaderless')
+    assert.deepEqual([isComplete, dying], [false, 1])
     const { status, body } = await scene.cluster.write('POST', '/queues/leaderless/purge', { dead: true })
-    assert.deepEqual([status, body.dead], [200, 1], JSON.stringify(body))
+    assert.equal(status, 200, JSON.stringify(body))
     away.mock.restore()
     assert.equal((await scene.describe('leaderless')).dead, 0)
   })
@@ -212,7 +221,7 @@ describe('a purge of dead jobs at level 19', () => {
   test('leaves a job that waits for its dead letter, since a leader of 0.6 cannot drop it', async t => {
     const { scene } = shared
     const allowLetters = await withDyingJob(t, scene, 'older')
-    await scene.write('POST', '/queues/older/purge', { dead: true })
+    assert.equal((await scene.write('POST', '/queues/older/purge', { dead: true })).dead, 0)
     assert.equal((await scene.describe('older')).dying, 1)
     allowLetters()
     await scene.untilDead('older', 1)

@@ -1,5 +1,10 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { JOBS_CAN_BE_REMOVED, PURGES_TAKE_A_STATE, supports } from '../../../shared/metadata/features.ts'
+import {
+  JOBS_CAN_BE_REMOVED,
+  PURGES_TAKE_A_STATE,
+  PURGES_TAKE_DYING_JOBS,
+  supports,
+} from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
@@ -120,7 +125,7 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
   )
   for (const body of call.body.dryRun === true ? [] : purgesOf(phases, letterTopic, own))
     await askAbout(context, groupId, requestOf(routes.purgeCoordinatedQueue, { params: { groupId }, body }))
-  return purgePreviewOf(queue, phases)
+  return purgePreviewOf(queue, phases, supports(context.metadata.image.cluster, PURGES_TAKE_DYING_JOBS))
 })
 
 /** Returns what the coordinator is asked. Where it can, it uses the words that one of release 0.6 knows. */

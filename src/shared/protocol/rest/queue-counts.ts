@@ -92,8 +92,8 @@ export function ownPhasesOf(
   return scheduleTopic === scheduleNameOf(queue) ? phases : phases.filter(phase => phase !== 'scheduled')
 }
 
-/** Counts what a purge of these phases drops. */
-export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[]): Purged {
+/** Counts what a purge of these phases drops. `takesDying`: also the plain jobs whose dead letters are not written yet. */
+export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[], takesDying: boolean): Purged {
   const counts = phaseCountsOf(queue)
   const spared: Partial<Record<Phase, number>> = queue.ofStatuses?.nextRuns ?? {}
   const own = ownPhasesOf(queue.name, queue.schedule?.topic, phases)
@@ -103,7 +103,10 @@ export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[]): Purge
   const dyingInTopic = queue.dying - (queue.ofStatuses?.direct?.dying ?? 0)
   const dying = phases === PHASES_OF.unfinished ? dyingInTopic : 0
   // A status may outlive its dead letter.
-  const dead = Math.max(counts.dead ?? queue.dying, queue.tracked?.failed ?? 0)
+  const dead = Math.max(
+    takesDying ? (counts.dead ?? queue.dying) : (queue.dead ?? 0),
+    queue.tracked?.failed ?? 0,
+  )
   return {
     jobs: dropped('available') + dropped('blocked') + dropped('retrying') + dropped('running') + dying,
     scheduled: dropped('scheduled'),

@@ -176,9 +176,12 @@ export class Queues {
   }
 
   async #drop(group: string, state: (typeof DROPPED_STATES)[number]): Promise<void> {
-    const { partitions } = await this.#ask(messages.describeQueue, { group })
+    const { partitions, dyingJobs = [] } = await this.#ask(messages.describeQueue, { group })
     // Dead letters can be purged while a partition of the queue has no leader.
-    const concerned = partitions.filter(({ dying }) => state !== 'dying' || dying > 0)
+    const withDying = new Set(dyingJobs.map(({ topic, partition }) => `${topic} ${partition}`))
+    const concerned = partitions.filter(
+      one => state !== 'dying' || withDying.has(`${one.topic} ${one.partition}`),
+    )
     const ends = concerned.map(({ topic, partition, end }) => {
       const topicId = this.#broker.clusterView.image.topic(topic)?.id
       if (topicId !== undefined && end !== null) return { topicId, partition, offset: end }
