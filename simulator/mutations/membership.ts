@@ -129,6 +129,6 @@ export const MEMBERSHIP_BUGS: readonly Mutation[] = [
     'T14',
     MEMBERSHIP,
     'if (why !== null) return why',
-    'if (why === null && voters.length === 0) return why',
+    'if (why !== null && voters.length === 0) return why',
   ),
 ]

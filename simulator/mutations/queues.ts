@@ -86,7 +86,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'an acknowledgement is answered before it is committed',
     'storage-node/delivery/shares/in-shares.ts',
     'if (await share.commit()) return',
-    'if (share.commit()) return',
+    'if (share.commit() !== null) return',
   ),
   mutation(
     'a new leader ends the locks of all workers',
@@ -212,7 +212,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'a unique job frees its id when it is delivered',
     'storage-node/delivery/schedule/rounds.ts',
     "if (state?.kind !== 'unique') return",
-    'if (true) return',
+    "if (state?.kind !== 'unique' || position !== null) return",
   ),
   mutation(
     'a job that is removed before it is met still runs',

@@ -63,7 +63,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'TIER',
     LEADER,
     'await waitForMetadata(isKnown, COMMIT_AGAIN_MS)',
-    'await waitForMetadata(isKnown, COMMIT_AGAIN_MS)\nif (this.#row.version === version && from !== undefined) return this.#parts.store.remove(next.last!.key)',
+    'await waitForMetadata(isKnown, COMMIT_AGAIN_MS)\nif (this.#row.version === version && how.from !== undefined) return this.#parts.store.remove(next.last!.key)',
   ),
   mutation(
     'the sweep deletes all that the row does not name',
@@ -102,7 +102,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'TIER',
     LEADER,
     'await this.#addEmpty(\n      row,\n      { ...adopted,',
-    'await this.#commit(\n      row,\n      { ...adopted,',
+    'await ((row: TierRow, next: TierRow, _: LogState) => this.#commit(row, next))(\n      row,\n      { ...adopted,',
   ),
   mutation(
     'nothing is adopted after a recovery',
