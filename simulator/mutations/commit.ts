@@ -1,5 +1,5 @@
 import { CORE, REPLICATION } from './files.ts'
-import { type Edit, type Mutation, mutation } from './mutation.ts'
+import { type Edit, foundByTest, type Mutation, mutation } from './mutation.ts'
 
 /**
  * Lets a follower reject without saying where the logs part. Then the leader starts from the first entry. With good
@@ -52,6 +52,16 @@ export const COMMIT_BUGS: readonly Mutation[] = [
     REPLICATION,
     'const commit = Math.min(core.commit, progress.match)\n    const { term } = core',
     'const commit = core.commit\n    const { term } = core',
+  ),
+  foundByTest(
+    'test/unit/metadata-node/raft/membership.test.ts',
+    mutation(
+      'a commit index for a removed node counts on any of its disks',
+      'T5',
+      REPLICATION,
+      'toUuid !== null || core.log.last.term === core.term',
+      'true',
+    ),
   ),
   mutation(
     'a leader counts what it has not synced',
