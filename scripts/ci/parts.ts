@@ -28,7 +28,7 @@ const DETAILS = [
   'test/docs/examples.test.ts',
   'test/kafka/{admin,own-configs,share-groups}.test.ts',
   'test/queue-client/{control,direct,one-view,schedule,shared-ids,stream,unique-ids,whole-queue}.test.ts',
-  'test/queues/{create,delivery,direct-races,first-start,flow-slots,job-lists,key-room,purge-dead,schedule,short-way,unique-ids}.test.ts',
+  'test/queues/{create,delivery,direct-races,first-start,flow-slots,job-lists,key-room,nameless-batches,purge-dead,schedule,short-way,unique-ids}.test.ts',
   'test/schemas/adopting.test.ts',
   'test/security/job-lists.test.ts',
   'test/testing/{queues,service}.test.ts',

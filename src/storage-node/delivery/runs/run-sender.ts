@@ -1,3 +1,4 @@
+import { JOBS_ARE_TRACKED } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
@@ -15,11 +16,14 @@ import type { Store } from '../tracked/store.ts'
 import { runRecord } from './run-record.ts'
 
 const ROUND = { runs: 1_000, bytes: 900_000 }
+/** Nobody can find such a batch, so its runs are sent again. */
+const NAMELESS: Outcome = { kind: 'failed', message: 'it is not known whether the last jobs have arrived' }
 
 /** A batch that may be in a partition of the queue, or not. */
 type Batch = {
   readonly partition: number
-  readonly state: BatchState
+  /** Null: release 0.6 has sent it without a name. */
+  readonly state: BatchState | null
   readonly runs: readonly (readonly [id: string, run: string])[]
 }
 type Run = { readonly status: Status; readonly record: KeyAndValue }
@@ -65,7 +69,10 @@ export class RunSender {
     if (target.config[COPY_OF])
       return `its target, ${target.name}, is being copied. Run: dmq topic promote ${target.name}`
     const settling = this.#pending.all.map(async batch =>
-      this.#end(batch, await this.#writer.settle(target, batch.partition, batch.state)),
+      this.#end(
+        batch,
+        batch.state === null ? NAMELESS : await this.#writer.settle(target, batch.partition, batch.state),
+      ),
     )
     const faults = settling.length === 0 ? [] : await Promise.all(settling)
     if (store.rules.isDirect) return faults.find(fault => fault !== null) ?? null
@@ -131,7 +138,10 @@ export class RunSender {
     const store = this.#store
     if (this.#pending.has(partition))
       return `earlier jobs are on their way to partition ${partition} of ${target.name}`
-    const state = (await this.#writer.nameBatch(target, partition))!
+    const state = await this.#writer.nameBatch(target, partition)
+    // The schedule can be ahead of this node's metadata. A batch without a name could not be settled.
+    if (state === null)
+      return `tracked jobs need metadata.version ${JOBS_ARE_TRACKED}, and this node knows a lower one. If that lasts, run: dmq features upgrade`
     if (typeof state === 'string') return state
 
     const runs: Run[] = []
