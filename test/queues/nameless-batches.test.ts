@@ -33,14 +33,17 @@ describe('a batch of tracked jobs', () => {
     const { store } = queue.tracked()
     await until('no batch is on its way', async () => store.table.count('batches') === 0)
     const batch = { partition: 0, state: null, runs: [] }
+    const since = store.schedule.held.end
     await store.write(transaction =>
       transaction.addRow('batch', 0, batch, { list: 'batches', sortKey: 0, turn: 0 }),
     )
+    await store.confirmed(since)
+    assert.equal(store.table.count('batches'), 1)
     await scene.bounce(1, ['stored', 'stored.scheduled'])
     await queue.add('b')
     await until('it is forgotten', async () => {
       await scene.advance(1_000)
-      return (await scene.records('stored')).length === 2
+      return queue.tracked().store.table.count('batches') === 0
     })
     assert.deepEqual(valuesOf(await scene.take('stored', 1)), ['b'])
   })
