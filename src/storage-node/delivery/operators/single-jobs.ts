@@ -62,7 +62,7 @@ export function serveSingleJobs(delivery: Delivery): void {
   })
 }
 
-/** Only the leader knows which still wait for their dead letters. One that has got its letter may have been retried since. */
+/** Only the leader knows which jobs still wait for their dead letters. Once that is written, a job may be retried. */
 async function dropDying(share: SharePartitionLeader, end: number): Promise<void> {
   for (const offset of [...share.partition.dead]) if (offset < end) share.partition.remove(offset)
   // So the purge of the dead letters, which follows, finds each that these will ever get.
