@@ -6,6 +6,7 @@ import { RequestFailed, reasonOf } from '../../shared/protocol/rest/request-fail
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { HeartbeatAnswer } from '../../shared/protocol/rest/schemas.ts'
 import type { StorageHealth } from '../../shared/protocol/rest/storage-health.ts'
+import { clockAheadAfter } from './clock-ahead.ts'
 import type { ControllerSession } from './controller-session.ts'
 import type { MetadataCopy } from './copy/metadata-copy.ts'
 import type { BrokerEvents } from './events.ts'
@@ -79,6 +80,7 @@ export class Heartbeats {
   ): Promise<HeartbeatOutcome> {
     const { image, head } = this.#copy
     const { version, stateHash } = image
+    const sentAt = this.#clock.monotonic()
     const request = requestOf(routes.heartbeat, {
       params: { brokerId: this.#brokerId },
       body: {
@@ -90,18 +92,24 @@ export class Heartbeats {
         ...body,
       },
     })
-    const answer = await this.#timed(url, request)
+    const answer = await this.#timed(url, request, sentAt)
     if (answer === null) return { kind: 'forgotten' }
 
     const { brokerStatus, currentVersion, instructions, timestamp, metadataNodes } = answer
-    this.clockAheadMs = Math.max(0, this.#clock.epoch() - timestamp)
+    this.clockAheadMs = clockAheadAfter(this.clockAheadMs, {
+      differenceMs: this.#clock.epoch() - timestamp,
+      roundTripMs: this.#clock.monotonic() - sentAt,
+    })
     this.#became(brokerStatus as BrokerStatus)
     return { kind: 'heard', currentVersion, instructions, metadataNodes, said: { version, stateHash } }
   }
 
   /** Null: the controller knows no such registration. */
-  async #timed(url: string, request: RestRequest<typeof routes.heartbeat>): Promise<HeartbeatAnswer | null> {
-    const sentAt = this.#clock.monotonic()
+  async #timed(
+    url: string,
+    request: RestRequest<typeof routes.heartbeat>,
+    sentAt: number,
+  ): Promise<HeartbeatAnswer | null> {
     try {
       const { status, body } = await this.#session.send(url, request, timeoutOf(this.#clock, TIMEOUT_MS))
       this.#measures.heartbeatAnswered(status, this.#clock.monotonic() - sentAt)

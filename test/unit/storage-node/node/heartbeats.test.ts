@@ -7,23 +7,54 @@ import { Heartbeats } from '../../../../src/storage-node/node/heartbeats.ts'
 import { BrokerMeasures } from '../../../../src/storage-node/node/measures.ts'
 import { FakeClock } from '../../metadata-node/consensus/fake-clock.ts'
 
-test('a node knows how far its clock is ahead of the controller, and does not count one that is behind', async () => {
+/** `beat` resolves with the node's figure after a heartbeat whose request and answer have taken so long. */
+function nodeAndController() {
   const clock = new FakeClock()
-  const right = clock.epoch()
-  const heartbeatAnswer = { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [], timestamp: right }
+  let delays = { requestMs: 0, answerMs: 0 }
+  async function send() {
+    await clock.pass(delays.requestMs)
+    const timestamp = clock.epoch() - clock.aheadMs
+    await clock.pass(delays.answerMs)
+    return { status: 200, body: { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [], timestamp } }
+  }
   const heartbeats = new Heartbeats(101, {
     copy: new MetadataCopy(),
-    session: { send: async () => ({ status: 200, body: heartbeatAnswer }) } as unknown as ControllerSession,
+    session: { send } as unknown as ControllerSession,
     clock,
     events: { status() {} } as unknown as BrokerEvents,
     measures: new BrokerMeasures(),
   })
+  async function beat(requestMs = 0, answerMs = 0): Promise<number> {
+    delays = { requestMs, answerMs }
+    await heartbeats.beat('http://m1:9091', { brokerEpoch: 7, pairedMetadataServiceId: null })
+    return heartbeats.clockAheadMs
+  }
+  return { clock, beat }
+}
+
+test('a node knows how far its clock is ahead of the controller, and does not count one that is behind', async () => {
+  const { clock, beat } = nodeAndController()
   for (const [aheadMs, counted] of [
     [400_000, 400_000],
     [-400_000, 0],
   ] as const) {
     clock.aheadMs = aheadMs
-    await heartbeats.beat('http://m1:9091', { brokerEpoch: 7, pairedMetadataServiceId: null })
-    assert.equal(heartbeats.clockAheadMs, counted)
+    assert.equal(await beat(), counted)
   }
+})
+
+test('a slow heartbeat is not taken for a clock that is ahead', async () => {
+  const { clock, beat } = nodeAndController()
+  assert.deepEqual([await beat(0, 900), await beat(900, 0), await beat(2, 3)], [0, 0, 0])
+  // Clocks that agree can be read a millisecond apart.
+  clock.aheadMs = 1
+  assert.equal(await beat(), 0)
+})
+
+test('a clock that is ahead first counts with the delay of the answer, and then with that of the quickest one', async () => {
+  const { clock, beat } = nodeAndController()
+  clock.aheadMs = 5_000
+  assert.deepEqual([await beat(700, 300), await beat(2, 3), await beat(2, 900)], [5_300, 5_003, 5_003])
+  clock.aheadMs = 5_100
+  assert.equal(await beat(2, 3), 5_103)
 })
