@@ -213,6 +213,25 @@ describe('a purge of dead jobs', () => {
       await scene.write('POST', `/queues/${name}/purge`, { dead: true })
       assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
     })
+
+  for (const direct of [true, false])
+    test(`leaves no status of a job that dies just before the dead letters go; direct: ${direct}`, async t => {
+      const { scene } = shared
+      const name = `last-moment-${direct}`
+      const queue = await newQueue(name, { direct, track: true })
+      await queue.add('a')
+      const { redrives } = scene.cluster.nodes.running[0]!.jobs.queues
+      const run = redrives.run.bind(redrives)
+      t.mock.method(redrives, 'run').mock.mockImplementationOnce(async work => {
+        await scene.advance(1_000)
+        await scene.kill(name, 1)
+        await queue.until({ a: 'failed' })
+        await scene.advance(1_000)
+        return run(work)
+      })
+      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+      assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+    })
 })
 
 describe('a purge of dead jobs at level 19', () => {

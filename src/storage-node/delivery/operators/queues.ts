@@ -147,15 +147,14 @@ export class Queues {
         purgeTracked(this.#broker, this.#tracked, group, { which, before, finishRecords })
       const began = now()
       await purgeStatuses(began)
-      if (which === 'dead') {
-        // That may have taken minutes, and the jobs that have died meanwhile are about to lose their dead letters.
-        await purgeStatuses(now())
-        // No status names these: they are plain, or theirs has gone with the history, or with a purge that has failed halfway.
-        if (supports(clusterView.image.cluster, PURGES_TAKE_DYING_JOBS)) await this.#drop(group, 'dying')
-      }
+      // No status has named these: they are plain, or theirs has gone with the history, or with a purge that has failed halfway.
+      if (which === 'dead' && supports(clusterView.image.cluster, PURGES_TAKE_DYING_JOBS))
+        await this.#drop(group, 'dying')
       await this.#purgeRecords(group, body)
+      // The jobs that have died meanwhile have just lost their dead letters.
+      if (which === 'dead') await purgeStatuses(now())
       // A direct queue may have taken in records meanwhile.
-      if (shareRulesOf(clusterView.image.cluster, group).isDirect) await purgeStatuses(began)
+      else if (shareRulesOf(clusterView.image.cluster, group).isDirect) await purgeStatuses(began)
     })
   }
 
