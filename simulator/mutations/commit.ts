@@ -56,11 +56,11 @@ export const COMMIT_BUGS: readonly Mutation[] = [
   foundByTest(
     'test/unit/metadata-node/raft/membership.test.ts',
     mutation(
-      'a commit index for a removed node counts on any of its disks',
+      "a heartbeat's commit index counts in a log that has parted",
       'T5',
       REPLICATION,
-      'toUuid !== null || core.log.last.term === core.term',
-      'true',
+      'if (core.log.last.term === core.term) core.commitTo(',
+      'core.commitTo(',
     ),
   ),
   mutation(

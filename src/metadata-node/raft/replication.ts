@@ -290,8 +290,8 @@ export function receiveCommitNotice(core: Core, envelope: Envelope, notice: Comm
  * Takes over the leader's commit index. A leader only sends an index that this disk has acknowledged to it in this term. If the log ends
  * before that index, the folder was restored from a copy: the message is refused, and the result is false.
  *
- * A message that names no disk may be meant for another one of this node, whose log was not this one. Then its index counts only if this
- * log ends in the leader's term, since such a log is a prefix of the leader's.
+ * A copy may also have a log that is long enough, and has parted from the leader's. So may another disk of this node, if the message names
+ * none. So the index counts only if this log ends in the leader's term, which makes it a prefix of the leader's. Others commit by appends.
  */
 function commitMatched(core: Core, { from, via, toUuid }: Envelope, commit: Index): boolean {
   const { lastIndex } = core.log
@@ -301,7 +301,7 @@ function commitMatched(core: Core, { from, via, toUuid }: Envelope, commit: Inde
     return false
   }
   core.lag.hinted(core.term, commit, core.applied, core.now)
-  if (toUuid !== null || core.log.last.term === core.term) core.commitTo(Math.min(commit, lastIndex))
+  if (core.log.last.term === core.term) core.commitTo(Math.min(commit, lastIndex))
   return true
 }
 

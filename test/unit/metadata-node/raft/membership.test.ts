@@ -398,16 +398,18 @@ describe('who leaves', () => {
   })
 
   for (const type of ['heartbeat', 'commitNotice'] as const)
-    test(`a ${type} to a removed node names no disk, and commits nothing in an older one whose log has parted`, () => {
-      const commitOf = (terms: number[]): number => {
+    test(`a ${type} commits nothing in an older disk whose log has parted, even if it names none, as to a removed node`, () => {
+      const commitOf = (terms: number[], envelope: { toUuid?: null }): number => {
         const node = voter(2, 3, terms)
         const message =
           type === 'heartbeat' ? heartbeat(3, { commit: 3 }) : { type, term: 3, session: 3, commit: 3 }
-        node.receive(1, message, { toUuid: null })
+        node.receive(1, message, envelope)
         return node.status.commit
       }
-      assert.equal(commitOf([1, 2, 2, 2]), 0)
-      assert.equal(commitOf([1, 2, 3, 3]), 3)
+      for (const envelope of [{}, { toUuid: null }]) {
+        assert.equal(commitOf([1, 2, 2, 2], envelope), 0)
+        assert.equal(commitOf([1, 2, 3, 3], envelope), 3)
+      }
     })
 
   test('a node is not ended by others who think of the disk before it and know no more than its log (T17)', () => {

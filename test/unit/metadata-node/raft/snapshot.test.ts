@@ -74,7 +74,7 @@ describe('what a snapshot lets go of', () => {
     node.start()
     assert.deepEqual([node.state, node.status.applied, node.status.commit], [before, 3, 3])
     assert.equal(node.raft.configuration?.index, 1)
-    node.receive(2, heartbeat(9, { commit: 4 }))
+    node.receive(2, append(9, [4, 2], [], 4))
     assert.deepEqual(
       node.state.map(({ index }) => index),
       [1, 2, 3, 4],
