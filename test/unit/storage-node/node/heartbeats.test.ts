@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { clockAheadAfter } from '../../../../src/storage-node/node/clock-ahead.ts'
 import type { ControllerSession } from '../../../../src/storage-node/node/controller-session.ts'
 import { MetadataCopy } from '../../../../src/storage-node/node/copy/metadata-copy.ts'
 import type { BrokerEvents } from '../../../../src/storage-node/node/events.ts'
@@ -44,17 +45,18 @@ test('a node knows how far its clock is ahead of the controller, and does not co
 })
 
 test('a slow heartbeat is not taken for a clock that is ahead', async () => {
-  const { clock, beat } = nodeAndController()
+  const { beat } = nodeAndController()
   assert.deepEqual([await beat(0, 900), await beat(900, 0), await beat(2, 3)], [0, 0, 0])
-  // Clocks that agree can be read a millisecond apart.
-  clock.aheadMs = 1
-  assert.equal(await beat(), 0)
 })
 
-test('a clock that is ahead first counts with the delay of the answer, and then with that of the quickest one', async () => {
+test('nor is a date that turns to the next millisecond during a quick one', () => {
+  assert.equal(clockAheadAfter(0, { differenceMs: 1, roundTripMs: 0.2 }), 0)
+})
+
+test('a clock that is ahead counts by what the quickest request has proved, until an answer proves less', async () => {
   const { clock, beat } = nodeAndController()
   clock.aheadMs = 5_000
-  assert.deepEqual([await beat(700, 300), await beat(2, 3), await beat(2, 900)], [5_300, 5_003, 5_003])
-  clock.aheadMs = 5_100
-  assert.equal(await beat(2, 3), 5_103)
+  assert.deepEqual([await beat(700, 300), await beat(2, 900), await beat(900, 3)], [4_300, 4_998, 4_998])
+  clock.aheadMs = 100
+  assert.equal(await beat(2, 3), 103)
 })
