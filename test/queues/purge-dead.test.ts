@@ -11,8 +11,13 @@ import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 /** Makes a queue with a plain job that waits for its dead letter. Resolves with a function that lets that be written. */
-async function withDyingJob(t: TestContext, scene: DeliveryScene, name: string): Promise<() => void> {
-  await scene.known(scene.create({ name, partitions: 1 }))
+async function withDyingJob(
+  t: TestContext,
+  scene: DeliveryScene,
+  name: string,
+  partitions = 1,
+): Promise<() => void> {
+  await scene.known(scene.create({ name, partitions }))
   const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
   const send = t.mock.method(letters, 'send', async () => 'it is away')
   await scene.send(name, ['a'])
@@ -165,9 +170,27 @@ describe('a purge of dead jobs', () => {
     const { isComplete, dying } = await scene.write('GET', '/queues/leaderless')
     assert.deepEqual([isComplete, dying], [false, 1])
     const { status, body } = await scene.cluster.write('POST', '/queues/leaderless/purge', { dead: true })
-    assert.equal(status, 200, JSON.stringify(body))
+    assert.deepEqual([status, body.dead], [200, 1], JSON.stringify(body))
     away.mock.restore()
     assert.equal((await scene.describe('leaderless')).dead, 0)
+  })
+
+  test('takes a job that waits for its dead letter while another partition has no leader', async t => {
+    const { scene } = shared
+    await withDyingJob(t, scene, 'half-led', 2)
+    const { image, running } = scene.cluster.nodes
+    const { partition } = (await scene.describe('half-led')).partitions.find(({ dying }) => dying === 0)!
+    const { peerClient } = running[0]!.broker
+    const leaderOf = peerClient.leaderOf.bind(peerClient)
+    const away = t.mock.method(peerClient, 'leaderOf', (asked: TopicIdPartition) =>
+      asked.topicId === image.topic('half-led')!.id && asked.partition === partition
+        ? 'noLeader'
+        : leaderOf(asked),
+    )
+    const { status, body } = await scene.cluster.write('POST', '/queues/half-led/purge', { dead: true })
+    assert.deepEqual([status, body.dead], [200, 1], JSON.stringify(body))
+    away.mock.restore()
+    assert.equal((await scene.describe('half-led')).dying, 0)
   })
 
   for (const how of ['retry', 'redrive'])
@@ -244,5 +267,6 @@ describe('a purge of dead jobs at level 19', () => {
     assert.equal((await scene.describe('older')).dying, 1)
     allowLetters()
     await scene.untilDead('older', 1)
+    assert.equal((await scene.write('POST', '/queues/older/purge', { dead: true })).dead, 1)
   })
 })

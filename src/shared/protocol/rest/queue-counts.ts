@@ -3,7 +3,7 @@ import type { Phase } from './job-phases.ts'
 import { PHASES_OF } from './job-phases.ts'
 import type { ReasonCounts, Redriven } from './letter-schemas.ts'
 import type { Purged, PurgedState } from './queue-schemas.ts'
-import type { JobCounts, PhaseCounts, QueuePartition, QueueRow } from './queue-view-schemas.ts'
+import type { JobCounts, PhaseCounts, QueuePartition, QueueRow, QueueView } from './queue-view-schemas.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
 type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
@@ -93,7 +93,7 @@ export function ownPhasesOf(
 }
 
 /** Counts what a purge of these phases drops. `takesDying`: also the plain jobs whose dead letters are not written yet. */
-export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[], takesDying: boolean): Purged {
+export function purgePreviewOf(queue: QueueView, phases: readonly Phase[], takesDying: boolean): Purged {
   const counts = phaseCountsOf(queue)
   const spared: Partial<Record<Phase, number>> = queue.ofStatuses?.nextRuns ?? {}
   const own = ownPhasesOf(queue.name, queue.schedule?.topic, phases)
@@ -102,9 +102,11 @@ export function purgePreviewOf(queue: QueueRow, phases: readonly Phase[], takesD
   // A dead job whose dead letter is not written yet lies in the topic.
   const dyingInTopic = queue.dying - (queue.ofStatuses?.direct?.dying ?? 0)
   const dying = phases === PHASES_OF.unfinished ? dyingInTopic : 0
+  // A job whose last lock has ended counts as dying, but dies only when its partition has a leader.
+  const leaderless = queue.partitions.reduce((sum, { end, dying }) => sum + (end === null ? dying : 0), 0)
   // A status may outlive its dead letter.
   const dead = Math.max(
-    takesDying ? (counts.dead ?? queue.dying) : (queue.dead ?? 0),
+    takesDying ? (counts.dead ?? queue.dying) - leaderless : (queue.dead ?? 0),
     queue.tracked?.failed ?? 0,
   )
   return {
