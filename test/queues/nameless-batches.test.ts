@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
+import { PendingBatches } from '../../src/storage-node/delivery/schedule/pending-batches.ts'
 import { TargetWriter } from '../../src/storage-node/delivery/schedule/target-writer.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
@@ -47,4 +48,36 @@ describe('a batch of tracked jobs', () => {
     })
     assert.deepEqual(valuesOf(await scene.take('stored', 1)), ['b'])
   })
+
+  for (const hasArrived of [true, false])
+    test(`that is in doubt without a name is sent again, and its job runs once; arrived: ${hasArrived}`, async t => {
+      const { scene } = shared
+      const name = `in-doubt-${hasArrived}`
+      const queue = await newQueue(name)
+      const { add } = PendingBatches.prototype
+      t.mock.method(PendingBatches.prototype, 'add').mock.mockImplementationOnce(function (
+        this: unknown,
+        batch,
+      ) {
+        return add.call(this, Object.assign(batch, { state: null }))
+      })
+      const { send } = TargetWriter.prototype
+      t.mock.method(TargetWriter.prototype, 'send').mock.mockImplementationOnce(async function (
+        this: TargetWriter,
+        ...[topic, partition, records]
+      ) {
+        if (hasArrived) await send.call(this, topic, partition, records, null)
+        return { kind: 'inDoubt', message: 'its response is lost' }
+      })
+      await queue.add('a')
+      await until('it is sent again', async () => {
+        await scene.advance(300)
+        return (await scene.records(name)).length === (hasArrived ? 2 : 1)
+      })
+      await queue.add('b')
+      const jobs = await scene.take(name, 2)
+      assert.deepEqual(valuesOf(jobs), ['a', 'b'])
+      await scene.accept(name, jobs)
+      await queue.until({ a: 'completed', b: 'completed' })
+    })
 })

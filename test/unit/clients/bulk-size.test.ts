@@ -12,3 +12,13 @@ for (const { about, bytes, asked } of [
     await requireFit(Array(50).fill(job))
     assert.equal(jobBytesMax.mock.callCount(), asked)
   })
+
+test('a large job that fits does not hide a later one that does not', async () => {
+  const link = { queue: 'emails', jobBytesMax: async () => 20_000 } as never
+  const jobs = [10_000, 30_000].map((bytes, i) => ({
+    link,
+    add: { value: 'x'.repeat(bytes) },
+    which: `at ${i}`,
+  }))
+  await assert.rejects(requireFit(jobs), { code: 'MESSAGE_TOO_LARGE', message: /the one at 1/ })
+})
