@@ -228,6 +228,7 @@ export class Core {
       campaignAt: this.#isOnlyVoter() ? this.now : this.campaignTimer.campaignAt(this.now),
       madeWay: false,
       calledUpon: false,
+      acknowledged: 0,
     }
   }
 

@@ -233,6 +233,11 @@ export function receiveAppend(core: Core, envelope: Envelope, received: Append):
   const { term, session } = append
   if (!core.log.has(append.prev)) {
     const rejected = append.prev.index
+    // The leader would take a rejection of this entry for a late one, and send the same append for the rest of its term.
+    if (core.role.kind === 'follower' && rejected <= core.role.acknowledged) {
+      refuseAsRewound(core, envelope, rejected, 'its log has another entry there')
+      return
+    }
     const hint = core.log.lastWithTermAtMost(Math.min(rejected, core.log.lastIndex), append.prev.term)
     core.answerInTerm(envelope, { type: 'appendReply', term, session, success: false, rejected, hint })
     return
@@ -291,18 +296,25 @@ export function receiveCommitNotice(core: Core, envelope: Envelope, notice: Comm
  * before that index, the folder was restored from a copy: the message is refused, and the result is false.
  *
  * A copy may also have a log that is long enough, and has parted from the leader's. So may another disk of this node, if the message names
- * none. So the index counts only if this log ends in the leader's term, which makes it a prefix of the leader's. Others commit by appends.
+ * none. So the index counts only if this log ends in the leader's term, which makes it a prefix of the leader's. The next append
+ * mends any other log, or is refused by such a copy.
  */
-function commitMatched(core: Core, { from, via, toUuid }: Envelope, commit: Index): boolean {
+function commitMatched(core: Core, envelope: Envelope, commit: Index): boolean {
   const { lastIndex } = core.log
-  if (commit > lastIndex && toUuid === core.options.uuid) {
-    const text = `this disk has acknowledged entry ${commit} in term ${core.term}, and its log ends at ${lastIndex}`
-    core.out.refusals.push({ from, reason: 'rewoundReceiver', text, ...(via === undefined ? {} : { via }) })
+  const namesThisDisk = envelope.toUuid === core.options.uuid
+  if (commit > lastIndex && namesThisDisk) {
+    refuseAsRewound(core, envelope, commit, `its log ends at ${lastIndex}`)
     return false
   }
+  if (namesThisDisk && core.role.kind === 'follower') core.role.acknowledged = commit
   core.lag.hinted(core.term, commit, core.applied, core.now)
   if (core.log.last.term === core.term) core.commitTo(Math.min(commit, lastIndex))
   return true
+}
+
+function refuseAsRewound(core: Core, { from, via }: Envelope, index: Index, instead: string): void {
+  const text = `this disk has acknowledged entry ${index} in term ${core.term}, and ${instead}`
+  core.out.refusals.push({ from, reason: 'rewoundReceiver', text, ...(via === undefined ? {} : { via }) })
 }
 
 export function followLeader(core: Core, leader: NodeId): void {

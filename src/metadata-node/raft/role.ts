@@ -1,4 +1,4 @@
-import type { Milliseconds, NodeId } from './entry.ts'
+import type { Index, Milliseconds, NodeId } from './entry.ts'
 import type { Followers } from './followers.ts'
 import type { Newcomer } from './newcomers.ts'
 import type { PendingReads } from './reads.ts'
@@ -40,6 +40,8 @@ export type Follower = {
   madeWay: boolean
   /** A candidate asked for this node's vote, but lacks entries that this node has. */
   calledUpon: boolean
+  /** The leader of this term has said that this disk has acknowledged the entries up to here. */
+  acknowledged: Index
 }
 
 /** `preVote` asks whether an election could be won, without raising the term (thesis 9.6). */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { acknowledgement, append, heartbeatReply, termsOf } from './messages.ts'
+import { acknowledgement, append, heartbeat, heartbeatReply, sentTo, termsOf } from './messages.ts'
 import { entry, TIMING, voter } from './node.ts'
 import { appendsTo, exchange, leaderOf, matchOf, range, rejection } from './paper.ts'
 
@@ -99,6 +99,44 @@ describe('replication (section 5.3)', () => {
     assert.deepEqual(termsOf(node), [1, 1, 2])
     assert.equal(node.refusals.at(-1)?.reason, 'rewoundQuorum')
   })
+
+  for (const [terms, instead] of [
+    [[1, 2], 'its log ends at 2'],
+    [[1, 2, 2, 2], 'its log has another entry there'],
+  ] as const)
+    test(`a copy of a folder that lacks an entry which its disk has acknowledged is refused: ${instead}`, () => {
+      const node = voter(2, 3, [...terms])
+      node.receive(1, heartbeat(3, { commit: 3 }))
+      node.receive(1, append(3, [3, 3], [entry(4, 3)]))
+      assert.deepEqual(
+        node.refusals.map(({ reason, text }) => [reason, text]),
+        [['rewoundReceiver', `this disk has acknowledged entry 3 in term 3, and ${instead}`]],
+      )
+    })
+
+  for (const { about, said, envelope } of [
+    { about: 'after the acknowledged entries', said: heartbeat(4, { commit: 2 }), envelope: {} },
+    {
+      about: 'where another disk may have acknowledged',
+      said: heartbeat(4, { commit: 3 }),
+      envelope: { toUuid: null },
+    },
+    {
+      about: 'where only an earlier leader had an acknowledgement',
+      said: heartbeat(3, { commit: 3 }),
+      envelope: {},
+    },
+  ])
+    test(`a log that has parted ${about} is no such copy`, () => {
+      const node = voter(2, 3, [1, 2, 2, 2])
+      node.receive(1, said, envelope)
+      node.receive(1, append(4, [3, 3], [entry(4, 4)]))
+      node.persist()
+      assert.deepEqual(
+        [node.refusals, sentTo(node, 1, 'appendReply').map(({ success }) => success)],
+        [[], [false]],
+      )
+    })
 
   // Figure 7: the logs that a new leader may find. This is its own log:
   const figure7 = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6]
