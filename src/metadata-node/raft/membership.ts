@@ -141,6 +141,7 @@ const PROMOTION_LAG_MAX = 1_000
 export function appendConfiguration(core: Core, configuration: Configuration): Entry {
   const before = core.peers()
   const entry = core.appendOwn({ type: CHANGE_MEMBERS, data: encodeConfiguration(configuration) })
+  core.leader().leaversUntil = Number.POSITIVE_INFINITY
   const { progress } = core.leader()
   const peers = core.peers()
   // A node that leaves is still told so. A disk that has made way for another one is not: that one is at its address.
@@ -169,7 +170,7 @@ export function configurationCommitted(core: Core): void {
     advanceCommit(core)
     return
   }
-  core.role.leaversUntil = core.now + core.options.electionTimeoutMs
+  core.role.leaversUntil = Math.min(core.role.leaversUntil, core.now + core.options.electionTimeoutMs)
   releaseLeavers(core)
   if (isLeaving(core)) stepAside(core)
 }

@@ -71,7 +71,7 @@ export type Leader = {
   /** Set while leadership is handed over: no proposals are accepted until that is done, or until the deadline. */
   transfer: { readonly target: NodeId; readonly deadline: Milliseconds } | null
   readonly reads: PendingReads
-  /** Time until which removed members stay in `progress`, so that they hear of their removal. */
+  /** Time until which removed members stay in `progress`, so that they hear of their removal; infinite until that is committed. */
   leaversUntil: Milliseconds
   /** Nodes that ask to join. */
   newcomers: readonly Newcomer[]

@@ -340,6 +340,42 @@ describe('who leaves', () => {
     )
   })
 
+  /** Lets so many milliseconds pass, in which nodes 2 and 3 answer. Returns whether node 4 got the last heartbeat. */
+  function isStillTold(leader: Node, ms: number, meanwhile = () => {}): boolean {
+    for (let passed = 0; passed < ms; passed += heartbeatIntervalMs) {
+      for (const id of [2, 3]) leader.receive(id, heartbeatReply(leader))
+      meanwhile()
+      leader.taken()
+      leader.elapse(heartbeatIntervalMs)
+    }
+    assert.equal(leader.status.role, 'LEADER')
+    return sentTo(leader, 4, 'heartbeat').length > 0
+  }
+
+  test('who leaves is waited for from the commit of its leave, however long the cluster was idle before', () => {
+    const leader = leaderOf(3)
+    leader.change(ADD_4)
+    commitBy(leader, 2)
+    isStillTold(leader, 2 * electionTimeoutMs)
+    leader.change({ kind: 'removeLearner', id: 4 })
+    assert.equal(isStillTold(leader, 2 * electionTimeoutMs), true)
+    commitBy(leader, 2)
+    assert.equal(isStillTold(leader, electionTimeoutMs / 2), true)
+    assert.equal(isStillTold(leader, electionTimeoutMs), false)
+  })
+
+  test('and no longer because other entries are committed', () => {
+    const leader = leaderOf(3)
+    leader.change(ADD_4)
+    commitBy(leader, 2)
+    leader.change({ kind: 'removeLearner', id: 4 })
+    const write = () => {
+      leader.propose('x')
+      commitBy(leader, 2)
+    }
+    assert.equal(isStillTold(leader, 2 * electionTimeoutMs, write), false)
+  })
+
   test('a removed node that campaigns is refused, and changes nobody’s term (T14)', () => {
     const node = follower(2, [change(2, 2, [1, 2])], 2)
     node.now += 10 * electionTimeoutMs
