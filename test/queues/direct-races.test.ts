@@ -141,6 +141,46 @@ describe('races in a direct queue', () => {
       assert.ok(isRunningIn(await scene.atStorage('GET', `/queues/${name}${path}`)))
     })
 
+  for (const direct of [true, false])
+    test(`a purge of available jobs spares one that is added after it has begun; direct: ${direct}`, async t => {
+      const { scene } = shared
+      const name = `spared-${direct}`
+      const queue = await directQueueIn(scene, name, { direct, track: true })
+      const { peerClient } = scene.cluster.nodes.running[0]!.broker
+      const askLeaders = peerClient.askLeaders.bind(peerClient)
+      const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
+        const results = await askLeaders(items, call)
+        if (call.message.name !== 'jobs-drop') return results
+        asking.mock.restore()
+        await scene.advance(1_000)
+        await queue.add('new')
+        return results
+      })
+      await scene.write('POST', `/queues/${name}/purge`, { state: 'available' })
+      assert.deepEqual(await queue.states('new'), ['waiting'])
+    })
+
+  test('a purge takes a record that becomes a job between its look at the statuses and at the topic', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'slipping')
+    await scene.send('slipping', ['a'])
+    await scene.advance(1_000)
+    const { peerClient } = scene.cluster.nodes.running[0]!.broker
+    const askLeaders = peerClient.askLeaders.bind(peerClient)
+    const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
+      if (call.message.name !== 'jobs-drop') return askLeaders(items, call)
+      asking.mock.restore()
+      assert.deepEqual(await queue.states('0-0'), [undefined])
+      await scene.acknowledge('slipping', {
+        release: (await scene.take('slipping', 1)).map(({ receipt }) => ({ receipt, delayMs: 0 })),
+      })
+      assert.deepEqual(await queue.states('0-0'), ['waiting'])
+      return askLeaders(items, call)
+    })
+    await scene.write('POST', '/queues/slipping/purge', { state: 'available' })
+    assert.deepEqual(await queue.states('0-0'), [undefined])
+  })
+
   test('jobs are counted as dead once, however many batches of dead letters are written during the count', async t => {
     const { scene } = shared
     const queue = await directQueueIn(scene, 'perishing')

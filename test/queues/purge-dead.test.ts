@@ -167,8 +167,8 @@ describe('a purge of dead jobs', () => {
       asked.topicId === image.topic('leaderless')!.id ? 'noLeader' : leaderOf(asked),
     )
     await scene.advance(2 * HOUR_MS)
-    const { isComplete, dying } = await scene.write('GET', '/queues/leaderless')
-    assert.deepEqual([isComplete, dying], [false, 1])
+    const { isComplete, dying, dyingWithoutLeader } = await scene.write('GET', '/queues/leaderless')
+    assert.deepEqual([isComplete, dying, dyingWithoutLeader], [false, 1, 1])
     const { status, body } = await scene.cluster.write('POST', '/queues/leaderless/purge', { dead: true })
     assert.deepEqual([status, body.dead], [200, 1], JSON.stringify(body))
     away.mock.restore()
@@ -191,6 +191,19 @@ describe('a purge of dead jobs', () => {
     assert.deepEqual([status, body.dead], [200, 1], JSON.stringify(body))
     away.mock.restore()
     assert.equal((await scene.describe('half-led')).dying, 0)
+  })
+
+  test('counts a job that waits for its dead letter in a dry run, also while its partition has no leader', async t => {
+    const { scene } = shared
+    await withDyingJob(t, scene, 'counted')
+    const { image, running } = scene.cluster.nodes
+    const { peerClient } = running[0]!.broker
+    const leaderOf = peerClient.leaderOf.bind(peerClient)
+    t.mock.method(peerClient, 'leaderOf', (asked: TopicIdPartition) =>
+      asked.topicId === image.topic('counted')!.id ? 'noLeader' : leaderOf(asked),
+    )
+    const { body } = await scene.cluster.write('POST', '/queues/counted/purge', { dead: true, dryRun: true })
+    assert.equal(body.dead, 1)
   })
 
   for (const how of ['retry', 'redrive'])
@@ -251,6 +264,26 @@ describe('a purge of dead jobs', () => {
         await queue.until({ a: 'failed' })
         await scene.advance(1_000)
         return run(work)
+      })
+      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+      assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+    })
+
+  for (const direct of [true, false])
+    test(`leaves no dead letter without a status of a job that dies just after the others have gone; direct: ${direct}`, async t => {
+      const { scene } = shared
+      const name = `just-after-${direct}`
+      const queue = await newQueue(name, { direct, track: true })
+      await queue.add('a')
+      const { redrives } = scene.cluster.nodes.running[0]!.jobs.queues
+      const run = redrives.run.bind(redrives)
+      t.mock.method(redrives, 'run').mock.mockImplementationOnce(async work => {
+        const result = await run(work)
+        await scene.kill(name, 1)
+        await queue.until({ a: 'failed' })
+        await scene.untilDead(name, 1)
+        await scene.advance(1_000)
+        return result
       })
       await scene.write('POST', `/queues/${name}/purge`, { dead: true })
       assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])

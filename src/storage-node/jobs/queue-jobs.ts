@@ -100,9 +100,12 @@ export class QueueJobs {
     // In a direct queue jobs move from the topic to their statuses.
     const { isDirect } = shareRulesOf(this.#access.node.image.cluster, queue)
     const before = isDirect ? null : await this.#statuses.count()
-    const { dyingJobs = [], ...topic } = await this.#topic.count()
+    const topic = await this.#topic.count()
     const schedule = before ?? (await this.#statuses.count())
-    const letters = await this.#letters.count([...dyingJobs, ...(schedule.direct?.dyingJobs ?? [])])
+    const letters = await this.#letters.count([
+      ...(topic.dyingJobs ?? []),
+      ...(schedule.direct?.dyingJobs ?? []),
+    ])
     return queueViewOf(queue, shareRulesOf(this.#access.node.image.cluster, queue), {
       schedule,
       topic,
@@ -257,9 +260,12 @@ export class QueueJobs {
       while (after !== undefined)
     }
     // Single records are found only in a queue with one topic.
-    const finishRecords = async (all: readonly LeftLetter[]): Promise<void> =>
-      this.topics.topics.length === 1 ? this.#statuses.finishRecords(all) : undefined
-    return this.#access.jobs.queues.purge(this.topics.queue, body, { removeEach, finishRecords })
+    const statuses = this.topics.topics.length === 1 ? this.#statuses : null
+    return this.#access.jobs.queues.purge(this.topics.queue, body, {
+      removeEach,
+      finishRecords: async all => statuses?.finishRecords(all),
+      dropLetters: async all => statuses?.dropLeftLetters(all),
+    })
   }
 
   redrive(body: CoordinatedRedriveBody): Promise<Redriven> {

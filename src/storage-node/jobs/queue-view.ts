@@ -1,5 +1,6 @@
 import { displayNameOf, isQueueOfBullmq } from '../../shared/base/bullmq-names.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
+import type { DyingJobs } from '../../shared/protocol/peers/queue-messages.ts'
 import type { DirectFacts } from '../../shared/protocol/peers/tracked-messages.ts'
 import { INTAKE_WORKER } from '../../shared/protocol/rest/job-limits.ts'
 import { phaseCountsOf, totalsOf } from '../../shared/protocol/rest/queue-counts.ts'
@@ -9,7 +10,7 @@ import type { LetterFacts } from './sources/letter-source.ts'
 import type { TopicFacts } from './sources/topic-source.ts'
 
 export type Counted = {
-  readonly topic: Omit<TopicFacts, 'dyingJobs'>
+  readonly topic: TopicFacts
   readonly schedule: ScheduleFacts
   /** Null: they are not known now. */
   readonly letters: LetterFacts | null
@@ -19,7 +20,7 @@ export type Counted = {
 export function queueViewOf(
   name: string,
   rules: ShareRules,
-  { topic, schedule: { direct, ...schedule }, letters }: Counted,
+  { topic: { dyingJobs = [], ...topic }, schedule: { direct, ...schedule }, letters }: Counted,
 ): QueueView {
   const isBullmq = isQueueOfBullmq(name, rules)
   // A failed job of BullMQ has only its status, so without those the dead letters tell nothing.
@@ -36,6 +37,7 @@ export function queueViewOf(
     ...schedule,
     dead: isDeadKnown ? letters.count + (schedule.ofStatuses?.dead ?? 0) : null,
     lettersOfDying: letters?.ofDying ?? 0,
+    dyingWithoutLeader: dyingWithoutLeaderIn(topic.partitions, dyingJobs),
     settings: {
       attempts: rules.deliveriesMax,
       lockMs: rules.lockMs,
@@ -59,6 +61,16 @@ export function queueViewOf(
     },
   }
   return { ...view, phases: phaseCountsOf(view) }
+}
+
+/** A job whose last lock has ended counts as dying, but dies only when its partition has a leader. `dead`: those that have died. */
+function dyingWithoutLeaderIn(partitions: QueueView['partitions'], dead: readonly DyingJobs[]): number {
+  let count = 0
+  for (const { topic, partition, dying } of partitions.filter(({ end }) => end === null)) {
+    const { ranges = [] } = dead.find(one => one.topic === topic && one.partition === partition) ?? {}
+    count += ranges.reduce((left, [first, end]) => left - (end - first), dying)
+  }
+  return count
 }
 
 /** A worker may run jobs of both kinds, just after its queue has become direct. */

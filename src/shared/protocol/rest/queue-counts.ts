@@ -102,11 +102,9 @@ export function purgePreviewOf(queue: QueueView, phases: readonly Phase[], takes
   // A dead job whose dead letter is not written yet lies in the topic.
   const dyingInTopic = queue.dying - (queue.ofStatuses?.direct?.dying ?? 0)
   const dying = phases === PHASES_OF.unfinished ? dyingInTopic : 0
-  // A job whose last lock has ended counts as dying, but dies only when its partition has a leader.
-  const leaderless = queue.partitions.reduce((sum, { end, dying }) => sum + (end === null ? dying : 0), 0)
   // A status may outlive its dead letter.
   const dead = Math.max(
-    takesDying ? (counts.dead ?? queue.dying) - leaderless : (queue.dead ?? 0),
+    takesDying ? (counts.dead ?? queue.dying) - (queue.dyingWithoutLeader ?? 0) : (queue.dead ?? 0),
     queue.tracked?.failed ?? 0,
   )
   return {

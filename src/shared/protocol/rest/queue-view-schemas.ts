@@ -269,6 +269,9 @@ export const QueueView = Type.Object({
     ),
   ),
   isCoordinatorFull: Type.Boolean({ description: 'the memory for jobs at the coordinator is used up' }),
+  dyingWithoutLeader: Type.Optional(
+    count('jobs in `dying` whose last lock has ended, and which die when their partition has a leader again'),
+  ),
   workers: Type.Array(QueueWorker, {
     description: 'members, and the workers over HTTP that hold jobs or wait for some',
   }),

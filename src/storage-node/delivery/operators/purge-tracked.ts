@@ -31,11 +31,11 @@ const PURGED = {
   completed: [{ state: 'completed' }],
 } as const satisfies Record<string, readonly ChangeOf<'removeAll'>[]>
 
-/** `finishRecords`: for dead jobs, whose dead letters may be still to come. */
+/** `afterDead`: gets the dead jobs whose statuses are removed. Their dead letters may be still to come. */
 export type Purge = {
   readonly which: keyof typeof PURGED
   readonly before: number
-  readonly finishRecords: (all: readonly LeftLetter[]) => Promise<void>
+  readonly afterDead: (all: readonly LeftLetter[]) => Promise<void>
 }
 
 /** Removes the tracked jobs that a purge means. The next jobs of job schedulers stay. A purge of all frees the ids too. */
@@ -43,7 +43,7 @@ export async function purgeTracked(
   { clusterView }: Broker,
   tracked: TrackedClient,
   queue: string,
-  { which, before, finishRecords }: Purge,
+  { which, before, afterDead }: Purge,
 ): Promise<void> {
   const schedule = statusesOf(clusterView.image, queue)
   if (schedule === null) return
@@ -65,7 +65,7 @@ export async function purgeTracked(
           'COMMIT_TIMEOUT',
           `${queue} may still have some tracked jobs: ${schedule.name} has no leader that is ready. Purge again`,
         )
-      if (changed !== UNKNOWN && changed.leftLetters !== undefined) await finishRecords(changed.leftLetters)
+      if (changed !== UNKNOWN && changed.leftLetters !== undefined) await afterDead(changed.leftLetters)
       left = result.count
       from = result.passed!
     }

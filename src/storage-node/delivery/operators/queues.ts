@@ -27,6 +27,16 @@ import { serveSingleJobs } from './single-jobs.ts'
 /** `ends`: by partition, the offset before which it has counted. */
 export type LetterCount = { readonly count: number; readonly ends: readonly number[] }
 
+/** What a purge leaves to those who know single jobs. */
+type PurgeSteps = {
+  /** Removes the jobs of a state that no range of offsets has. */
+  readonly removeEach: (phase: 'running' | 'blocked') => Promise<void>
+  /** Makes sure that these dead jobs get no dead letters any more. */
+  readonly finishRecords: Purge['afterDead']
+  /** Also drops the dead letters that they have. */
+  readonly dropLetters: Purge['afterDead']
+}
+
 /** The queues of the cluster, for operators. Any storage node has them: it asks the coordinator, which asks the leaders. */
 export class Queues {
   /** A redrive takes over the letters that an earlier one holds, so their steps must not overlap. */
@@ -126,16 +136,10 @@ export class Queues {
     })
   }
 
-  /** `removeEach`: removes the jobs of a state that no range of offsets has. */
   purge(
     group: string,
     body: CoordinatedPurgeBody,
-    {
-      removeEach,
-      finishRecords,
-    }: Pick<Purge, 'finishRecords'> & {
-      readonly removeEach: (phase: 'running' | 'blocked') => Promise<void>
-    },
+    { removeEach, finishRecords, dropLetters }: PurgeSteps,
   ): Promise<void> {
     const which = body.state ?? (body.letterTopic === undefined ? 'all' : 'dead')
     return this.#longPurges.run(group, which, async () => {
@@ -143,16 +147,16 @@ export class Queues {
       // Statuses go first, since a job whose record alone is purged runs again.
       const { clusterView, expiryClock } = this.#broker
       const now = (): number => Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
-      const purgeStatuses = (before: number): Promise<void> =>
-        purgeTracked(this.#broker, this.#tracked, group, { which, before, finishRecords })
+      const purgeStatuses = (before: number, afterDead = finishRecords): Promise<void> =>
+        purgeTracked(this.#broker, this.#tracked, group, { which, before, afterDead })
       const began = now()
       await purgeStatuses(began)
       // No status has named these: they are plain, or theirs has gone with the history, or with a purge that has failed halfway.
       if (which === 'dead' && supports(clusterView.image.cluster, PURGES_TAKE_DYING_JOBS))
         await this.#drop(group, 'dying')
       await this.#purgeRecords(group, body)
-      // The jobs that have died meanwhile have just lost their dead letters.
-      if (which === 'dead') await purgeStatuses(now())
+      // The jobs that have died meanwhile have just lost their dead letters, but for those that died in the last moment.
+      if (which === 'dead') await purgeStatuses(now(), dropLetters)
       // A direct queue may have taken in records meanwhile.
       else if (shareRulesOf(clusterView.image.cluster, group).isDirect) await purgeStatuses(began)
     })
