@@ -297,7 +297,7 @@ export function receiveCommitNotice(core: Core, envelope: Envelope, notice: Comm
  *
  * A copy may also have a log that is long enough, and has parted from the leader's. So may another disk of this node, if the message names
  * none. So the index counts only if this log ends in the leader's term, which makes it a prefix of the leader's. The next append
- * mends any other log, or is refused by such a copy.
+ * overwrites the conflicting entries of any other log, or is refused by such a copy.
  */
 function commitMatched(core: Core, envelope: Envelope, commit: Index): boolean {
   const { lastIndex } = core.log
