@@ -27,6 +27,17 @@ async function withDyingJob(
   return () => send.mock.restore()
 }
 
+/** Lets the node find no leader for a partition. Returns a function that ends that. */
+function withoutLeader(t: TestContext, scene: DeliveryScene, topic: string, partition = 0): () => void {
+  const { image, running } = scene.cluster.nodes
+  const { peerClient } = running[0]!.broker
+  const leaderOf = peerClient.leaderOf.bind(peerClient)
+  const away = t.mock.method(peerClient, 'leaderOf', (asked: TopicIdPartition) =>
+    asked.topicId === image.topic(topic)!.id && asked.partition === partition ? 'noLeader' : leaderOf(asked),
+  )
+  return () => away.mock.restore()
+}
+
 describe('a purge of dead jobs', () => {
   const shared = sharedScene(1)
   const newQueue = (name: string, settings: Partial<CreateQueueBody> = {}) =>
@@ -161,49 +172,33 @@ describe('a purge of dead jobs', () => {
     const { partition } = running[0]!.jobs.delivery.loaded(position)!
     t.mock.method(partition, 'expireTimers', () => {})
     t.mock.getter(partition, 'deadline', () => Number.POSITIVE_INFINITY)
-    const { peerClient } = running[0]!.broker
-    const leaderOf = peerClient.leaderOf.bind(peerClient)
-    const away = t.mock.method(peerClient, 'leaderOf', (asked: TopicIdPartition) =>
-      asked.topicId === image.topic('leaderless')!.id ? 'noLeader' : leaderOf(asked),
-    )
+    const restoreLeader = withoutLeader(t, scene, 'leaderless')
     await scene.advance(2 * HOUR_MS)
     const { isComplete, dying, dyingWithoutLeader } = await scene.write('GET', '/queues/leaderless')
     assert.deepEqual([isComplete, dying, dyingWithoutLeader], [false, 1, 1])
     const { status, body } = await scene.cluster.write('POST', '/queues/leaderless/purge', { dead: true })
     assert.deepEqual([status, body.dead], [200, 1], JSON.stringify(body))
-    away.mock.restore()
+    restoreLeader()
     assert.equal((await scene.describe('leaderless')).dead, 0)
   })
 
   test('takes a job that waits for its dead letter while another partition has no leader', async t => {
     const { scene } = shared
     await withDyingJob(t, scene, 'half-led', 2)
-    const { image, running } = scene.cluster.nodes
     const { partition } = (await scene.describe('half-led')).partitions.find(({ dying }) => dying === 0)!
-    const { peerClient } = running[0]!.broker
-    const leaderOf = peerClient.leaderOf.bind(peerClient)
-    const away = t.mock.method(peerClient, 'leaderOf', (asked: TopicIdPartition) =>
-      asked.topicId === image.topic('half-led')!.id && asked.partition === partition
-        ? 'noLeader'
-        : leaderOf(asked),
-    )
+    const restoreLeader = withoutLeader(t, scene, 'half-led', partition)
     const { status, body } = await scene.cluster.write('POST', '/queues/half-led/purge', { dead: true })
     assert.deepEqual([status, body.dead], [200, 1], JSON.stringify(body))
-    away.mock.restore()
+    restoreLeader()
     assert.equal((await scene.describe('half-led')).dying, 0)
   })
 
   test('counts a job that waits for its dead letter in a dry run, also while its partition has no leader', async t => {
     const { scene } = shared
     await withDyingJob(t, scene, 'counted')
-    const { image, running } = scene.cluster.nodes
-    const { peerClient } = running[0]!.broker
-    const leaderOf = peerClient.leaderOf.bind(peerClient)
-    t.mock.method(peerClient, 'leaderOf', (asked: TopicIdPartition) =>
-      asked.topicId === image.topic('counted')!.id ? 'noLeader' : leaderOf(asked),
-    )
+    withoutLeader(t, scene, 'counted')
     const { body } = await scene.cluster.write('POST', '/queues/counted/purge', { dead: true, dryRun: true })
-    assert.equal(body.dead, 1)
+    assert.deepEqual([(await scene.write('GET', '/queues/counted')).isComplete, body.dead], [false, 1])
   })
 
   for (const how of ['retry', 'redrive'])
