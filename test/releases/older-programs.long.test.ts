@@ -107,6 +107,7 @@ for (const [earlier, signal] of [
   ['92e5dea', 'SIGKILL'],
   ['d3448b3', 'SIGKILL'],
   ['b0eede1', 'SIGKILL'],
+  ['a637107', 'SIGKILL'],
 ] as const)
   describe(`back to ${earlier}, before the level is raised`, () => {
     const { program, skip } = installed(earlier)

@@ -5,6 +5,7 @@ import { upgradeUnderLoad } from './rolling-upgrade.ts'
 
 const v04 = installed('92e5dea')
 const v05 = installed('d3448b3')
+const v06 = installed('b0eede1')
 
 test(
   'a rolling upgrade from 0.4 loses and doubles no job or schema, and takes no node for a stranger',
@@ -37,5 +38,16 @@ test(
         () => dmq.createQueue('later', { track: true }),
         () => dmq.queue('later').send(1, { priority: 1 }),
       ],
+    }),
+)
+
+test(
+  'a rolling upgrade from 0.6 loses and doubles no job or schema, and takes no node for a stranger',
+  { skip: v06.skip },
+  () =>
+    upgradeUnderLoad({
+      program: v06.program,
+      library: 'clients/queue-library',
+      laterCalls: dmq => [() => dmq.createQueue('later', { direct: true })],
     }),
 )

@@ -1,5 +1,7 @@
 import { bucketBackup, folderBackup } from './backups.ts'
 import { bullMqQueue } from './bullmq.ts'
+import { directJobs, fairKeys } from './direct-jobs.ts'
+import { bullMqFlows, flows } from './flows.ts'
 import { jobControl, jobs } from './jobs.ts'
 import { groupsAndRecords, tiers, transactionalIds } from './records.ts'
 import type { Scene, Subject } from './scene.ts'
@@ -7,6 +9,7 @@ import { schemas } from './schemas.ts'
 import { settings, topics } from './topics.ts'
 import { trackedJobs } from './tracked-jobs.ts'
 
+const OF_DIRECT_QUEUES = [directJobs, fairKeys, flows, bullMqFlows]
 /** In the order in which they are written. Whatever a release learns to store gets a subject here. */
 const LIVE = [
   topics,
@@ -19,9 +22,19 @@ const LIVE = [
   schemas,
   trackedJobs,
   bullMqQueue,
+  ...OF_DIRECT_QUEUES,
 ]
 const BACKUPS = [
-  folderBackup([groupsAndRecords, tiers, jobs, jobControl, schemas, trackedJobs, bullMqQueue]),
+  folderBackup([
+    groupsAndRecords,
+    tiers,
+    jobs,
+    jobControl,
+    schemas,
+    trackedJobs,
+    bullMqQueue,
+    ...OF_DIRECT_QUEUES,
+  ]),
   bucketBackup,
 ]
 
