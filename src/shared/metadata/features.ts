@@ -25,9 +25,10 @@
  * | 18 | producer ids count from the time, so that no two clusters give out the same; write tickets name their topic; storage nodes refuse pushes that do not name their process; a late acceptance finishes its job; queues have limits, unique and repeating jobs, and single jobs can be removed; topics can keep their old records in a bucket |
  * | 19 | a cluster is tied to its bucket; a clone keeps the tiers of its snapshot, and has a folder of its own; records that the bucket has lost are uploaded again; a recovered partition waits for its longest log through moves; the time of a rate may have nine digits; cron patterns take `#` and `?`; a schedule delivers each job once, and its own records name their kind and version; a retried dead job takes its id again; repeating jobs can be paused, and queues on one topic may give theirs the same name; the limits of a queue can be pinned, and are shared out among its partitions; the jobs of one state can be purged; a job can be locked before its record is committed; jobs can be tracked; the sessions and heartbeats of groups have defaults and bounds that can be set |
  * | 20 | in a clone, topics that allow unclean elections wait for their longest log too; what share consumers accept is stored; a result may be as large as a job, and has a record of its own; queues can be direct |
+ * | 21 | a config says whether a queue is BullMQ's; a job whose result cannot be stored completes, and says why |
  */
 export const FEATURES = {
-  'metadata.version': { min: 1, max: 20 },
+  'metadata.version': { min: 1, max: 21 },
 } as const satisfies Record<string, FeatureRange>
 
 export type FeatureRange = { readonly min: number; readonly max: number }
@@ -107,6 +108,8 @@ export const QUEUES_CAN_BE_DIRECT = 20
 export const JOBS_HAVE_CHILDREN = 20
 export const QUEUES_CAN_BE_FAIR = 20
 export const PURGES_TAKE_DYING_JOBS = 20
+export const BULLMQ_QUEUES_ARE_MARKED = 21
+export const RESULT_ERRORS_ARE_STORED = 21
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {
