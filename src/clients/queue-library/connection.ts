@@ -46,7 +46,7 @@ export class ClusterConnection implements Connection, Shared {
     const body = { name: checkedName('the name of the queue', name), ...rest }
     this.requireOpen('send')
     const { topic } = await createQueue(this.nodes, body as CreateQueueBody)
-    if (rest.direct === true) this.tracked(name).calls.noteDirect()
+    if (rest.direct !== undefined) this.tracked(name).calls.noteDirect(rest.direct)
     return this.queue(name, {
       parse,
       lossyJson,

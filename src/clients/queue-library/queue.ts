@@ -12,6 +12,7 @@ import { listKeys, purgeKey, setKey, showKey } from './keys.ts'
 import type { Ask, Nodes } from './nodes.ts'
 import { purge, setPaused } from './queue-control.ts'
 import { Repeats } from './repeats.ts'
+import type { Place } from './send-order.ts'
 import { Sender, type SendResult } from './sender.ts'
 import { SingleJobs } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
@@ -66,7 +67,7 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly shared: Shared
   readonly isLossy: boolean
   readonly #tracks: boolean
-  readonly #senders: Readonly<Record<Way, Sender>>
+  readonly #senders: Readonly<Record<Way | 'cancel', Sender>>
   readonly #calls: TrackedCalls
   readonly #repeats: Repeats
   readonly #jobs: SingleJobs<Value>
@@ -93,15 +94,16 @@ export class JobQueue<Value> implements Queue<Value> {
     const { calls } = shared.tracked(name)
     this.#calls = calls
     // Another queue on the topic of a direct one gets only what is written there.
-    const prefersDirect = (): boolean => own === name && !calls.isDirect
-    const senderOf = (to: string, ifMissing: string): Sender =>
+    const prefersDirect = own === name
+    const senderOf = (to: string, ifMissing: string, prefers: boolean): Sender =>
       shared.sender(
-        own === name ? to : `${to} for others`,
-        () => new Sender(nodes, to, ifMissing, new TicketWriter(to, prefersDirect)),
+        prefers ? to : `${to} whatever its kind`,
+        () => new Sender(nodes, to, ifMissing, new TicketWriter(to, prefers)),
       )
     this.#senders = {
-      now: senderOf(own, `there is no queue ${name}. ${remedy}`),
-      later: senderOf(schedule, noSchedule),
+      now: senderOf(own, `there is no queue ${name}. ${remedy}`, prefersDirect),
+      later: senderOf(schedule, noSchedule, prefersDirect),
+      cancel: senderOf(schedule, noSchedule, false),
       tracked: calls.sender,
       unique: shared.sender(
         `${schedule} ${name}`,
@@ -135,37 +137,48 @@ export class JobQueue<Value> implements Queue<Value> {
 
   async cancel(id: string): Promise<void> {
     const line = cancelLine(checkedName('the id', id))
-    this.#requireRoom('later')
-    const send = (): Promise<SendResult> =>
-      this.#calls.idOrder.run(id, 'cancel', () => this.#senders.later.send(line))
-    const result = await send()
-    outcomeOf(this.#isToldDirect(result) ? await send() : result)
+    this.#requireRoom('cancel')
+    outcomeOf(await this.#calls.idOrder.run(id, 'cancel', () => this.#senders.cancel.send(line)))
   }
 
-  #requireRoom(way: Way): void {
+  #requireRoom(way: Way | 'cancel'): void {
     this.shared.requireOpen('send')
-    this.#senders[way].requireRoom()
+    this.#senders[way].requireRoom(way === 'tracked' ? this.#calls.sendOrder.waitingLength : 0)
   }
 
-  async #send(job: CheckedJob, line: string, signal: AbortSignal | undefined): Promise<SendResult> {
-    const way = wayOf(job)
-    const send = (): Promise<SendResult> => this.#senders[way].send(line, signal)
-    const result = await (way === 'tracked' && job.isIdChosen
-      ? this.#calls.idOrder.run(job.id, 'add', send)
-      : send())
-    if (!this.#isToldDirect(result)) return result
-    try {
-      const tracked = asTracked(job)
-      return await this.#send(tracked, jobLine(tracked), signal)
-    } catch (error) {
-      return error as QueueError
+  #send(job: CheckedJob, line: string, signal: AbortSignal | undefined): Promise<SendResult> {
+    const { sendOrder, idOrder, sender } = this.#calls
+    if (job.tracking !== null && !job.isIdChosen && sendOrder.isEmpty) return sender.send(line, signal)
+    const place = sendOrder.enter()
+    const send = (): Promise<SendResult> =>
+      job.tracking === null
+        ? this.#sendPlain(place, job, line, signal)
+        : this.#sendTracked(place, line, signal)
+    return job.isIdChosen ? idOrder.run(job.id, 'add', send) : send()
+  }
+
+  #sendTracked(place: Place, line: string, signal: AbortSignal | undefined): Promise<SendResult> {
+    const { sendOrder, sender } = this.#calls
+    return sendOrder.inTurn(place, line, signal, () => sender.send(line, signal))
+  }
+
+  async #sendPlain(
+    place: Place,
+    job: CheckedJob,
+    line: string,
+    signal: AbortSignal | undefined,
+  ): Promise<SendResult> {
+    let result = await this.#senders[wayOf(job)].send(line, signal)
+    if (typeof result !== 'string' && result.code === 'QUEUE_IS_DIRECT') {
+      this.#calls.noteDirect(true)
+      try {
+        return this.#sendTracked(place, jobLine(asTracked(job)), signal)
+      } catch (error) {
+        result = error as QueueError
+      }
     }
-  }
-
-  #isToldDirect(result: SendResult): boolean {
-    const isDirect = typeof result !== 'string' && result.code === 'QUEUE_IS_DIRECT'
-    if (isDirect) this.#calls.noteDirect()
-    return isDirect
+    this.#calls.sendOrder.leave(place)
+    return result
   }
 
   async sendMany(

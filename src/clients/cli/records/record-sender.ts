@@ -34,7 +34,7 @@ export class RecordSender {
     this.#adder = adder
     this.#http = new HttpClient(session.credentials.http)
     this.#nodes = new StorageNodes(session)
-    this.#writer = new TicketWriter(topic, () => adder !== undefined)
+    this.#writer = new TicketWriter(topic, adder !== undefined)
     this.#timeoutMs = session.timeoutMs
   }
 

@@ -7,7 +7,7 @@ type Pending = {
   readonly done: Promise<unknown>
 }
 
-/** A tracked job and its cancel go through two senders. This keeps the calls for one id in their order. */
+/** A job and its cancel go through two senders. This keeps the calls for one id in their order. */
 export class IdOrder {
   readonly #last = new Map<string, Pending>()
 

@@ -14,19 +14,21 @@ import type { Change, ChangeResult, ChangesBody } from '../../../shared/protocol
 import { QueueError } from '../errors.ts'
 import { changeLine } from '../job-lines.ts'
 import type { Nodes } from '../nodes.ts'
+import { SendOrder } from '../send-order.ts'
 import { type Patience, Sender } from '../sender.ts'
 import { IdOrder } from './id-order.ts'
 
 /** A short wait, because a node that has gone silent is noticed only after it. */
 const WAIT_MS = 5_000
 const OUTAGE_PAUSE_MS = 200
-/** After so long a send finds out again whether its queue is direct. */
+/** If no response has told the kind of a queue for this long, the next send finds out again. */
 const DIRECT_MS = 60_000
 
 /** The requests about the tracked jobs of one queue. Changes are carried out once each, and in the order of their calls. */
 export class TrackedCalls {
   readonly sender: Sender
   readonly idOrder = new IdOrder()
+  readonly sendOrder = new SendOrder()
   readonly #nodes: Nodes
   /** Those without a request under way. */
   readonly #clients: { readonly id: string; request: number }[] = []
@@ -41,7 +43,7 @@ export class TrackedCalls {
       nodes,
       scheduleNameOf(queue),
       `there is no queue ${queue}`,
-      new ChangeWriter(queue),
+      new ChangeWriter(queue, isDirect => this.noteDirect(isDirect)),
     )
   }
 
@@ -50,8 +52,8 @@ export class TrackedCalls {
     return this.#directUntil > 0 && performance.now() < this.#directUntil
   }
 
-  noteDirect(): void {
-    this.#directUntil = performance.now() + DIRECT_MS
+  noteDirect(isDirect: boolean): void {
+    this.#directUntil = isDirect ? performance.now() + DIRECT_MS : 0
   }
 
   /** Resolves with what the cluster has said, also if that is a refusal. Throws if it has said nothing. */

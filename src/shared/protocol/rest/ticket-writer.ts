@@ -38,10 +38,10 @@ export class TicketWriter {
   /** Null: there is none yet, or the node gives none, as those of release 0.2. A request without one is not repeated. */
   #ticket: string | null = null
 
-  readonly #prefersDirect: () => boolean
+  readonly #prefersDirect: boolean
 
   /** `prefersDirect`: whether a write that cannot be stored yet is to fail with `QUEUE_IS_DIRECT`, if that is so. */
-  constructor(topic: string, prefersDirect = (): boolean => false) {
+  constructor(topic: string, prefersDirect = false) {
     this.#topic = topic
     this.#prefersDirect = prefersDirect
   }
@@ -104,6 +104,6 @@ export class TicketWriter {
       body,
     }
     const request = { ...requestOf(routes.writeRecords, parts), isIdempotent: ticket !== null }
-    return firstAttempt !== false && this.#prefersDirect() ? preferringDirect(request) : request
+    return firstAttempt !== false && this.#prefersDirect ? preferringDirect(request) : request
   }
 }

@@ -10,10 +10,10 @@ export class UniqueWriter {
   readonly hasTicket = true
   readonly #schedule: string
   readonly #queue: string | undefined
-  readonly #prefersDirect: () => boolean
+  readonly #prefersDirect: boolean
 
   /** `queue`: left out if it has the name of its topic. `prefersDirect`: as for a `TicketWriter`. */
-  constructor(schedule: string, queue: string | undefined, prefersDirect = (): boolean => false) {
+  constructor(schedule: string, queue: string | undefined, prefersDirect = false) {
     this.#prefersDirect = prefersDirect
     this.#schedule = schedule
     this.#queue = queue
@@ -31,7 +31,7 @@ export class UniqueWriter {
         const latest = await this.#send(
           open.map(i => lines[i]!),
           failover,
-          !isDoubtful && this.#prefersDirect(),
+          !isDoubtful && this.#prefersDirect,
         )
         for (const [at, i] of open.entries()) results[i] = latest[at]!
         open = open.filter(i => undecidedIn(results[i]!) !== null)

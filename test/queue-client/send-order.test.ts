@@ -1,0 +1,82 @@
+// The sends of a connection keep their order, whether or not it knows that their queue is direct.
+
+import assert from 'node:assert/strict'
+import { after, afterEach, before, test } from 'node:test'
+import { until } from '../../harness/until.ts'
+import type { Queue } from '../../src/clients/queue-library/index.ts'
+import { failureOf, HOUR_MS, Scene } from './scene.ts'
+
+let scene: Scene
+before(async () => {
+  scene = await Scene.start()
+})
+afterEach(() => scene.clear())
+after(() => scene?.[Symbol.asyncDispose]())
+
+/** On a topic each of these takes another way than the one before it. */
+const MIXED = [{}, { name: 'payment' }, { id: 'a' }, {}, { id: 'b', unique: '1h' }, { attempts: 2 }, {}].map(
+  (options, value) => ({ ...options, key: 'account', value }),
+)
+const IN_ORDER = MIXED.map(({ value }) => value)
+
+async function run(queue: Queue<number>, count: number): Promise<number[]> {
+  const ran: number[] = []
+  await using _ = queue.work(({ value }) => void ran.push(value))
+  await until(`${count} jobs have run`, async () => ran.length === count)
+  return ran
+}
+
+test('send order: jobs with different options keep their order at the first send to a direct queue', async () => {
+  const name = await scene.newQueue({ direct: true, order: 'key' })
+  const queue = scene.connect().queue<number>(name)
+  await queue.sendMany(MIXED)
+  assert.deepEqual(await run(queue, MIXED.length), IN_ORDER)
+  assert.deepEqual(await scene.cluster.records(name), [])
+})
+
+test('send order: it holds when the queue has become direct since the last send', async () => {
+  const name = await scene.newQueue({ direct: false })
+  const queue = scene.connect().queue<number>(name)
+  await queue.send(-1)
+  await run(queue, 1)
+  await scene.connect().createQueue(name, { direct: true, order: 'key' })
+  await Promise.all(MIXED.map(({ value, ...options }) => queue.send(value, options)))
+  assert.deepEqual(await run(queue, MIXED.length), IN_ORDER)
+})
+
+test('send order: a response tells that the queue is no longer direct, and later jobs are plain', async () => {
+  const name = await scene.newQueue({ direct: true })
+  const queue = scene.connect().queue<number>(name)
+  await queue.send(1)
+  await scene.connect().createQueue(name, { direct: false })
+  const ids = [await queue.send(2), await queue.send(3)]
+  assert.deepEqual(await Promise.all(ids.map(async id => (await queue.status(id)) !== null)), [true, false])
+})
+
+for (const direct of [true, false])
+  test(`send order: a cancel that is not awaited takes the job before it, and not the one behind it (direct: ${direct})`, async () => {
+    const queue = scene.connect().queue<number>(await scene.newQueue({ direct }))
+    const later = (value: number, id: string) => queue.send(value, { id, delayMs: HOUR_MS })
+    await Promise.all([later(1, 'a'), queue.cancel('a'), later(2, 'b'), queue.cancel('b'), later(3, 'b')])
+    assert.deepEqual(
+      (await queue.jobs({ state: 'scheduled' })).map(({ id, value }) => [id, value]),
+      [['b', 3]],
+    )
+  })
+
+test('send order: the signal of a job that waits behind a plain one ends it at once, and later jobs still wait', async () => {
+  const name = await scene.newQueue({ direct: true })
+  const relay = await scene.relay()
+  const queue = scene.connect({ urls: relay.url }).queue<number>(name)
+  relay.fate = ({ path }) => (path.includes('/records/') ? 'drop' : 'pass')
+  const abort = new AbortController()
+  const first = queue.send(1)
+  const aborted = failureOf(queue.send(2, { name: 'aborted', signal: abort.signal }))
+  const last = queue.send(3, { name: 'last' })
+  abort.abort()
+  const { code, mayBeStored } = await aborted
+  assert.deepEqual([code, mayBeStored], ['ABORTED', false])
+  relay.fate = () => 'pass'
+  await Promise.all([first, last])
+  assert.deepEqual(await run(queue, 2), [1, 3])
+})
