@@ -1,3 +1,4 @@
+import { verdictWithoutResult } from './tracked/reports.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, AcknowledgeBody } from '../../shared/protocol/rest/job-schemas.ts'
@@ -18,6 +19,7 @@ const FRAME_LENGTH = 64
 export type Acknowledgement = {
   readonly receipt: string
   readonly verdict: Verdict
+  readonly isChild: boolean
   readonly onLost: () => void
 }
 
@@ -38,8 +40,8 @@ export class Acknowledger {
   #requests = 0
   /** Those that wait, and those that are under way. */
   unconfirmed = 0
-  /** Those that hold their queue or their key, and have had no response yet. */
-  readonly #holds = new Set<Acknowledgement>()
+  /** Those that must not travel with a request for jobs, and have had no response yet. */
+  readonly #apart = new Set<Acknowledgement>()
   /** Those whose partitions had no leader. They are repeated in requests of their own, so that they hold up no others. */
   #undecided: Acknowledgement[] = []
   #repeating = 0
@@ -54,12 +56,13 @@ export class Acknowledger {
     return this.#undecided.length + this.#repeating
   }
 
-  get holds(): number {
-    return this.#holds.size
+  /** While this is true, the worker asks for no jobs. */
+  get hasApart(): boolean {
+    return this.#apart.size > 0
   }
 
   add(acknowledgement: Acknowledgement): void {
-    if (holds(acknowledgement)) this.#holds.add(acknowledgement)
+    if (goesApart(acknowledgement)) this.#apart.add(acknowledgement)
     this.#waiting.push(acknowledgement)
     this.unconfirmed += 1
   }
@@ -88,7 +91,7 @@ export class Acknowledger {
     const lost = new Set(answer.lost)
     const undecided = new Set(answer.undecided)
     for (const acknowledgement of taken) {
-      this.#holds.delete(acknowledgement)
+      this.#apart.delete(acknowledgement)
       if (undecided.has(acknowledgement.receipt)) this.#undecided.push(acknowledgement)
       else this.unconfirmed -= 1
       if (lost.has(acknowledgement.receipt)) acknowledgement.onLost()
@@ -124,21 +127,30 @@ export class Acknowledger {
     }
   }
 
-  /** A cluster that is not upgraded yet refuses a whole request for one hold. The outcomes go again without it, or all would run again. */
-  #dropHolds(taken: readonly Acknowledgement[], error: unknown): boolean {
+  /** A cluster that is not upgraded yet refuses a whole request for one field. The outcomes go again without it, or all would run again. */
+  #dropNewerFields(taken: readonly Acknowledgement[], error: unknown): boolean {
     const { code, message } = queueErrorOf(error)
-    if (code !== 'INVALID_REQUEST' || !taken.some(holds)) return false
+    if (code !== 'INVALID_REQUEST') return false
+    if (taken.some(({ verdict }) => 'resultError' in verdict)) {
+      this.#sendAgain(taken, verdict => ('resultError' in verdict ? { type: 'accept' } : verdict))
+      return true
+    }
+    if (!taken.some(holds)) return false
     const what = taken.some(({ verdict }) => 'holdsQueue' in verdict) ? 'queue' : 'key'
     this.#parts.report(new QueueError(code, `the ${what} is not held, and only the job waits: ${message}`))
-    for (const one of taken) this.#holds.delete(one)
-    this.putBack(
-      taken.map(one => {
-        if (one.verdict.type !== 'release') return one
-        const { holdsQueue: _, holdsKey: __, ...verdict } = one.verdict
-        return { ...one, verdict }
-      }),
-    )
+    this.#sendAgain(taken, verdict => {
+      if (verdict.type !== 'release') return verdict
+      const { holdsQueue: _, holdsKey: __, ...rest } = verdict
+      return rest
+    })
     return true
+  }
+
+  #sendAgain(taken: readonly Acknowledgement[], changed: (verdict: Verdict) => Verdict): void {
+    for (const one of taken) this.#apart.delete(one)
+    const again = taken.map(one => ({ ...one, verdict: changed(one.verdict) }))
+    for (const one of again) if (goesApart(one)) this.#apart.add(one)
+    this.putBack(again)
   }
 
   async #send(taken: readonly Acknowledgement[]): Promise<void> {
@@ -152,11 +164,11 @@ export class Acknowledger {
         else if (isTooLarge(error) && taken.length > 1) {
           this.#size.refused(taken.reduce((sum, one) => sum + lengthOf(one), 0))
           return this.putBack(taken)
-        } else if (isTooLarge(error) && taken[0]!.verdict.type === 'complete') {
-          const reason = unstoredResultReason(textOf(error))
-          report(new QueueError('MESSAGE_TOO_LARGE', reason))
-          return this.putBack([{ ...taken[0]!, verdict: { type: 'reject', reason } }])
-        } else if (this.#dropHolds(taken, error)) return
+        } else if (isTooLarge(error) && 'result' in taken[0]!.verdict) {
+          const [one] = taken as [Acknowledgement]
+          report(new QueueError('RESULT_NOT_STORED', unstoredResultReason(textOf(error)), { cause: error }))
+          return this.#sendAgain(taken, () => verdictWithoutResult(one.isChild, error))
+        } else if (this.#dropNewerFields(taken, error)) return
         else {
           const { code, message } = queueErrorOf(error)
           report(
@@ -169,11 +181,17 @@ export class Acknowledger {
   }
 }
 
+/** The next job would slip past a hold that is still on its way. And an older node refuses a request for jobs that has a `resultError`. */
+function goesApart(one: Acknowledgement): boolean {
+  return holds(one) || 'resultError' in one.verdict
+}
+
 function holds({ verdict }: Acknowledgement): boolean {
   return verdict.type === 'release' && (verdict.holdsQueue === true || verdict.holdsKey === true)
 }
 
 function lengthOf({ receipt, verdict }: Acknowledgement): number {
+  if ('resultError' in verdict) return FRAME_LENGTH + receipt.length + verdict.resultError.length
   if (verdict.type === 'complete') return FRAME_LENGTH + receipt.length + 2 * verdict.result.length
   return FRAME_LENGTH + receipt.length + (('reason' in verdict && verdict.reason?.length) || 0)
 }

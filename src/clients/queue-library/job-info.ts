@@ -34,6 +34,7 @@ export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
     priority: status?.priority ?? null,
     progress: parsed(status?.progress ?? null) ?? null,
     result: parsed(status?.result ?? null) ?? null,
+    ...(status?.resultError !== undefined && { resultError: status.resultError }),
     failures: status?.failures ?? null,
     ...(job.state === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
     ...(status?.parent && { parent: { queue: status.parent.queue, id: status.parent.id } }),

@@ -142,7 +142,7 @@ export interface Queue<Value> {
   setKey(key: string, settings: KeySettings): Promise<KeyInfo>
   /** Resolves with the lines that a tracked job has logged, the oldest first. */
   log(id: string): Promise<string[]>
-  /** Waits for a tracked job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `UNKNOWN_JOB` or `ABORTED`. */
+  /** Waits for a tracked job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `RESULT_NOT_STORED`, `UNKNOWN_JOB` or `ABORTED`. */
   result<Result = unknown>(id: string, options?: WaitOptions): Promise<Result>
   /** Follows the tracked jobs. No event after it has resolved is missed without a `gap`. */
   events(options?: EventOptions): Promise<AsyncIterable<JobEvent>>
@@ -330,6 +330,8 @@ export type JobInfo<Value> = {
   readonly priority: number | null
   readonly progress: unknown
   readonly result: unknown
+  /** Only a job has it that has completed without its result: why that could not be stored. */
+  readonly resultError?: string
   /** The last ten, the oldest first. */
   readonly failures: JobStatus<Value>['failures'] | null
   /** Only a blocked job has it. */
@@ -547,6 +549,8 @@ export type JobEvent = {
   readonly dueAt?: number
   readonly progress?: unknown
   readonly result?: unknown
+  /** Of a job that has completed without its result: why that could not be stored. */
+  readonly resultError?: string
   /** Of a job that has failed. */
   readonly reason?: string
   readonly attempts?: number

@@ -14,6 +14,7 @@ const VERDICT = Symbol.for('dmq.queue.verdict')
 export type Verdict =
   | { readonly type: 'accept' }
   | { readonly type: 'complete'; readonly result: string }
+  | { readonly type: 'complete'; readonly resultError: string }
   | { readonly type: 'reject'; readonly reason: string }
   | {
       readonly type: 'release'

@@ -195,9 +195,8 @@ export class QueueWorker<Value> implements Worker {
     const free = this.#capacity - this.#running.size - this.#sum(({ prefetched }) => prefetched.size)
     // While outcomes do not get through, more jobs would only be more that run twice. One absent partition is no reason to stop.
     const isStuck = unconfirmed - undecided > 2 * this.#capacity || undecided > JOBS_MAX + 2 * this.#capacity
-    // The next job would slip past a hold that is still on its way.
-    const awaitsHold = this.#lanes.some(({ acknowledger }) => acknowledger.holds > 0)
-    const mayReceive = this.#takesJobs && free > 0 && !isStuck && !awaitsHold
+    const awaitsOutcome = this.#lanes.some(({ acknowledger }) => acknowledger.hasApart)
+    const mayReceive = this.#takesJobs && free > 0 && !isStuck && !awaitsOutcome
     if (mayReceive && !this.#isReceiving) void this.#receive(Math.min(free, JOBS_MAX))
     // While a prompt request is open, outcomes wait for the next one: they then share its commit.
     if (this.#intake.state !== 'prompt') for (const { acknowledger } of this.#lanes) acknowledger.flush()
@@ -246,7 +245,8 @@ export class QueueWorker<Value> implements Worker {
     const onLost = (): void => {
       if (hasBegun) attempt.lose('when its outcome arrived, the job was dead, purged, or with another worker')
     }
-    acknowledger.add({ receipt: attempt.record.receipt, verdict, onLost })
+    const { receipt, status } = attempt.record
+    acknowledger.add({ receipt, verdict, isChild: status?.parent !== undefined, onLost })
     if (verdict.type === 'release' && (verdict.holdsQueue || verdict.holdsKey))
       for (const other of prefetched)
         if (verdict.holdsQueue || textIn(other.record.key) === textIn(attempt.record.key)) other.giveBack()

@@ -171,7 +171,8 @@ function beginningOf(locked: Locked, needsRecord: boolean): Beginning {
 /** `hash`: of the id of a tracked job whose attempt ends, or whose direct lock is renewed. */
 export type Outcome = Acknowledgement & {
   readonly hash?: number[] | undefined
-  readonly result?: string
+  readonly result?: string | undefined
+  readonly resultError?: string | undefined
   readonly holdsKey?: true
 }
 
@@ -215,11 +216,12 @@ async function endTracked(
   if (schedule === UNKNOWN) return all.map(() => UNKNOWN)
   if (schedule === null) return all.map(one => (isDirect(one) ? 'lockLost' : one))
   const endings = all.map(
-    ({ hash, partition, offset, lock, type, result, reason, delayMs, holdsKey }): Ending => ({
+    ({ hash, partition, offset, lock, type, result, resultError, reason, delayMs, holdsKey }): Ending => ({
       hash: hash!,
       partition,
       offset,
       ...(type === 'renew' && { renews: true }),
+      ...(resultError !== undefined && { resultError }),
       end: {
         lock,
         outcome: OUTCOMES[type as keyof typeof OUTCOMES],

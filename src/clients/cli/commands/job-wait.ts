@@ -1,3 +1,4 @@
+import { type JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
@@ -53,7 +54,7 @@ async function waitForJob(session: Session, groupId: string, command: Command, e
         job,
         () => 'the job is done. It is not tracked, so it may have been removed, and has no result',
       )
-    if (phase === 'completed') return session.print(job, () => resultText(status!.result))
+    if (phase === 'completed') return session.print(job, () => resultText(status!))
     if (phase === 'dead') throw failed(job.reason)
     if (Date.now() >= end)
       throw new RequestFailed('JOB_UNFINISHED', `the job is ${phase}. A longer --wait waits for it`)
@@ -78,7 +79,7 @@ export function olderResultCommand(group: Command): void {
         const end = Date.now() + wait
         for (const watch = await watchEvents(session, groupId); ; await watch(id!, end)) {
           const { status } = await statusOf(session, groupId, id!)
-          if (status.state === 'completed') return session.print(status, () => resultText(status.result))
+          if (status.state === 'completed') return session.print(status, () => resultText(status))
           if (status.state === 'failed') throw failed(status.failures.at(-1)?.reason)
           if (Date.now() >= end)
             throw new RequestFailed('JOB_UNFINISHED', `the job is ${status.state}. --wait waits for it`)
@@ -87,8 +88,9 @@ export function olderResultCommand(group: Command): void {
     )
 }
 
-function resultText(result: string | null): string {
-  return printable(result ?? 'the job has completed without a result')
+function resultText({ result, resultError }: JobStatus): string {
+  const why = resultError === undefined ? '' : `, since that could not be stored: ${resultError}`
+  return printable(result ?? `the job has completed without a result${why}`)
 }
 
 function failed(reason: string | null | undefined): RequestFailed {

@@ -79,6 +79,7 @@ function jobText(
     ['last failure', reason],
     ['progress', cell(status?.progress, VALUE_LENGTH)],
     ['result', cell(status?.result, VALUE_LENGTH)],
+    ['result not stored', cell(status?.resultError, VALUE_LENGTH)],
     ['log lines', status?.logLines || null],
     ['key', cell(record?.key, VALUE_LENGTH)],
     ['value', cell(record?.value, VALUE_LENGTH)],

@@ -1,5 +1,6 @@
 // What the handler of a tracked job tells: its progress, log lines, new data, and at last its result.
 
+import { firstCharacters } from '../../../shared/base/characters.ts'
 import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import {
   resultFault,
@@ -22,7 +23,7 @@ export function refusedReports(report: (error: unknown) => void): Reporting {
   const refuse = (): Promise<void> => {
     if (refusal !== undefined) return refusal
     const message =
-      'this job has no status. Make its queue direct, with: dmq queue create NAME --direct. Or send the job with { track: true }'
+      'this job has no status. Make its queue direct, with: dmq queue create NAME --direct'
     refusal = Promise.reject(new QueueError('NOT_TRACKED', message))
     // A handler need not await the call, and an unhandled rejection would end its process.
     refusal.catch(report)
@@ -83,15 +84,27 @@ function within(what: string, text: string, lengthMax: number): string {
   )
 }
 
-/** Throws `Reject` for a result that cannot be stored. */
-export function verdictOf(returned: unknown, queue: string, { resultBytesMax }: ReceivedJob): Verdict {
+/** `report` hears why a result cannot be stored. */
+export function verdictOf(
+  returned: unknown,
+  queue: string,
+  job: ReceivedJob,
+  report: (error: unknown) => void,
+): Verdict {
   try {
     const json: string | undefined = JSON.stringify(returned)
     if (json === undefined) return { type: 'accept' }
-    const fault = resultFault(queue, json, resultBytesMax)
+    const fault = resultFault(queue, json, job.resultBytesMax)
     if (fault !== null) throw new QueueError('MESSAGE_TOO_LARGE', fault)
     return { type: 'complete', result: json }
   } catch (cause) {
-    throw new Reject(unstoredResultReason(textOf(cause)))
+    report(new QueueError('RESULT_NOT_STORED', unstoredResultReason(textOf(cause)), { cause }))
+    return verdictWithoutResult(job.status!.parent !== undefined, cause)
   }
+}
+
+/** The cluster has the same rule for a child, but nodes of 0.7 cannot be told why a result is missing. */
+export function verdictWithoutResult(isChild: boolean, cause: unknown): Verdict {
+  const why = firstCharacters(textOf(cause), TRACKED_LIMITS.reasonLength).toWellFormed()
+  return isChild ? { type: 'reject', reason: unstoredResultReason(why) } : { type: 'complete', resultError: why }
 }

@@ -113,9 +113,10 @@ export class Results {
     }
   }
 
-  #withStatus(waiter: Waiter, { state, result, failures }: JobStatus): void {
+  #withStatus(waiter: Waiter, status: JobStatus): void {
+    const { state, failures } = status
     waiter.hasHadStatus = true
-    if (state === 'completed') this.#end(waiter, result)
+    if (state === 'completed') this.#end(waiter, resultOf(waiter.id, status))
     else if (state === 'failed') this.#end(waiter, failure(waiter.id, failures.at(-1)?.reason))
   }
 
@@ -129,7 +130,7 @@ export class Results {
     // The event of its end may still be on its way.
     const late = waiter.end === undefined ? await this.#lateEnd(id) : undefined
     const end = waiter.end ?? late
-    if (end?.event === 'completed') return this.#end(waiter, end.result ?? null)
+    if (end?.event === 'completed') return this.#end(waiter, resultOf(id, end))
     if (end?.event === 'failed') return this.#end(waiter, failure(id, end.reason))
     if (end === undefined && waiter.hasHadStatus && waiter.hasHadGap)
       return this.#end(
@@ -182,6 +183,11 @@ export class Results {
     this.#following?.hangUp.abort()
     this.#following = null
   }
+}
+
+function resultOf(id: string, { result = null, resultError }: JobStatus | JobEvent): string | null | QueueError {
+  if (resultError === undefined) return result
+  return new QueueError('RESULT_NOT_STORED', `the job ${shown(id)} has completed, but its result was not stored: ${resultError}`)
 }
 
 function failure(id: string, reason = ''): QueueError {

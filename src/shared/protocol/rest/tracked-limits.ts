@@ -78,7 +78,7 @@ export function tooLargeFor(queue: string, what: string, bytes: number, bytesMax
   return `${what} has ${bytes} bytes, and the queue ${queue} takes ${bytesMax}. ${advice}`
 }
 
-/** Its job fails for good: another attempt would do the work again, and return the same. */
+/** The job gets no other attempt, which would do the work again and return the same. */
 export function unstoredResultReason(why: string): string {
   return `the handler has returned, but its result cannot be stored: ${why}`
 }

@@ -1,5 +1,6 @@
 // Reading tracked jobs: their lists, their counts and their events.
 
+import { ResultError } from './tracked-schemas.ts'
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
 import { AnyState, Fields, flag, NoteName, object, optional, time, whole } from './tracked-fields.ts'
@@ -145,6 +146,7 @@ export const JobEvent = Type.Object({
   attemptsMax: optional(whole('of that job, if it has its own')),
   progress: optional(Type.String({ description: 'as it was told' })),
   result: optional(Result),
+  resultError: optional(ResultError),
   reason: optional(Type.String({ description: 'why it has failed' })),
   duplicateOf: optional(Type.String({ description: 'the note that has kept a job from being added' })),
   fields: optional(Fields),

@@ -141,6 +141,7 @@ function OneJob({
       )}
       <Text title="Data" content={record?.value} />
       <Text title="Result" content={status?.result} />
+      <Text title="Why its result was not stored" content={status?.resultError} />
       {status !== undefined && status.logLines > 0 && <Log queue={queue.name} status={status} />}
       {queue.isBullmq && <Text title="Options" content={status?.fields.opts} />}
       <Command line={commandOf('show', queue.name, job)} />
