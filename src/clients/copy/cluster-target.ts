@@ -6,6 +6,7 @@ import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/ne
 import { httpUrl } from '../../shared/base/node-address.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'
 import { isGroupTiming } from '../../shared/metadata/group-timing.ts'
+import { OF_BULLMQ } from '../../shared/metadata/share-config.ts'
 import { isTiered } from '../../shared/metadata/tier-config.ts'
 import { COPY_OF, TIERED } from '../../shared/metadata/topic-config.ts'
 import { RestClient } from '../../shared/protocol/rest/client.ts'
@@ -327,17 +328,17 @@ export class ClusterTarget implements Target {
       const config = Object.fromEntries(names.map(name => [name, wanted[name] ?? null]))
       if (names.length > 0) await this.#call(null, routes.changeConfigs, { body: { group, config } })
     }
-    await change(changed.filter(name => !isGroupTiming(name)))
+    await change(changed.filter(name => !isGroupTiming(name) && name !== OF_BULLMQ))
 
-    // The target has its own bounds for these. No job depends on them, so a refusal must not end the copy.
-    const timings = changed.filter(isGroupTiming).sort()
-    try {
-      await change(timings)
-    } catch (error) {
-      if (!(error instanceof Refused && error.code === 'INVALID_CONFIG')) throw error
-      const given = timings.map(name => `${name}=${wanted[name]}`).join(' and ')
-      notes.push(`${given} ${timings.length === 1 ? 'is' : 'are'} left out: ${error.message}`)
-    }
+    // The target has its own bounds for timings, and may be too old for the mark. No job depends on those, so a refusal must not end the copy.
+    for (const names of [changed.filter(isGroupTiming).sort(), changed.filter(name => name === OF_BULLMQ)])
+      try {
+        await change(names)
+      } catch (error) {
+        if (!(error instanceof Refused && error.code === 'INVALID_CONFIG')) throw error
+        const given = names.map(name => `${name}=${wanted[name]}`).join(' and ')
+        notes.push(`${given} ${names.length === 1 ? 'is' : 'are'} left out: ${error.message}`)
+      }
     return notes
   }
 

@@ -1,3 +1,4 @@
+import { BULLMQ_DELIVERIES } from '../../shared/base/bullmq-names.ts'
 import { QUEUES_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { checked, checkedName, shown } from './checks.ts'
@@ -43,7 +44,9 @@ export class ClusterConnection implements Connection, Shared {
     settings: QueueSettings & QueueOptions<Value> = {},
   ): Promise<Queue<Value>> {
     const { parse, lossyJson, ...rest } = checked('createQueue', settings)
-    const body = { name: checkedName('the name of the queue', name), ...rest }
+    // The cluster would take these attempts for the sign of BullMQ.
+    const mark = rest.attempts === BULLMQ_DELIVERIES && { isBullmq: false }
+    const body = { name: checkedName('the name of the queue', name), ...rest, ...mark }
     this.requireOpen('send')
     const { topic } = await createQueue(this.nodes, body as CreateQueueBody)
     if (rest.direct !== undefined) this.tracked(name).calls.noteDirect(rest.direct)

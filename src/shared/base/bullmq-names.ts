@@ -34,10 +34,13 @@ export function displayNameOf(queue: string): string {
   }
 }
 
-/** Nothing marks the queues that `dmq-bullmq` 0.6 has created, so their settings and names must tell. */
-export function isQueueOfBullmq(
-  queue: string,
-  { tracksAll, deliveriesMax }: { readonly tracksAll: boolean; readonly deliveriesMax: number },
-): boolean {
-  return tracksAll && (deliveriesMax === BULLMQ_DELIVERIES || /_x[0-9a-f]{2}/.test(queue))
+type Settings = {
+  readonly isBullmq: boolean | null
+  readonly tracksAll: boolean
+  readonly deliveriesMax: number
+}
+
+/** Nothing marks the queues of 0.6 and 0.7, so their settings and names must tell. */
+export function isQueueOfBullmq(queue: string, { isBullmq, tracksAll, deliveriesMax }: Settings): boolean {
+  return isBullmq ?? (tracksAll && (deliveriesMax === BULLMQ_DELIVERIES || /_x[0-9a-f]{2}/.test(queue)))
 }

@@ -132,6 +132,8 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
   'dmq.share.history.max':
     'How many completed tracked jobs are kept, and how many failed ones. Each stays for a minute at least.',
   'dmq.share.history.ms': 'How long a finished tracked job is kept. Each stays for a minute at least.',
+  'dmq.share.bullmq':
+    'Whether commands and the console show the queue as one of BullMQ. guess: if it tracks all jobs, and has 100 attempts or an escaped name. Creating or changing the queue stores that guess.',
   'dmq.share.direct':
     "Whether the leader of the queue's schedule hands out its jobs. All are tracked then, and those that are added there never enter the topic.",
   'dmq.share.tracked':

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { printable } from '../../../shared/base/printable.ts'
+import { OF_BULLMQ } from '../../../shared/metadata/share-config.ts'
 import { sendSettings } from '../../../shared/protocol/rest/newer-settings.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -163,7 +164,16 @@ function configText(text: string, before: Record<string, string>): Record<string
 }
 
 function createdText(
-  { name, isNew, createdTopics, attempts, retryMs, letterTopic, keptLimits = [] }: CreatedQueue,
+  {
+    name,
+    isNew,
+    createdTopics,
+    attempts,
+    retryMs,
+    letterTopic,
+    keptLimits = [],
+    isMarkedBullmq,
+  }: CreatedQueue,
   isTracked: boolean,
 ): string {
   const topics = createdTopics.length === 0 ? '' : `; new topics: ${createdTopics.join(', ')}`
@@ -171,7 +181,10 @@ function createdText(
     keptLimits.length === 0
       ? ''
       : `, except ${keptLimits.join(' and ')}: its limits are pinned. Change them with: dmq queue limit ${name}`
-  const head = `queue ${name} ${isNew ? 'created' : `exists, and has the settings that were given${kept}`}${topics}`
+  const mark = isMarkedBullmq
+    ? `\nit is shown as a queue of BullMQ. If it is none: dmq queue create ${name} -c ${OF_BULLMQ}=false`
+    : ''
+  const head = `queue ${name} ${isNew ? 'created' : `exists, and has the settings that were given${kept}`}${topics}${mark}`
   if (attempts === undefined || retryMs === undefined) return head
   const time = retryMs === 0 ? '' : ` over about ${durationText(retryMs)}`
   const end = letterTopic === null ? 'is dropped' : `goes to ${letterTopic}`

@@ -4,7 +4,7 @@ import { Answer } from '../../../shared/http/answer.ts'
 import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../../shared/metadata/internal-topics.ts'
-import { DIRECT, retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { DIRECT, OF_BULLMQ, retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import { writesBy } from '../../../shared/protocol/rest/needs.ts'
 import type {
@@ -135,7 +135,11 @@ function answerOf({ cluster }: Image, name: string, { plan, isNew }: Creation) {
   const rules = shareRulesOf(cluster, name)
   const retries = { attempts: rules.deliveriesMax, retryMs: retryMsOf(rules) }
   const created: CreatedQueue = { name, topic, letterTopic, scheduleTopic, isNew, createdTopics, ...retries }
-  return new Answer(isNew ? 201 : 200, { ...created, ...(keptLimits.length > 0 && { keptLimits }) })
+  return new Answer(isNew ? 201 : 200, {
+    ...created,
+    ...(keptLimits.length > 0 && { keptLimits }),
+    ...(plan.groupConfig[OF_BULLMQ] === 'true' && { isMarkedBullmq: true }),
+  })
 }
 
 /** Each job is written to its topic and to the coordinator of its queue, and some to the schedule first. On one node they take no hop. */

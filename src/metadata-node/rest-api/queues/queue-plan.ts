@@ -1,7 +1,12 @@
+import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
-import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
+import {
+  BULLMQ_QUEUES_ARE_MARKED,
+  QUEUES_CAN_BE_DIRECT,
+  supports,
+} from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import {
@@ -17,7 +22,7 @@ import {
   scheduleTargetOf,
   scheduleTopicConfig,
 } from '../../../shared/metadata/schedule-topic.ts'
-import { DIRECT } from '../../../shared/metadata/share-config.ts'
+import { DIRECT, OF_BULLMQ, shareRulesFrom } from '../../../shared/metadata/share-config.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import {
   configNumber,
@@ -125,7 +130,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
     topic,
     letterTopic,
     scheduleTopic,
-    groupConfig: changesIn(before, after),
+    groupConfig: changesIn(before, { ...after, ...bullmqMark(image, body, before, after) }),
     keptLimits,
     newTopics: wanted.filter(({ topicName }) => image.topic(topicName) === undefined),
     changedTopics: wanted
@@ -135,6 +140,22 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
       }))
       .filter(({ config }) => Object.keys(config).length > 0),
   }
+}
+
+/** A queue is marked before a change of its attempts can change the guess. One that tracks no jobs may still become BullMQ's. */
+function bullmqMark(
+  image: Image,
+  { name, isBullmq }: CreateQueueBody,
+  before: Config,
+  after: Config,
+): Config {
+  const old = shareRulesFrom(before)
+  const next = shareRulesFrom(after)
+  if (!supports(image.cluster, BULLMQ_QUEUES_ARE_MARKED) || next.isBullmq !== null || !next.tracksAll)
+    return {}
+  const mark = isBullmq ?? isQueueOfBullmq(name, old.tracksAll ? old : next)
+  // Each start of an application calls this, and must not need a write.
+  return old.tracksAll && mark === isQueueOfBullmq(name, next) ? {} : { [OF_BULLMQ]: `${mark}` }
 }
 
 /** Returns the configs that change. Throws if the queue, whose topics have so many partitions, cannot have them. */

@@ -25,17 +25,24 @@ export async function sendSettings<Body extends object, Answer>(
   try {
     return await send(body)
   } catch (error) {
+    const { code, message } = error as Refusal
+    // A node of 0.7 lacks only this field, and guesses.
+    if (code === 'INVALID_REQUEST' && message.includes('unknown field "isBullmq"'))
+      return sendSettings({ ...body, isBullmq: undefined }, send, tooOld)
     const given = Object.entries(body).filter(
       ([name, value]) => value !== undefined && name in NEWER_SETTINGS,
     )
-    const { code, message } = error as Refusal
     if (code !== 'INVALID_REQUEST' || !given.some(([name]) => message.includes(`unknown field "${name}"`)))
       throw error
     const needed = given
       .filter(([name, value]) => !NEWER_SETTINGS[name]!.includes(value))
       .map(([name]) => name)
     if (needed.length === 0)
-      return send({ ...body, ...Object.fromEntries(given.map(([name]) => [name, undefined])) })
+      return send({
+        ...body,
+        isBullmq: undefined,
+        ...Object.fromEntries(given.map(([name]) => [name, undefined])),
+      })
     const what =
       needed.length === 1 ? `the setting ${needed[0]} needs` : `the settings ${needed.join(', ')} need`
     throw tooOld(needsUpgrade(what), error)

@@ -127,6 +127,12 @@ export const CreateQueueBody = Type.Object(
           "true: the leader of its schedule hands out the jobs, which takes two commits for each. All are tracked, and Kafka's consumers do not see those that are added there. It needs metadata.version 20. ifNew: only if the cluster has that, and neither the queue nor its topic exists",
       }),
     ),
+    isBullmq: Type.Optional(
+      Type.Boolean({
+        description:
+          "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on",
+      }),
+    ),
     historyMax: Type.Optional(
       Type.Integer({
         minimum: 0,
@@ -179,6 +185,9 @@ export const CreatedQueue = Type.Object({
     }),
   ),
   attempts: Type.Optional(Type.Integer({ description: 'the most that a job gets' })),
+  isMarkedBullmq: Type.Optional(
+    Type.Boolean({ description: "true: this request has marked the queue as BullMQ's" }),
+  ),
   retryMs: Type.Optional(
     Type.Integer({
       description: 'about how long a job that fails at once is tried: the sum of its backoffs',
