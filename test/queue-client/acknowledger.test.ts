@@ -21,13 +21,18 @@ test('a hold that a cluster refuses before its upgrade costs no job its acknowle
     report: ({ message }) => errors.push(message),
     changed: () => acknowledger.flush(),
   })
-  acknowledger.add({ receipt: 'a', verdict: { type: 'accept' }, onLost() {} })
-  acknowledger.add({ receipt: 'b', verdict: { type: 'release', delayMs: 5, holdsQueue: true }, onLost() {} })
+  acknowledger.add({ receipt: 'a', verdict: { type: 'accept' }, isChild: false, onLost() {} })
+  acknowledger.add({
+    receipt: 'b',
+    verdict: { type: 'release', delayMs: 5, holdsQueue: true },
+    isChild: false,
+    onLost() {},
+  })
   acknowledger.flush()
   await until('both are confirmed', async () => acknowledger.unconfirmed === 0)
   assert.deepEqual(confirmed, [{ accept: ['a'], release: [{ receipt: 'b', delayMs: 5 }] }])
   assert.deepEqual(errors, [
     'the queue is not held, and only the job waits: holdsQueue needs metadata.version 18',
   ])
-  assert.equal(acknowledger.holds, 0)
+  assert.equal(acknowledger.hasApart, false)
 })

@@ -82,15 +82,15 @@ describe('large results', () => {
     assert.deepEqual([hasGap, events.some(({ event }: any) => event === 'completed')], [true, false])
   })
 
-  test('an acknowledgement with one that is too large fails its job for good', async () => {
+  test('an acknowledgement with one that is too large completes its job without it', async () => {
     const { complete, status } = await newQueue('acknowledged')
     assert.deepEqual(await complete('a', 'x'.repeat(MIB)), [])
-    const { state, failures } = await status('a')
-    assert.equal(state, 'failed')
-    assert.match(failures[0].reason, /its result cannot be stored.*jobBytesMax/)
+    const { state, result, resultError } = await status('a')
+    assert.deepEqual([state, result], ['completed', null])
+    assert.match(resultError, /the result has \d+ bytes.*jobBytesMax/)
   })
 
-  test('one that a proxy refuses fails its job once', async t => {
+  test('one that a proxy refuses is left out, and its job runs once', async t => {
     const { url } = shared.scene.cluster.storage[0]!
     const proxy = createServer((asked, reply) => {
       const { method, headers } = asked
@@ -111,7 +111,10 @@ describe('large results', () => {
     const queue = await dmq.createQueue('proxied', { track: true })
     let runs = 0
     queue.work(() => `${++runs}`.repeat(200_000), QUIETLY)
-    assert.match((await failureOf(queue.result(await queue.send({})))).message, /cannot be stored: a proxy/)
+    assert.match(
+      (await failureOf(queue.result(await queue.send({})))).message,
+      /has completed, but its result was not stored: a proxy/,
+    )
     assert.equal(runs, 1)
   })
 

@@ -12,7 +12,7 @@ import { shown } from '../checks.ts'
 import { invalid, QueueError, textOf } from '../errors.ts'
 import { jsonOf } from '../job-value.ts'
 import type { Job } from '../types.ts'
-import { Reject, type Verdict } from '../verdicts.ts'
+import type { Verdict } from '../verdicts.ts'
 import type { TrackedCalls } from './tracked-calls.ts'
 
 export type Reporting = Pick<Job<unknown>, 'progress' | 'log' | 'update'>
@@ -22,8 +22,7 @@ export function refusedReports(report: (error: unknown) => void): Reporting {
   let refusal: Promise<void> | undefined
   const refuse = (): Promise<void> => {
     if (refusal !== undefined) return refusal
-    const message =
-      'this job has no status. Make its queue direct, with: dmq queue create NAME --direct'
+    const message = 'this job has no status. Make its queue direct, with: dmq queue create NAME --direct'
     refusal = Promise.reject(new QueueError('NOT_TRACKED', message))
     // A handler need not await the call, and an unhandled rejection would end its process.
     refusal.catch(report)
@@ -106,5 +105,7 @@ export function verdictOf(
 /** The cluster has the same rule for a child, but nodes of 0.7 cannot be told why a result is missing. */
 export function verdictWithoutResult(isChild: boolean, cause: unknown): Verdict {
   const why = firstCharacters(textOf(cause), TRACKED_LIMITS.reasonLength).toWellFormed()
-  return isChild ? { type: 'reject', reason: unstoredResultReason(why) } : { type: 'complete', resultError: why }
+  return isChild
+    ? { type: 'reject', reason: unstoredResultReason(why) }
+    : { type: 'complete', resultError: why }
 }
