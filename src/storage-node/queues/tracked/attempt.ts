@@ -15,6 +15,8 @@ export type Claim = Position & {
   readonly ms?: number | undefined
   readonly until?: number | undefined
   readonly request?: string | undefined
+  /** The place that the job had among those that waited. A lock of 0.7 lacks it. */
+  readonly turn?: number | undefined
 }
 
 /** How a worker names its attempt: by its receipt, or by the token that it got with the status. */
