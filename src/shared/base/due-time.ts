@@ -28,9 +28,13 @@ export function delayIn(given: number | string): number | string {
 export function dueTimeIn(given: Date | number | string, now?: number): number | string {
   const time = given instanceof Date ? timeOfDate(given) : timeOfText(given)
   if (typeof time === 'string' || now === undefined || time <= now + DELAY_MS_MAX) return time
+  return tooFarAhead(time, given instanceof Date ? given.toISOString() : given)
+}
+
+export function tooFarAhead(time: number, given: number | string = `${time}`): string {
   const hint =
     time >= 1_000 * TIME_MS_MIN ? '. It looks like microseconds; expected milliseconds since 1970' : ''
-  return `the time ${shown(given instanceof Date ? given.toISOString() : given)} is more than a year ahead, which is the limit${hint}`
+  return `the time ${shown(given)} is more than a year ahead, which is the limit${hint}`
 }
 
 function timeOfDate(date: Date): number | string {

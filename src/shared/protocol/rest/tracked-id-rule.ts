@@ -1,4 +1,4 @@
-import { delayIn } from '../../base/due-time.ts'
+import { DELAY_MS_MAX, delayIn } from '../../base/due-time.ts'
 import type { ChangeOf } from './tracked-schemas.ts'
 
 type Given = { readonly id?: string | undefined; readonly unique?: string | undefined }
@@ -12,7 +12,10 @@ export function idRuleOf({ id, unique }: Given): Pick<ChangeOf<'add'>, 'replaces
   if (unique === undefined) return { replaces: ['delayed', 'completed', 'failed'], reserves: 'no' }
   if (unique === 'untilDone') return { replaces: ['completed', 'failed'], reserves: unique }
   const forMs = delayIn(unique)
-  if (typeof forMs === 'string')
-    return `unique is ${JSON.stringify(unique)}; expected a time such as 24h, or untilDone`
+  if (typeof forMs === 'string') return wrongUnique(unique)
   return { replaces: ['completed', 'failed'], reserves: forMs }
+}
+
+export function wrongUnique(unique: string | number): string {
+  return `unique is ${JSON.stringify(unique)}; expected "untilDone", or a time from 1 ms to ${DELAY_MS_MAX / 86_400_000} days, such as "24h"`
 }

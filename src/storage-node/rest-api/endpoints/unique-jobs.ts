@@ -1,4 +1,4 @@
-import { DELAY_MS_MAX, delayIn } from '../../../shared/base/due-time.ts'
+import { delayIn } from '../../../shared/base/due-time.ts'
 import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import { contentBytes, type Header } from '../../../shared/protocol/kafka/records.ts'
@@ -7,6 +7,7 @@ import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { UniqueJob, UniqueResult } from '../../../shared/protocol/rest/schedule-schemas.ts'
+import { wrongUnique } from '../../../shared/protocol/rest/tracked-id-rule.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { noRoom } from '../../jobs/faults.ts'
 import { storageEndpoint } from '../context.ts'
@@ -78,7 +79,7 @@ function takenMsOf({ unique }: UniqueJob): number | string {
   if (unique === 'untilDone') return -1
   const ms = delayIn(unique)
   if (typeof ms === 'number' && ms > 0) return ms
-  return `unique is ${JSON.stringify(unique)}; expected "untilDone", or a time from 1 ms to ${DELAY_MS_MAX / 86_400_000} days, such as "24h"`
+  return wrongUnique(unique)
 }
 
 /** Null: both are given. */
