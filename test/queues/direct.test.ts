@@ -278,7 +278,7 @@ describe('a direct queue', () => {
     const status = (await store.statusAt(store.rowOf('status', id)))!
     assert.deepEqual([status.priority, status.attemptsMax, status.backoff], [7, 9, backoff])
     for (const forged of ['{"attempts":0}', '{"id":"b"}', '{', 'null'])
-      assert.deepEqual(settingsIn(`run 1 0 settings=${forged}`), {})
+      assert.deepEqual(settingsIn(`run 1 0 settings=${forged}`, store), {})
   })
 
   test('the runId that a record brings is cut at its own limit, not at that of an id', async () => {

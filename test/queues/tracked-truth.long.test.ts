@@ -13,6 +13,7 @@ import { workShared } from '../../harness/kafka/share-worker.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { RUN_HEADER } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
 import { LeaderClient } from '../../src/storage-node/kafka-api/leader-client.ts'
 import { DEATHS_MAX } from '../../src/storage-node/queues/recent-deaths.ts'
@@ -141,7 +142,64 @@ describe('a retry is the same job', () => {
   })
 })
 
+describe('a backup that has the record of a job, and an older schedule', () => {
+  /** Writes the newest record of one queue to another, whose schedule has not made it. */
+  async function copyRecord(
+    it: Awaited<ReturnType<typeof start>>,
+    from: string,
+    change = (run: string) => run,
+  ) {
+    const { key, value, headers } = (await it.scene.records(from)).at(-1)!
+    const own = headers.map(one =>
+      one.name === RUN_HEADER ? { ...one, value: change(`${one.value}`) } : one,
+    )
+    await it.scene.send('mails', [{ key, value, headers: own }])
+  }
+  const ofAnotherEra = (run: string) => run.replace(/^\S+/, 'later.1')
+
+  test('a job that was added meanwhile keeps its attempts, backoff and priority', async () => {
+    await using it = await start()
+    const [original, restored] = await Promise.all(
+      ['original', 'mails'].map(name =>
+        it.connection.createQueue<string>(name, { track: true, attempts: 1 }),
+      ),
+    )
+    await original!.send('a', { id: 'a', attempts: 3, backoff: 'off', priority: 5 })
+    await inTopic(original!, 1)
+    await copyRecord(it, 'original', ofAnotherEra)
+    await using _ = restored!.work(
+      ({ attempt }) => (attempt < 3 ? Promise.reject(new Error('not yet')) : attempt),
+      QUIETLY,
+    )
+    assert.equal(await restored!.result('a'), 3)
+    assert.equal((await restored!.job('a'))!.priority, 5)
+  })
+
+  test('a dead job that was retried meanwhile has all its attempts', async () => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { track: true })
+    await rejectAll(queue, 'a')
+    await copyRecord(it, 'mails', ofAnotherEra)
+    const attempt = Promise.withResolvers<number>()
+    await using _ = queue.work(job => attempt.resolve(job.attempt))
+    assert.equal(await attempt.promise, 1)
+  })
+})
+
 describe('a job whose record is gone runs again', () => {
+  test('and keeps its place among those with its priority', async () => {
+    await using it = await start()
+    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const ids = ['a', 'b', 'c', 'd']
+    await queue.sendMany(jobsOf(...ids).map(job => ({ ...job, priority: 1 })))
+    await inTopic(queue, 1)
+    const { jobs, broker } = it.cluster.nodes.running[0]!
+    const topicId = broker.clusterView.image.topic('mails')!.id
+    await jobs.leaders.change('mails', 'remove', [{ topicId, partition: 0, offset: 0 }])
+    await it.scene.arrived('mails', 2)
+    assert.equal((await queue.statuses({ state: 'prioritized' }))[0]!.id, 'a')
+  })
+
   test('after a purge that has dropped only its record, and the metric counts that', async () => {
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })

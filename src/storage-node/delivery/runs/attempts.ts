@@ -16,7 +16,7 @@ import { enterWindow } from '../tracked/rate-window.ts'
 import { carryOut, dataRecord, forget, keepForLetter, keyHashOf, tellQueue } from '../tracked/steps.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { viewOf } from '../tracked/views.ts'
-import { type RunHeader, runAt, runHeaderIn } from './run-record.ts'
+import { type RunHeader, runAt, runHeaderIn, settingsIn } from './run-record.ts'
 
 export type Beginner = {
   /** Null: a direct queue takes the job in, and accepts its record. */
@@ -44,7 +44,9 @@ export async function begin(transaction: Transaction, job: Beginning, beginner: 
   if (isSameJob && header !== null) {
     // This schedule is older than its queue, as after the failover to a copy.
     tellQueue(transaction, withdrawing(known, stepTo(known)))
-    const status = withNewRun(known, undefined, { run, sequence: known.turn })
+    // A finished job has a later record only by a retry, which has given it all its attempts.
+    const retried = isFinished(known) ? { ...known, attempts: 0 } : known
+    const status = withNewRun(retried, undefined, { run, sequence: known.turn })
     return beginRun(transaction, status, job, beginner, known.revision)
   }
   return adopt(transaction, job, beginner, { run, header, known })
@@ -119,6 +121,8 @@ async function adopt(
     return typeof value === 'string' ? value : undefined
   }
   const dueAt = Number(text(SCHEDULE_HEADERS.dueAt))
+  // After a restore, the record may be all that is left of a tracked job.
+  const { priority = 0, attempts: attemptsMax, backoff } = settingsIn(job.run ?? '', transaction.store)
   const status: Unsent = {
     id: job.id,
     name: text(NAME_HEADER)?.slice(0, 1_000),
@@ -131,7 +135,9 @@ async function adopt(
     firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,
     list: 'ready',
     turn: 0,
-    priority: 0,
+    priority,
+    attemptsMax,
+    backoff,
     addedAt: header?.addedAt ?? record.timestamp,
     dataAt: transaction.add(
       dataRecord(job.id, { ...record, headers: record.headers.filter(one => !isOwnHeader(one.name)) }),

@@ -1,6 +1,7 @@
 // The record that a run of a tracked job is in its queue.
 
 import { validatorFor } from '../../../shared/http/validation.ts'
+import type { ShareRules } from '../../../shared/metadata/share-config.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
@@ -8,7 +9,9 @@ import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.
 import { FLOW_HEADER, NAME_HEADER, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { OwnSettings } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
+import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import type { Status } from '../../queues/tracked/status.ts'
+import { keyFault } from '../tracked/add.ts'
 
 /** `isFirst`: other queues on the topic take only this run. `isRedriven`: it is a dead letter that was sent as a new record. */
 export type RunHeader = {
@@ -33,9 +36,8 @@ export function runHeaderIn(text: string): RunHeader {
 const SETTINGS_MARK = ' settings='
 const checkSettings = validatorFor(OwnSettings, 'body')
 
-/** A dead letter may outlast its status. */
-function settingsMarkOf({ list, priority, attemptsMax: attempts, backoff }: Status): string {
-  if (list !== 'failed') return ''
+/** A dead letter may outlast its status, and a backup may have a record without its status. */
+function settingsMarkOf({ priority, attemptsMax: attempts, backoff }: Status): string {
   const json = JSON.stringify({ priority: priority || undefined, attempts, backoff } satisfies Record<
     keyof OwnSettings,
     unknown
@@ -43,11 +45,17 @@ function settingsMarkOf({ list, priority, attemptsMax: attempts, backoff }: Stat
   return json === '{}' ? '' : SETTINGS_MARK + json
 }
 
-/** `header`: the run header of a dead letter, which any producer may have written. */
-export function settingsIn(header: string): OwnSettings {
+/** `header`: the run header of a record or a dead letter, which any producer may have written. */
+export function settingsIn(header: string, queue: { readonly rules: ShareRules }): OwnSettings {
+  const json = header.split(SETTINGS_MARK)[1]?.split(' ')[0]
+  if (json === undefined) return {}
   try {
-    const settings: unknown = JSON.parse(header.split(SETTINGS_MARK)[1] ?? '{}')
-    return checkSettings(settings) === true ? (settings as OwnSettings) : {}
+    const settings: OwnSettings = JSON.parse(json)
+    if (checkSettings(settings) !== true) return {}
+    // The queue may refuse a setting now that it took when the job was sent.
+    return Object.fromEntries(
+      Object.entries(settings).filter(([name, value]) => keyFault(queue, { [name]: value }) === null),
+    )
   } catch {
     return {}
   }
@@ -87,16 +95,11 @@ export function runRecord(status: Status, data: KeyAndValue): KeyAndValue {
 }
 
 /** Returns what a worker is told of a job by headers, beside its id. */
-export function jobHeadersOf({
-  id,
-  name,
-  addedAt,
-  runId,
-  firstDueAt = addedAt,
-}: Status): { name: string; value: string }[] {
+export function jobHeadersOf(status: Status): { name: string; value: string }[] {
+  const { name, addedAt, firstDueAt = addedAt } = status
   return [
     ...(name === undefined ? [] : [{ name: NAME_HEADER, value: name }]),
-    { name: SCHEDULE_HEADERS.runId, value: runId ?? `${id}@${addedAt.toString(36)}` },
+    { name: SCHEDULE_HEADERS.runId, value: runIdOfJob(status) },
     { name: SCHEDULE_HEADERS.dueAt, value: `${firstDueAt}` },
   ]
 }

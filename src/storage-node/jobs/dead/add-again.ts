@@ -9,7 +9,6 @@ import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracke
 import type { Change, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { settingsIn } from '../../delivery/runs/run-record.ts'
-import { keyFault } from '../../delivery/tracked/add.ts'
 import { isOwnHeader } from '../../delivery/tracked/own-headers.ts'
 import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import { statusesNotServed } from '../faults.ts'
@@ -49,12 +48,8 @@ function changeOf({ letter, key, value, headers: stored }: WholeLetter, rules: S
   const job = { id: jobIdOf(all, letter), key: contentOf(key), value: contentOf(value), headers }
   const text = (name: string): string => all.findLast(one => one.name === name)?.value?.toString() ?? ''
   const runId = firstCharacters(text(SCHEDULE_HEADERS.runId), TRACKED_LIMITS.runIdLength)
-  // The queue may refuse a setting now that it took when the job was sent.
-  const settings = Object.entries(settingsIn(text(RUN_HEADER))).filter(
-    ([name, value]) => keyFault({ rules }, { [name]: value }) === null,
-  )
   const own = {
-    ...Object.fromEntries(settings),
+    ...settingsIn(text(RUN_HEADER), { rules }),
     ...(runId !== '' && { past: { attempts: 0, starts: 0, runId } }),
   }
   return { add: { ...job, ...own, ...(name !== null && { name }), replaces: ['completed', 'failed'] } }
