@@ -181,6 +181,22 @@ test('only broker/ reaches past the face of a partition into its replica, its lo
     assert.doesNotMatch(importsOf(file).join(' '), /\/held-partition\.ts/, file)
 })
 
+test('only the sources of jobs and the older routes read jobs by their positions', () => {
+  // A job of a direct queue has no position, and the retry of a tracked one has another.
+  const byPosition = /\bqueues\s*\.(unfinished|jobs)\(|routes\.listJobs(AtStorage)?\b/
+  const readers = files.filter(file => byPosition.test(readFileSync(join(root, file), 'utf8')))
+  // A dead letter is a record of the dead-letter queue, and `dmq/testing` promises the order of partitions and offsets.
+  assert.deepEqual(
+    readers.filter(file => !/\/jobs\/(sources|dead)\/|older-|^src\/testing\//.test(file)).sort(),
+    [
+      // The route that lists by offset, its handler, and its relay.
+      'src/metadata-node/rest-api/queues/views.ts',
+      'src/storage-node/jobs/queue-jobs.ts',
+      'src/storage-node/rest-api/endpoints/queues.ts',
+    ],
+  )
+})
+
 /** Words that users of Kafka and BullMQ do not search for, each with the one that they do. */
 const DIALECT: readonly (readonly [RegExp, string])[] = [
   [/\b(its|their) kin\b/i, 'the related ...'],

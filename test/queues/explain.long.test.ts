@@ -68,7 +68,7 @@ describe('explanations and metrics of queues', () => {
     const view = await scene.describe('full')
     const findingsWith = (partition: Partial<QueuePartition>, isCoordinatorFull = false): string => {
       const queue = { ...view, isCoordinatorFull, partitions: [{ ...view.partitions[0]!, ...partition }] }
-      const known = { queue, image: new Image(), firstJobs: [], lineHeads: [], refused: [], now: 0 }
+      const known = { queue, image: new Image(), jobs: null, refused: [], now: 0 }
       return JSON.stringify(explainQueue(known, () => []))
     }
     const short = { unfinished: 64, unfinishedMax: 64 }

@@ -1,19 +1,29 @@
+import { firstCharacters } from '../../shared/base/characters.ts'
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
-import { NAME_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
+import { NAME_HEADER, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import { idBeside } from '../queues/tracked/status.ts'
 
 type Position = { readonly partition: number; readonly offset: number }
 type Headers = readonly { readonly name: string; readonly value: unknown }[]
 
+function textOf(headers: Headers, name: string): string | undefined {
+  const value = headers.findLast(header => header.name === name)?.value
+  return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : undefined
+}
+
 /** Returns the id of a job as its handler sees it. A record that another producer has written is named by its position. */
 export function jobIdOf(headers: Headers, { partition, offset }: Position): string {
-  const value = headers.findLast(({ name }) => name === SCHEDULE_HEADERS.id)?.value
-  return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : `${partition}-${offset}`
+  return textOf(headers, SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`
+}
+
+/** All records of one job have the same run id, and so have its status and its dead letters. */
+export function runIdIn(headers: Headers, position: Position): string {
+  const runId = textOf(headers, SCHEDULE_HEADERS.runId) ?? jobIdOf(headers, position)
+  return firstCharacters(runId, TRACKED_LIMITS.runIdLength)
 }
 
 export function jobNameOf(headers: Headers): string | null {
-  const value = headers.findLast(({ name }) => name === NAME_HEADER)?.value
-  return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : null
+  return textOf(headers, NAME_HEADER) ?? null
 }
 
 /** True if a status with `id` can be that of the record with `recordId` at this position. */

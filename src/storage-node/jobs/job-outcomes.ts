@@ -1,51 +1,94 @@
+import { isQueueOfBullmq } from '../../shared/base/bullmq-names.ts'
+import { inParallel } from '../../shared/base/in-parallel.ts'
+import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { configNumber } from '../../shared/metadata/topic-config.ts'
-import type { Outcomes } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { FoundJob, Outcomes } from '../../shared/protocol/rest/one-job-schemas.ts'
+import { isAt, type Position } from '../queues/tracked/attempt.ts'
 import { rangesFrom } from '../topics/records-from.ts'
-import { isUnfinished, SKEW_MS, searchDead } from './dead/dead-jobs.ts'
-import { type Letter, letterIn } from './dead/letter.ts'
+import type { TopicRecord } from '../topics/topic-record.ts'
+import { SKEW_MS, searchDead } from './dead/dead-jobs.ts'
+import { type Letter, type LetterTest, letterIn } from './dead/letter.ts'
+import { runIdIn } from './job-id.ts'
 import type { RecordAccess } from './record-access.ts'
 import type { QueueTopics } from './source.ts'
-import { onlyTopicOf } from './source.ts'
+import { newLookup, onlyTopicOf } from './source.ts'
+import type { StatusSource } from './sources/status-source.ts'
+import type { TopicSource } from './sources/topic-source.ts'
 
-/** `positions`: each as `partition:offset`. It looks in the order in which jobs move, with one search of the dead-letter queue for all. */
+type Outcome = Pick<Outcomes['jobs'][number], 'outcome' | 'reason'>
+type Sources = { readonly topic: TopicSource; readonly statuses: StatusSource }
+
+const AT_ONCE = 8
+
+/** Tells how the jobs that began with these records have ended. It looks in the order in which jobs move. */
 export async function outcomesOf(
   records: RecordAccess,
   topics: QueueTopics,
-  positions: readonly string[],
-  since = 0,
+  { topic, statuses }: Sources,
+  positions: readonly Position[],
+  since: number,
 ): Promise<Outcomes['jobs']> {
-  const { queue, letters } = topics
-  const topic = onlyTopicOf(topics)
-  const states = await records.jobs.queues.unfinished(queue, topic.name)
-  const jobs = positions.map(text => {
-    const [partition, offset] = text.split(':').map(Number) as [number, number]
-    const state = states[partition]
-    return {
-      partition,
-      offset,
-      name: `${partition}:${offset}`,
-      isOpen: state !== undefined && isUnfinished(state, offset),
-    }
-  })
-  const wanted = new Set(jobs.filter(({ isOpen }) => !isOpen).map(({ name }) => name))
-  const nameOf = ({ partition, offset }: Letter): string => `${partition}:${offset}`
-  const reasons = new Map<string, string>()
-  let isWhole = true
-  if (letters !== null && wanted.size > 0) {
-    const isWanted = (letter: Letter): boolean => letter.topic === topic.name && wanted.has(nameOf(letter))
-    const search = await searchDead(records, { queue, letterTopic: letters.name, isWanted })
-    for await (const { headers } of search.read(() => since - SKEW_MS)) {
-      const letter = letterIn(queue, headers)!
-      if (!reasons.has(nameOf(letter))) reasons.set(nameOf(letter), letter.reason)
-    }
-    isWhole = search.backTo === null || search.backTo < since - SKEW_MS
+  const outcomes = new Map<Position, Outcome>()
+  for (const [i, isOpen] of (await topic.areUnfinished(positions)).entries())
+    if (isOpen) outcomes.set(positions[i]!, { outcome: 'unfinished', reason: null })
+  const left = (): Position[] => positions.filter(one => !outcomes.has(one))
+
+  const { tracked, direct } = await statuses.count()
+  const runIds = new Map<Position, string>()
+  if (tracked !== undefined)
+    await inParallel(left(), AT_ONCE, async position => {
+      const isThere = position.partition < onlyTopicOf(topics).rows.length
+      const [done] = isThere ? await topic.findDone(position, newLookup()) : []
+      const found = done && (await statuses.ofRecord(done.job))
+      // Without its record, nothing tells which status or dead letter is that of the job.
+      if (done === undefined) outcomes.set(position, { outcome: 'unknown', reason: null })
+      else if (found === undefined) runIds.set(position, runIdIn(done.job.record!.headers, position))
+      else outcomes.set(position, outcomeOf(found.job))
+    })
+
+  const { reasons, isWhole } = await deathsOf(records, topics, left(), runIds, since)
+  // The job has no status. If it has died, its dead letter may not be written yet, and a worker of BullMQ writes none.
+  const rules = shareRulesOf(records.broker.clusterView.image.cluster, topics.queue)
+  const mayLackLetter = (direct?.dyingJobs.length ?? 0) > 0 || isQueueOfBullmq(topics.queue, rules)
+  for (const position of left()) {
+    const reason = reasons.get(position) ?? null
+    const outcome = reason !== null ? 'dead' : isWhole && !mayLackLetter ? 'done' : 'unknown'
+    outcomes.set(position, { outcome, reason })
   }
-  return jobs.map(({ name, isOpen, ...position }) => {
-    if (isOpen) return { ...position, outcome: 'unfinished', reason: null }
-    const reason = reasons.get(name) ?? null
-    return { ...position, outcome: reason !== null ? 'dead' : isWhole ? 'done' : 'unknown', reason }
-  })
+  return positions.map(position => ({ ...position, ...outcomes.get(position)! }))
+}
+
+function outcomeOf({ state, reason }: FoundJob): Outcome {
+  if (state === 'dead') return { outcome: 'dead', reason }
+  return { outcome: state === 'done' ? 'done' : 'unfinished', reason: null }
+}
+
+/** One search of the dead-letter queue serves all. The dead letter of a tracked job has another position than its first record. */
+async function deathsOf(
+  records: RecordAccess,
+  topics: QueueTopics,
+  positions: readonly Position[],
+  runIds: ReadonlyMap<Position, string>,
+  since: number,
+): Promise<{ readonly reasons: ReadonlyMap<Position, string>; readonly isWhole: boolean }> {
+  const { queue, letters } = topics
+  const reasons = new Map<Position, string>()
+  if (letters === null || positions.length === 0) return { reasons, isWhole: true }
+  const { name } = onlyTopicOf(topics)
+  const jobsOf = (letter: Letter, { headers }: Pick<TopicRecord, 'headers'>): Position[] => {
+    const runId = runIdIn(headers, letter)
+    return letter.topic === name
+      ? positions.filter(one => isAt(one, letter) || runIds.get(one) === runId)
+      : []
+  }
+  const isWanted: LetterTest = (letter, record) => jobsOf(letter, record).length > 0
+  const search = await searchDead(records, { queue, letterTopic: letters.name, isWanted })
+  for await (const record of search.read(() => since - SKEW_MS)) {
+    const letter = letterIn(queue, record.headers)!
+    for (const job of jobsOf(letter, record)) if (!reasons.has(job)) reasons.set(job, letter.reason)
+  }
+  return { reasons, isWhole: search.backTo === null || search.backTo < since - SKEW_MS }
 }
 
 /** Resolves with the time before which retention may have deleted dead letters; null: it has deleted none. */

@@ -16,6 +16,7 @@ import type {
   ChangedJobs,
   FindJobQuery,
   FoundJob,
+  Outcomes,
   WhichJob,
 } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { ownPhasesOf } from '../../shared/protocol/rest/queue-counts.ts'
@@ -24,11 +25,14 @@ import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts
 import { NEXT_RUN } from '../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'
+import type { Position } from '../queues/tracked/attempt.ts'
 import { DeadSet } from './dead/dead-set.ts'
 import { directViewsOf } from './direct-views.ts'
 import { jobIdOf, jobNameOf } from './job-id.ts'
+import { outcomesOf } from './job-outcomes.ts'
 import type { FoundPage, ListRequest } from './merged-list.ts'
 import { mergedList } from './merged-list.ts'
+import { type OldestJobs, oldestJobsOf } from './oldest-jobs.ts'
 import { onlyJobOf } from './only-job.ts'
 import { queueViewOf } from './queue-view.ts'
 import type { JobAccess } from './record-access.ts'
@@ -136,6 +140,21 @@ export class QueueJobs {
       return { jobs: named, hasMore }
     const all = [...named, ...(await directViewsOf(this.#statuses, queue, asked))]
     return { jobs: all.slice(0, asked.limit), hasMore: all.length > asked.limit }
+  }
+
+  oldest(): Promise<OldestJobs> {
+    return oldestJobsOf(this.#topic, this.#statuses)
+  }
+
+  /** `since`: a time before which none of these records was written. */
+  outcomes(positions: readonly Position[], since: number): Promise<Outcomes['jobs']> {
+    return outcomesOf(
+      this.#access,
+      this.topics,
+      { topic: this.#topic, statuses: this.#statuses },
+      positions,
+      since,
+    )
   }
 
   /** Finds the jobs with an id, or the one at an offset. */

@@ -31,7 +31,7 @@ import { handleStorageFeatures } from './endpoints/features.ts'
 import { handleCoordinatedGroups, handleLedTopics, handleVersionTimes } from './endpoints/figures.ts'
 import { handleCancelFlow, handleReadChildren, handleShowFlow } from './endpoints/flows.ts'
 import { handleInSync } from './endpoints/in-sync.ts'
-import { handleChangeJobs, handleSearchJobs } from './endpoints/job-lists.ts'
+import { handleChangeJobs, handleSearchJobs, handleShowOldestJobs } from './endpoints/job-lists.ts'
 import { handleAcknowledgeJobs, handleReceiveInOrder, handleReceiveJobs } from './endpoints/jobs.ts'
 import { handleDeleteKeptLogs, handleListKeptLogs } from './endpoints/kept-logs.ts'
 import { handleListKeys, handleSetKey } from './endpoints/keys.ts'
@@ -142,6 +142,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleReadChildren,
   handleTellPresence,
   handleShowOutcomes,
+  handleShowOldestJobs,
   handleRetryJob,
   handleRemoveJob,
   handleCreateQueue,

@@ -76,6 +76,7 @@ function jobText(
       'failure',
       `${timeText(at)} ${reason}`,
     ]),
+    ['run id', cell(status?.runId, VALUE_LENGTH)],
     ['last failure', reason],
     ['progress', cell(status?.progress, VALUE_LENGTH)],
     ['result', cell(status?.result, VALUE_LENGTH)],

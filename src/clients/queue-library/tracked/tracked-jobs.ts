@@ -108,6 +108,7 @@ function statusOf<Value>({
   lock: _,
   fields: __,
   position: ___,
+  runId: ____,
   ...status
 }: wire.JobStatus): JobStatus<Value> {
   return {

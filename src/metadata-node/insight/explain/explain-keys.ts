@@ -2,10 +2,11 @@
 
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
+import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
 import type { KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
 import { keyStopText } from '../../../shared/protocol/rest/key-text.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
-import { BLOCKED_MIN, command, contentText, LATE_MS, shownName } from './explain-queue.ts'
+import { command, contentText, LATE_MS, shownName } from './explain-queue.ts'
 import { type Finding, finding } from './finding.ts'
 
 export const KEYS_TOLD = 3

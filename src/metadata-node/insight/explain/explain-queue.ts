@@ -6,29 +6,23 @@ import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
-import type { JobView } from '../../../shared/protocol/rest/letter-schemas.ts'
-import type { QueuePartition, QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import type { FoundJob, OldestJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { type Finding, finding } from './finding.ts'
 
 /** Jobs or a scheduler that are later than this are a finding. */
 export const LATE_MS = 60_000
-/** A key with so many jobs behind its first is named. */
-export const BLOCKED_MIN = 100
 const PARTITIONS_TOLD = 5
 const KEY_LENGTH = 100
 
 export type KnownQueue = {
   readonly queue: QueueView
   readonly image: Image
-  /** The first unfinished job of some partitions. */
-  readonly firstJobs: readonly JobView[]
-  /** The jobs at which the longest lines of keys begin. */
-  readonly lineHeads: readonly JobView[]
+  /** Null: there are none, or they are not known. */
+  readonly jobs: OldestJobs | null
   /** Scheduled jobs that the topic refuses. */
   readonly refused: readonly { readonly id: Content; readonly reason: string }[]
-  /** Why some of these jobs could not be read. */
-  readonly unread?: string | undefined
   readonly ofFlows?: readonly Finding[]
   readonly ofKeys?: readonly Finding[]
   readonly now: number
@@ -39,8 +33,7 @@ export function explainQueue(
   known: KnownQueue,
   whyNoLeader: (topic: string, partition: number) => readonly Finding[],
 ): Finding[] {
-  const { queue, firstJobs, now } = known
-  const oldest = firstJobs.toSorted((a, b) => (a.sentAt ?? now) - (b.sentAt ?? now))[0]
+  const { queue, jobs } = known
   const holds = [
     ...paused(queue),
     ...copied(known),
@@ -71,19 +64,17 @@ export function explainQueue(
     ...lost(known),
     ...retention(known),
     ...transactions(queue),
-    ...(known.unread === undefined
+    ...(jobs?.unread == null
       ? []
       : [
-          finding('TIER_FAILS', `its oldest jobs cannot be read: ${known.unread}`, {
+          finding('TIER_FAILS', `its oldest jobs cannot be read: ${jobs.unread}`, {
             remedy: 'dmq explain says what is wrong with the bucket',
           }),
         ]),
   ]
   const told = `queue ${shownName(queue)} has ${counted(queue.lag, 'unfinished job')}, and nothing holds it up`
   const first = findings.length === 0 ? [finding('HEALTHY', told)] : findings
-  // A job that more urgent ones have overtaken is not in the topic, and may be older than all that are.
-  const isOvertaken = (queue.tracked?.unsent ?? 0) > 0
-  return oldest === undefined || isOvertaken ? first : [...first, oldestJob(oldest, known)]
+  return jobs?.oldest == null ? first : [...first, oldestJob(jobs.oldest, jobs.isSure, queue)]
 }
 
 /** Only the commands for an existing queue know it by the name that its application gave it. */
@@ -96,33 +87,45 @@ export function shownName({ name, displayName = name }: QueueRow): string {
 }
 
 /** The offset names a job only for those who may not read it, or if it was sent without an id. */
-function jobText({ id, name, ...job }: JobView): string {
-  if (id == null || id === `${job.partition}-${job.offset}`) return `offset ${job.offset} of ${nameOf(job)}`
+function jobText({ id, name, topic, partition, offset }: FoundJob): string {
+  const hasRecord = topic !== undefined && partition !== null
+  if (hasRecord && (id === null || id === `${partition}-${offset}`))
+    return `offset ${offset} of ${nameOf({ topic, partition })}`
+  if (id === null) return 'one that you may not read'
   return `${name ? `${contentText(name)} with ` : 'the one with '}the id ${contentText(id)}`
 }
 
-function nameOf({ topic, partition }: Pick<QueuePartition, 'topic' | 'partition'>): string {
+function nameOf({ topic, partition }: Pick<FoundJob, 'topic' | 'partition'>): string {
   return `${topic}-${partition}`
 }
 
-function stateText({ state, worker, until, deliveryCount, failure }: JobView, queue: QueueView): string {
-  // A tracked job may have attempts of its own.
-  const attempts = queue.tracked === undefined ? queue.settings?.attempts : undefined
+function stateText(
+  { state, worker, runningSince, dueAt, attempts, reason, status }: FoundJob,
+  queue: QueueView,
+): string {
+  // BullMQ counts the attempts of its jobs itself.
+  const attemptsMax = status?.attemptsMax ?? (queue.isBullmq ? undefined : queue.settings?.attempts)
+  const made = attempts ?? 0
   const attempt = (count: number): string =>
-    `attempt ${count}${attempts === undefined ? '' : ` of ${attempts}`}`
-  const text = {
-    running: `${worker} runs it, as ${attempt(deliveryCount)}, and its lock ends at ${timeText(until)}`,
-    waiting: `${attempt(deliveryCount + 1)} comes at ${timeText(until)}`,
-    available: `it is available for ${attempt(deliveryCount + 1)}`,
-    blocked: 'it waits for another job with its key',
-    dying: `it is dead after ${counted(deliveryCount, 'attempt')}, and is not in the dead-letter queue yet`,
-  }[state]
-  return failure === null ? text : `${text}. Its last failure: ${failure}`
+    `attempt ${count}${attemptsMax === undefined ? '' : ` of ${attemptsMax}`}`
+  const texts: Partial<Record<FoundJob['state'], string>> = {
+    running: `${worker} runs it, as ${attempt(made)}${runningSince === null ? '' : `, since ${timeText(runningSince)}`}`,
+    waiting: `${attempt(made + 1)} comes at ${timeText(dueAt)}`,
+    blocked: status?.children?.isWaiting ? 'it waits for its children' : 'it waits for its key',
+    dying: `it is dead after ${counted(made, 'attempt')}, and is not in the dead-letter queue yet`,
+  }
+  const text = texts[state] ?? `it is available for ${attempt(made + 1)}`
+  return reason ? `${text}. Its last failure: ${reason}` : text
 }
 
-function oldestJob(job: JobView, { queue }: KnownQueue): Finding {
-  const what = `the oldest unfinished job is ${jobText(job)}: ${stateText(job, queue)}`
-  return finding('OLDEST_JOB', what, job.sentAt === null || job.sentAt < 0 ? {} : { since: job.sentAt })
+function oldestJob(job: FoundJob, isSure: boolean, queue: QueueView): Finding {
+  const which = isSure ? 'the oldest unfinished job' : 'of the jobs at the head of the queue, the oldest'
+  const since = job.sentAt ?? -1
+  return finding(
+    'OLDEST_JOB',
+    `${which} is ${jobText(job)}: ${stateText(job, queue)}`,
+    since < 0 ? {} : { since },
+  )
 }
 
 export function paused(queue: QueueRow): Finding[] {
@@ -334,13 +337,14 @@ export function contentText(content: Content): string {
   return JSON.stringify(text.length > KEY_LENGTH ? `${text.slice(0, KEY_LENGTH)}…` : text)
 }
 
-function blockingKeys({ queue, lineHeads }: KnownQueue): Finding[] {
+function blockingKeys({ queue, jobs }: KnownQueue): Finding[] {
   const perKey = queue.settings?.maxRunningPerKey ?? 1
-  return lineHeads.map(head => {
-    const { longestLine } = queue.partitions.find(one => nameOf(one) === nameOf(head))!
+  return (jobs?.lineHeads ?? []).flatMap(head => {
+    const { longestLine } = queue.partitions.find(one => nameOf(one) === nameOf(head)) ?? {}
+    if (longestLine == null) return []
     const key = head.record?.key == null ? 'one key' : `the key ${contentText(head.record.key)}`
     const first = `${jobText(head)} comes first: ${stateText(head, queue)}`
-    return finding('KEY_BLOCKS', `${counted(longestLine!.jobs, 'job')} of ${nameOf(head)} wait for ${key}`, {
+    return finding('KEY_BLOCKS', `${counted(longestLine.jobs, 'job')} of ${nameOf(head)} wait for ${key}`, {
       because: [finding('OLDEST_JOB', first)],
       remedy: `jobs with one key run ${perKey === 1 ? 'one' : perKey} at a time. Fix what holds up the first, or give them finer keys`,
     })
@@ -422,12 +426,12 @@ function lost({ queue, image }: KnownQueue): Finding[] {
   return [finding('JOBS_LOST', what, { remedy })]
 }
 
-function retention({ queue, image, firstJobs, now }: KnownQueue): Finding[] {
+function retention({ queue, image, jobs, now }: KnownQueue): Finding[] {
   return queue.topics.flatMap(name => {
     const topic = image.topic(name)
     if (topic?.config[RETENTION_WAITS_FOR] !== queue.name) return []
     const retentionMs = configNumber(image.configOf(topic, queue.coordinator), 'retention.ms')
-    const old = firstJobs.find(job => job.topic === name && now - (job.sentAt ?? now) > retentionMs)
+    const old = jobs?.firstRecords.find(job => job.topic === name && now - (job.sentAt ?? now) > retentionMs)
     if (retentionMs < 0 || old === undefined) return []
     return finding(
       'RETENTION_WAITS',

@@ -1,28 +1,21 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import type { KEY_ORDERS, KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
-import type { JobView } from '../../../shared/protocol/rest/letter-schemas.ts'
-import type { QueuePartition, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { TRACKED_LIMITS, WAITING_CHILDREN } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { WAITING_CHILDREN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { onGroup } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import type { KnownFlow } from '../../insight/explain/explain-flow.ts'
 import { awaitedIn, unsentFlows, waitingParent } from '../../insight/explain/explain-flow.ts'
 import { KEYS_TOLD, type KnownKeys, keyFindings } from '../../insight/explain/explain-keys.ts'
 import { explainPartition } from '../../insight/explain/explain-partition.ts'
-import { BLOCKED_MIN, explainQueue, LATE_MS, withOtherReaders } from '../../insight/explain/explain-queue.ts'
+import { explainQueue, LATE_MS, withOtherReaders } from '../../insight/explain/explain-queue.ts'
 import type { Finding } from '../../insight/explain/finding.ts'
 import type { Context, LookoutContext } from '../context.ts'
 import { knownPartition } from '../topics/known-partition.ts'
 import { askAbout, queueOf } from './views.ts'
-
-/** The oldest job is looked for in so many partitions, those with the most unfinished jobs first. */
-const PARTITIONS_ASKED = 32
-const LINES_TOLD = 3
-const AT_ONCE = 4
 
 /** Gathers what the explanation of a queue needs, as far as the caller may see it. */
 export async function findingsOfQueue(
@@ -31,31 +24,9 @@ export async function findingsOfQueue(
   caller: Caller,
 ): Promise<Finding[]> {
   const queue = await queueOf(context, groupId, caller)
-  let unread: string | undefined
-
-  async function firstJobsIn(partitions: readonly QueuePartition[], fromOf: (one: QueuePartition) => number) {
-    const found: JobView[] = []
-    await inParallel(partitions, AT_ONCE, async one => {
-      const query = { topic: one.topic, partition: one.partition, from: fromOf(one), limit: 1 }
-      const request = requestOf(routes.listJobsAtStorage, { params: { groupId }, query })
-      try {
-        found.push(...(await askAbout(context, groupId, request, caller)).jobs)
-      } catch (error) {
-        if (!(error instanceof DmqError && error.code === 'RECORDS_UNREADABLE')) throw error
-        unread = error.message
-      }
-    })
-    const hasStatuses = queue.tracked !== undefined && queue.schedule?.count != null
-    return hasStatuses ? withAttempts(context, groupId, found, caller) : found
-  }
-  const behind = queue.partitions
-    .filter(({ lag, end }) => lag > 0 && end !== null)
-    .sort((a, b) => b.unfinished - a.unfinished || b.oldestAvailableMs - a.oldestAvailableMs)
-  const blocked = behind
-    .filter(({ longestLine }) => (longestLine?.jobs ?? 0) >= BLOCKED_MIN)
-    .sort((a, b) => b.longestLine!.jobs - a.longestLine!.jobs)
-  const firstJobs = await firstJobsIn(behind.slice(0, PARTITIONS_ASKED), () => 0)
-  const lineHeads = await firstJobsIn(blocked.slice(0, LINES_TOLD), ({ longestLine }) => longestLine!.offset)
+  const asking = requestOf(routes.showOldestJobsAtStorage, { params: { groupId } })
+  // A storage node of 0.7 does not know the route.
+  const jobs = queue.lag === 0 ? null : await unlessRefused(askAbout(context, groupId, asking, caller))
   const schedule = queue.schedule?.refused
     ? requestOf(routes.showSchedule, { params: { topic: queue.schedule.topic } })
     : null
@@ -68,7 +39,7 @@ export async function findingsOfQueue(
   ]
   const ofKeys = keyFindings(queue, await knownKeysOf(context, queue, caller))
   const findings = explainQueue(
-    { queue, image, firstJobs, lineHeads, refused, unread, ofFlows, ofKeys, now: context.clock.epoch() },
+    { queue, image, jobs, refused, ofFlows, ofKeys, now: context.clock.epoch() },
     (topic, id) =>
       image.topic(topic)?.rows[id] === undefined
         ? []
@@ -132,27 +103,4 @@ async function oldestFlowOf(
     jobs,
     queue: child === undefined ? null : await unlessRefused(queueOf(context, child.queue, caller)),
   }
-}
-
-/** Each attempt at a tracked job has a record of its own, which knows of no other. A caller who may not read statuses is told of that record. */
-async function withAttempts(
-  context: Context,
-  groupId: string,
-  jobs: JobView[],
-  caller: Caller,
-): Promise<JobView[]> {
-  const ids = jobs.flatMap(({ id }) => (id && id.length <= TRACKED_LIMITS.idLength ? id : []))
-  if (ids.length === 0) return jobs
-  const request = requestOf(routes.readTrackedJobsAtStorage, { params: { groupId }, body: { ids } })
-  const read = await askAbout(context, groupId, request, caller).catch(error =>
-    error instanceof DmqError ? null : Promise.reject(error),
-  )
-  return jobs.map(job => {
-    const status = read?.jobs.find(
-      one => one?.position?.partition === job.partition && one.position.offset === job.offset,
-    )
-    if (status == null) return job
-    const deliveryCount = status.attempts + Number(job.state === 'running')
-    return { ...job, deliveryCount, failure: status.failures.at(-1)?.reason || job.failure }
-  })
 }

@@ -27,3 +27,6 @@ export const NO_PARTITION = -1
 export const PREFER_DIRECT = 'direct'
 /** The worker that takes the records of a direct queue's topic into its schedule. */
 export const INTAKE_WORKER = '(the intake of the direct queue)'
+
+/** `dmq explain` names a key with so many jobs behind its first. */
+export const BLOCKED_MIN = 100

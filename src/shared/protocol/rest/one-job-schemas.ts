@@ -1,5 +1,5 @@
 import Type, { type Static } from 'typebox'
-import { closed, Nullable } from './fields.ts'
+import { closed, described, Nullable } from './fields.ts'
 import { OUTCOMES_MAX } from './job-limits.ts'
 import type { StateFilter } from './job-phases.ts'
 import { PHASES, STATE_FILTERS } from './job-phases.ts'
@@ -182,6 +182,19 @@ export const ChangedJobs = Type.Object({
 })
 export type ChangedJobs = Static<typeof ChangedJobs>
 
+export const OldestJobs = Type.Object({
+  oldest: Nullable(described(FoundJob, 'the oldest unfinished job that is due; null: there is none')),
+  isSure: Type.Boolean({
+    description: 'false: the queue has too many jobs to look at all, and another may be older',
+  }),
+  firstRecords: Type.Array(FoundJob, { description: 'the first unfinished record of up to 32 partitions' }),
+  lineHeads: Type.Array(FoundJob, {
+    description: 'the records behind which the most jobs wait for their key',
+  }),
+  unread: Nullable(Type.String({ description: 'why some records could not be read' })),
+})
+export type OldestJobs = Static<typeof OldestJobs>
+
 export const OutcomesQuery = Type.Object(
   {
     ...NameQuery.properties,
@@ -206,7 +219,7 @@ export const Outcomes = Type.Object({
       offset: Type.Integer({ description: 'the offset of the job' }),
       outcome: Type.Enum(['unfinished', 'dead', 'done', 'unknown'], {
         description:
-          'done: it was accepted, removed or purged. unknown: it is finished, and the search for its dead letter has ended early',
+          'done: it was accepted, removed or purged. unknown: neither a status nor a dead letter tells, and it may have died',
       }),
       reason: Nullable(
         Type.String({ description: 'why it is dead. It needs READ on the dead-letter queue' }),

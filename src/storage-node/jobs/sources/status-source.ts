@@ -24,6 +24,7 @@ import { isDirect } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import { type ExpiredLetters, LetterExpiry } from '../dead/expired-letters.ts'
 import { errorOf, statusesNotServed } from '../faults.ts'
+import { runIdIn } from '../job-id.ts'
 import type { JobAccess } from '../record-access.ts'
 import type {
   Acted,
@@ -150,11 +151,11 @@ export class StatusSource implements JobSource<ScheduleFacts> {
       const candidates = mayHaveStatus(found) ? idsOf(found.job).flatMap(id => known.get(id) ?? []) : []
       const own = candidates.find(({ status }) => isRecordOf(status, found.job))
       if (own === undefined) return found
-      const { state, partition, offset, diedAt } = found.job
+      const { topic, state, partition, offset, diedAt } = found.job
       const { job } = this.#listedOf(schedule, own)
       return {
         ...found,
-        job: { ...job, state, partition, offset, diedAt: job.diedAt ?? diedAt },
+        job: { ...job, ...(topic && { topic }), state, partition, offset, diedAt: job.diedAt ?? diedAt },
         owner: this,
       }
     })
@@ -185,6 +186,25 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     })
     if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
     return listed.jobs.map(one => this.#listedOf(schedule, one))
+  }
+
+  /** Finds the job that a finished record has begun. A direct queue accepts a record when it takes it in, and a retry is another record. */
+  async ofRecord(job: FoundJob, schedule = this.#schedule): Promise<Found | undefined> {
+    const { id, record } = job
+    if (id === null || record === null) return undefined
+    const position = { partition: job.partition!, offset: job.offset! }
+    const runId = runIdIn(record.headers, position)
+    // Another job may have had its id. A leader of 0.7 tells no run ids.
+    for (const candidate of [idBeside(id, position), id]) {
+      const [found] = await this.find({ id: candidate }, newLookup(), schedule)
+      const status = found?.job.status
+      if (
+        status !== undefined &&
+        (status.runId === undefined ? status.addedAt === record.timestamp : status.runId === runId)
+      )
+        return found
+    }
+    return undefined
   }
 
   /** To be called when the record of a job is removed. A direct queue may have taken it in since it was found. */
@@ -219,7 +239,8 @@ export class StatusSource implements JobSource<ScheduleFacts> {
       const late = hasRuns || mayBeTakenIn ? await this.find(which, lookup, schedule) : []
       return late.length === 0 ? all : late
     }
-    const { id, partition, offset } = all[0]!.job
+    const { id, partition, offset, state } = all[0]!.job
+    if (state === 'done') return [(await this.ofRecord(all[0]!.job, schedule)) ?? all[0]!]
     const [tracked] = id === null ? [] : await this.find({ id }, lookup, schedule)
     return tracked?.job.partition === partition && tracked.job.offset === offset ? [tracked] : all
   }

@@ -9,6 +9,7 @@ import type { JobState } from '../../../shared/protocol/rest/queue-view-schemas.
 import { rangesIn } from '../../delivery/operators/coordinator-side.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
+import type { Position } from '../../queues/tracked/attempt.ts'
 import type { Range } from '../../topics/records-from.ts'
 import { rangesFrom } from '../../topics/records-from.ts'
 import { TopicReader } from '../../topics/topic-reader.ts'
@@ -216,16 +217,34 @@ export class TopicSource implements JobSource<TopicFacts> {
     return (await this.#unfinishedAt(partition, offset, undefined))?.job.state as JobState | undefined
   }
 
+  /** Resolves with whether each of these records is unfinished. */
+  async areUnfinished(positions: readonly Position[]): Promise<boolean[]> {
+    const states = await this.#records.jobs.queues.unfinished(this.#topics.queue, this.#topic.name)
+    return positions.map(({ partition, offset }) => {
+      const state = states[partition]
+      return state !== undefined && isUnfinished(state, offset)
+    })
+  }
+
+  /** Resolves with the first unfinished job of a partition from an offset on, if it has one. */
+  async firstFrom(topicName: string, partition: number, from: number): Promise<SourcePage['jobs']> {
+    const topic = this.#topics.topics.find(({ name }) => name === topicName)
+    if (topic === undefined) return []
+    const { jobs } = await this.#views(topic, { partition, from, limit: 1 })
+    return jobs.map(view => {
+      const content = { id: view.record && jobIdOf(view.record.headers, view), record: view.record }
+      const found = this.#foundOf(topic, view, content)
+      return { ...found, job: { ...found.job, topic: topicName }, cursor: '' }
+    })
+  }
+
   /** Resolves with those records of tracked jobs that the queue has yet to finish. */
   async unfinishedAmong(all: readonly TrackedRecord[]): Promise<TrackedRecord[]> {
     if (all.length === 0) return []
-    const states = await this.#records.jobs.queues.unfinished(this.#topics.queue, this.#topic.name)
+    const areOpen = await this.areUnfinished(all)
     const unfinished: TrackedRecord[] = []
-    for (const one of all) {
-      const state = states[one.partition]
-      if (state !== undefined && isUnfinished(state, one.offset) && (await this.#isOwnRecord(one)))
-        unfinished.push(one)
-    }
+    for (const [i, one] of all.entries())
+      if (areOpen[i] && (await this.#isOwnRecord(one))) unfinished.push(one)
     return unfinished
   }
 

@@ -5,9 +5,11 @@ import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES_OF, phasesToChange } from '../../../shared/protocol/rest/job-phases.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { jobTestOf } from '../../jobs/job-filter.ts'
+import type { Found } from '../../jobs/source.ts'
 import { storageEndpoint } from '../context.ts'
 import { listedJob, openToChange, openToList, requireSearch } from '../queues/job-rights.ts'
 
@@ -48,3 +50,18 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
   if (filter !== null) requireSearch(context, caller, queue.topics, phases)
   return queue.actOnPage(action, { phases: phasesToChange(action, phases), filter, after })
 })
+
+export const handleShowOldestJobs = storageEndpoint(
+  routes.showOldestJobsAtStorage,
+  async (context, { params, query, caller }) => {
+    const queue = await openToList(context, nameIn(params.groupId, query), caller)
+    const { oldest, firstRecords, lineHeads, ...rest } = await queue.oldest()
+    const shown = (found: Found): FoundJob => listedJob(context, caller, queue.topics, found)
+    return {
+      ...rest,
+      oldest: oldest && shown(oldest),
+      firstRecords: firstRecords.map(shown),
+      lineHeads: lineHeads.map(shown),
+    }
+  },
+)

@@ -6,7 +6,7 @@ import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
-import { lettersKnownSince, outcomesOf } from '../../jobs/job-outcomes.ts'
+import { lettersKnownSince } from '../../jobs/job-outcomes.ts'
 import { onlyTopicOf } from '../../jobs/source.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { reachOf } from '../queues/flow-checks.ts'
@@ -24,8 +24,13 @@ export const handleFindJob = storageEndpoint(
 export const handleShowOutcomes = storageEndpoint(
   routes.showOutcomesAtStorage,
   async (context, { params, query, caller }) => {
-    const { topics } = await openToHandle(context, nameIn(params.groupId, query), caller)
-    const jobs = await outcomesOf(context, topics, query.jobs.split(','), query.since)
+    const queue = await openToHandle(context, nameIn(params.groupId, query), caller)
+    const { topics } = queue
+    const positions = query.jobs.split(',').map(text => {
+      const [partition, offset] = text.split(':').map(Number) as [number, number]
+      return { partition, offset }
+    })
+    const jobs = await queue.outcomes(positions, query.since ?? 0)
     const knownSince = await lettersKnownSince(context, topics.letters)
     const read = onTopic('READ', topics.letters?.name ?? '')
     if (jobs.every(({ reason }) => reason === null)) return { jobs, knownSince }

@@ -31,7 +31,7 @@ export function requireStatuses(context: StorageContext, queue: string): Topic {
 }
 
 /** As an operator sees it, who may not read the schedule. */
-export function bareStatus({ data: _, resultError: __, ...job }: JobStatus): JobStatus {
+export function bareStatus({ data: _, resultError: __, runId: ___, ...job }: JobStatus): JobStatus {
   const failures = job.failures.map(failure => ({ ...failure, reason: '' }))
   return { ...job, name: null, progress: null, result: null, failures, fields: {} }
 }

@@ -22,6 +22,7 @@ import {
   FindJobQuery,
   FoundJobs,
   JobPage,
+  OldestJobs,
   Outcomes,
   OutcomesQuery,
   SearchJobsQuery,
@@ -228,6 +229,21 @@ const FIND = {
 } as const
 export const findJob = metadataRoute(FIND)
 export const findJobAtStorage = storageRoute(FIND)
+
+export const showOldestJobsAtStorage = storageRoute({
+  name: 'showOldestJobs',
+  method: 'GET',
+  path: '/queues/:groupId/oldest',
+  needs: groupRight('DESCRIBE'),
+  nameInQuery: 'groupId',
+  schema: {
+    summary: 'Finds the oldest unfinished jobs of a queue, which an explanation names.',
+    description: 'It shows of each job what a list shows.',
+    params: QueueParams,
+    querystring: NameQuery,
+    response: { 200: OldestJobs },
+  },
+})
 
 const OUTCOMES = {
   name: 'showOutcomes',
