@@ -13,6 +13,7 @@ import { until } from '../../harness/until.ts'
 import { bundleBullMq } from '../../scripts/bundle.ts'
 import { dmqBackend, queueNameOf } from '../../src/clients/bullmq-backend/index.ts'
 import { topicNameFault } from '../../src/shared/metadata/topic.ts'
+import { holdsOn, KIND, NEW_QUEUES, testOnce } from '../queue-client/kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 
@@ -41,6 +42,7 @@ function as(user: string, options = {}): Application {
     user,
     password: 'secret',
     timeoutMs: PATIENTLY.withinMs,
+    newQueues: NEW_QUEUES,
     ...options,
   })
   apps.push(new Application(bullmq, backend))
@@ -64,7 +66,7 @@ afterEach(async () => {
 })
 after(() => scene?.[Symbol.asyncDispose]())
 
-test('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong options at once', async t => {
+testOnce('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong options at once', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-bullmq-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const sources = await bundleBullMq(folder)
@@ -84,7 +86,7 @@ test('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong options a
   assert.throws(() => built.dmqBackend({ url: 'http://a' }), /has no option 'url'/)
 })
 
-test('any name and prefix gives a queue of its own, and usual names stay', () => {
+testOnce('any name and prefix gives a queue of its own, and usual names stay', () => {
   assert.deepEqual(
     [
       queueNameOf('email_queue.v2'),
@@ -169,17 +171,22 @@ test('a job whose sender has given no JSON for its options or its data stops no 
 test('what is left out fails at once, by its name, and the jobs beside it are added', async () => {
   const queue = app.queue(newName())
   const calls: [Promise<unknown>, RegExp][] = [
-    [queue.add('a', {}, { lifo: true }), /lifo needs a direct queue.*dmq queue create bull-\d+ --direct/],
-    [queue.add('a', {}, { parent: { id: '1', queue: 'bull:other' } }), /a flow needs a direct queue/],
     [queue.add('a', {}, { delay: 400 * 24 * HOUR_MS }), /over a year/],
     [queue.add('a', {}, { priority: -1 }), /Priority should be/],
     [queue.add('a', {}, { jobId: 'x'.repeat(501) }), /jobId has 501/],
     [queue.add('a', 'x'.repeat(2 ** 20)), /max.message.bytes/],
-    [
-      app.flows().add({ name: 'a', queueName: queue.name, children: [{ name: 'b', queueName: queue.name }] }),
-      /a flow needs a direct queue.*--direct/,
-    ],
   ]
+  if (holdsOn(['tracked'], 'lifo and flows need a direct queue'))
+    calls.push(
+      [queue.add('a', {}, { lifo: true }), /lifo needs a direct queue.*dmq queue create bull-\d+ --direct/],
+      [queue.add('a', {}, { parent: { id: '1', queue: 'bull:other' } }), /a flow needs a direct queue/],
+      [
+        app
+          .flows()
+          .add({ name: 'a', queueName: queue.name, children: [{ name: 'b', queueName: queue.name }] }),
+        /a flow needs a direct queue.*--direct/,
+      ],
+    )
   const [errors] = await Promise.all([
     Promise.all(calls.map(([call]) => failureOf(call))),
     queue.add('good', {}),
@@ -333,10 +340,11 @@ test('a job that goes back to the queue waits behind more urgent ones, and first
   const next = () => until<any>('a job is fetched', () => worker.getNextJob('token'))
   const givenBack = await next()
   await queue.add('more urgent', {}, { priority: 1 })
-  await until('the more urgent job is the next in the topic', async () => {
-    const [first] = (await asRoot('GET', `/queues/${name}/jobs?state=available`)).body.jobs
-    return first?.id === '3'
-  })
+  if (KIND !== 'direct')
+    await until('the more urgent job is the next in the topic', async () => {
+      const [first] = (await asRoot('GET', `/queues/${name}/jobs?state=available`)).body.jobs
+      return first?.id === '3'
+    })
   await givenBack.moveToWait('token')
   const jobs = [await next(), await next(), await next()]
   assert.deepEqual(
@@ -402,11 +410,13 @@ test('a handler that hangs is named with its process when other jobs wait for it
   using _ = { [Symbol.dispose]: hang.resolve }
   app.worker(name, () => hang.promise, { lockDuration: HOUR_MS })
   await until('one runs', async () => (await queue.getActiveCount()) === 1)
-  await until('the other is in the topic', async () => (await library(name).job('2'))?.offset != null)
+  if (KIND !== 'direct')
+    await until('the other is in the topic', async () => (await library(name).job('2'))?.offset != null)
   await scene.cluster.advance(HOUR_MS / 4)
   const told = await explained(name)
   assert.match(told, /JOB_RUNS_LONG.*1 job that no worker takes/)
-  assert.match(told, new RegExp(`-${process.pid} \\[[0-9a-f-]+\\] runs it, as attempt 1, and`))
+  if (holdsOn(['tracked'], 'FAULT: dmq explain names no job of a direct queue'))
+    assert.match(told, new RegExp(`-${process.pid} \\[[0-9a-f-]+\\] runs it, as attempt 1, and`))
   assert.equal((await queue.getJob('1')).processedBy, undefined)
 })
 
@@ -464,7 +474,7 @@ test('a worker that has given jobs back fetches for all its slots again when it 
   others.resolve()
 })
 
-test('a job whose outcome cannot be stored for a while is not failed for that', async () => {
+testOnce('a job whose outcome cannot be stored for a while is not failed for that', async () => {
   const name = newName()
   const relay = await scene.relay()
   const { id } = await app.queue(name).add('a', {})
@@ -493,7 +503,7 @@ test('a handler that outlives its job does not end a new job with the same id', 
   assert.equal(await library(name).result('1'), 'new')
 })
 
-test('waitUntilFinished outlasts an outage, and a refusal fails only that wait', async () => {
+testOnce('waitUntilFinished outlasts an outage, and a refusal fails only that wait', async () => {
   const name = newName()
   const relay = await scene.relay()
   const job = await as('root', { urls: relay.url, timeoutMs: 3_000 }).queue(name).add('a', {})
