@@ -5,10 +5,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, type TestContext, test } from 'node:test'
+import { ask } from '../../harness/http.ts'
 import { peerClient } from '../../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../../harness/redis.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend, moveFromRedis } from '../../src/clients/bullmq-backend/index.ts'
+import { optionsIn } from '../../src/clients/bullmq-backend/register/environment.ts'
+import { NEW_QUEUES } from '../queue-client/kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 import { moveScript } from './move-script.ts'
@@ -23,7 +26,10 @@ const releases: Application[] = []
 before(async () => {
   ;[scene, redis] = await Promise.all([Scene.start(), startRedis(folder, { syncs: false })])
   old = new Application(bullmq, undefined, { connection: redis.connection })
-  present = new Application(bullmq, dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs }))
+  present = new Application(
+    bullmq,
+    dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs, newQueues: NEW_QUEUES }),
+  )
 })
 afterEach(() => Promise.all([old!, present!, ...releases.splice(0)].map(app => app.close())))
 after(async () => {
@@ -52,6 +58,10 @@ function beforeWrites(t: TestContext, to: any, before: (changes: any[]) => unkno
 function atJob(t: TestContext, to: any, id: string, act: () => Promise<unknown>): void {
   const acts = [act]
   beforeWrites(t, to, changes => changes.some(({ add }) => add?.id === id) && acts.pop()?.())
+}
+
+async function isDirect(name: string): Promise<boolean> {
+  return (await ask('GET', `${scene.cluster.restUrl}/api/v1/metadata/queues/${name}`)).body.settings.direct
 }
 
 async function withPast(name: string, app = old!): Promise<any> {
@@ -133,7 +143,7 @@ async function contentsOf(queue: any): Promise<unknown> {
 test("the manual's script copies each job as it is, with its time, and deletes nothing", async () => {
   const from = await withPast('emails')
   const before = await contentsOf(from)
-  const backend = dmqBackend({ urls: scene.cluster.restUrl })
+  const backend = dmqBackend(optionsIn({ DMQ_URL: scene.cluster.restUrl }))
   const names = {
     // As dmq-bullmq/register would, which this process cannot load.
     Queue: class extends bullmq.Queue {
@@ -148,6 +158,7 @@ test("the manual's script copies each job as it is, with its time, and deletes n
   const script = moveScript(redis).replace(/^ *import .*$/gm, '')
   await (async () => {}).constructor(...Object.keys(names), script)(...Object.values(names))
 
+  assert.equal(await isDirect('emails'), true)
   const to = present!.queue('emails')
   assert.deepEqual(
     [await contentsOf(to), await contentsOf(from), await to.isPaused()],
@@ -158,6 +169,16 @@ test("the manual's script copies each job as it is, with its time, and deletes n
     (await failureOf((await to.getDelayed()).at(-1).remove())).message,
     /belongs to a job scheduler/,
   )
+})
+
+test('a queue on a topic takes each job as it is too, stays on its topic, and runs those that wait', async () => {
+  await scene.cluster.createQueue('on-a-topic', { track: true, attempts: 100 })
+  const [from, to] = [await withPast('on-a-topic'), present!.queue('on-a-topic')]
+  await from.pause()
+  await moveFromRedis({ from, to })
+  assert.deepEqual([await contentsOf(to), await isDirect(to.name)], [await contentsOf(from), false])
+  present!.worker(to.name, async () => {}, { concurrency: 20 })
+  await until('all have run', async () => (await to.getCompletedCount()) === 1_200)
 })
 
 test('it refuses a queue that is not paused, has an active job, or gets new ones', async () => {
