@@ -10,8 +10,11 @@ import { peerClient } from '../../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../../harness/redis.ts'
 import { until } from '../../harness/until.ts'
 import { Reject, Retry } from '../../src/clients/queue-library/index.ts'
+import { KIND_SETTINGS, type Kind } from './kind.ts'
 import { HOUR_MS, QUIETLY, Scene } from './scene.ts'
 
+/** The runs on other kinds have no Redis, so both are compared here. */
+const KINDS = ['direct', 'plain'] as const
 const folder = mkdtempSync(join(tmpdir(), 'dmq-bullmq-'))
 const bull = peerClient('bullmq')
 const closings: (() => Promise<unknown>)[] = []
@@ -38,9 +41,10 @@ type Handler = (value: any, attempt: number) => unknown | 'fail' | 'reject' | 'h
 type Options = { id: string; unique?: 'untilDone' | 'hour'; delayMs?: number }
 type System = Awaited<ReturnType<typeof ours>>
 
-async function ours({ attempts = 1, maxRunning, perHour }: Settings) {
+async function ours({ attempts = 1, maxRunning, perHour }: Settings, kind: Kind) {
   const rate = perHour === undefined ? {} : { rate: `${perHour}/1h`, burst: perHour }
   const settings = {
+    ...KIND_SETTINGS[kind],
     partitions: 1,
     attempts,
     maxRunning,
@@ -150,7 +154,7 @@ function compare(
 ) {
   test(name, async () => {
     assert.deepEqual(await steps(await theirs(settings)), bullMq, 'BullMQ')
-    assert.deepEqual(await steps(await ours(settings)), dmq, 'DMQ')
+    for (const kind of KINDS) assert.deepEqual(await steps(await ours(settings, kind)), dmq, `DMQ, ${kind}`)
   })
 }
 
@@ -296,6 +300,10 @@ describe('limits', () => {
   // The job waits for the end of the hold in both. DMQ shows that as its backoff.
   test('a handler holds the queue, and its job is not dead of that', async () => {
     assert.equal(await statesUnder(() => 'hold', 1, [...two, ...two])(await theirs({})), 1)
-    assert.equal(await statesUnder(() => 'hold', 1, ['waiting', 'available', ...two])(await ours({})), 1)
+    for (const kind of KINDS)
+      assert.equal(
+        await statesUnder(() => 'hold', 1, ['waiting', 'available', ...two])(await ours({}, kind)),
+        1,
+      )
   })
 })

@@ -22,7 +22,7 @@ const dmq = (input: string, ...args: string[]) =>
   runDmq(scene.cluster.restUrl, input, [...args, '--timeout', '120s'])
 
 test('each send through a bare queue is an add, in its order, and a cancel still works', async () => {
-  const name = await scene.newQueue({ direct: true })
+  const name = await scene.newQueue({ kind: 'direct' })
   const queue = scene.connect().queue<number>(name)
   const ids = await Promise.all([1, 2, 3].map(value => queue.send(value)))
   ids.push(...(await queue.sendMany([{ value: 4 }, { value: 5 }])))
@@ -50,7 +50,7 @@ test('each send through a bare queue is an add, in its order, and a cancel still
 })
 
 test('a cancel and a send of one id keep their order, and close waits for a send that turns to the direct queue', async () => {
-  const name = await scene.newQueue({ direct: true })
+  const name = await scene.newQueue({ kind: 'direct' })
   const queue = scene.connect().queue(name)
   const later = (id: string) => queue.send(1, { id, delayMs: HOUR_MS })
   // The first round finds out that the queue is direct.
@@ -73,7 +73,7 @@ test('a cancel and a send of one id keep their order, and close waits for a send
 })
 
 test('dmq job send adds lines, delayed and unique jobs, and dmq produce writes to the topic', async () => {
-  const name = await scene.newQueue({ direct: true })
+  const name = await scene.newQueue({ kind: 'direct' })
   for (const [input, ...args] of [
     ['1\n2\n'],
     ['', '--value', '3', '--delay', '1h', '--id', 'later', '--key', 'k'],
@@ -94,7 +94,7 @@ test('dmq job send adds lines, delayed and unique jobs, and dmq produce writes t
 })
 
 test('the command warns of other readers, dmq explain names them, and share consumers are refused', async t => {
-  const name = await scene.newQueue()
+  const name = await scene.newQueue({ kind: 'plain' })
   await scene.connect().createQueue('second', { topic: name })
   assert.match(
     (await dmq('', 'queue', 'create', name, '--direct')).err,

@@ -21,7 +21,7 @@ const dmq = async (...args: string[]) =>
 async function newQueues(options = {}): Promise<[Queue<any>, Queue<any>]> {
   const connection = scene.connect()
   const names = await Promise.all(
-    [{}, options].map(own => scene.newQueue({ direct: true, attempts: 1, ...own })),
+    [{}, options].map(own => scene.newQueue({ kind: 'direct', attempts: 1, ...own })),
   )
   return [connection.queue(names[0]!), connection.queue(names[1]!)]
 }
@@ -371,7 +371,7 @@ test('a flow that is larger than one write is stored whole, with large results',
 
 test('a flow beyond a limit, or for a queue that cannot take it, is refused and leaves nothing', async () => {
   const [parents, steps] = await newQueues()
-  const onTopic = await scene.newQueue({ track: true })
+  const onTopic = await scene.newQueue({ kind: 'tracked' })
   const endless: any = { value: 0 }
   endless.children = [endless]
   const deep = Array.from({ length: FLOW_LIMITS.levels }).reduce<NewChild>(

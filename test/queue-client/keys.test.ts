@@ -16,7 +16,7 @@ after(() => scene?.[Symbol.asyncDispose]())
 
 const dmq = (...args: string[]) => runDmq(scene.cluster.restUrl, '', [...args, '--timeout', '120s'])
 const newQueue = async (settings = {}): Promise<Queue<any>> =>
-  scene.connect().queue(await scene.newQueue({ direct: true, ...settings }))
+  scene.connect().queue(await scene.newQueue({ kind: 'direct', ...settings }))
 const send = (queue: Queue<any>, key: string | undefined, count: number) =>
   queue.sendMany(Array.from({ length: count }, (_, i) => ({ value: `${key} ${i}`, key })))
 const untilCounts = (queue: Queue<any>, wanted: Record<string, number>) =>
@@ -95,7 +95,7 @@ test('a handler holds its key alone, whose jobs are counted apart until an opera
 })
 
 test('another queue refuses the settings and the holds of keys, and names the command', async () => {
-  const name = await scene.newQueue({ track: true })
+  const name = await scene.newQueue({ kind: 'tracked' })
   const connection = scene.connect()
   const named = new RegExp(`dmq queue create ${name} --direct`)
   for (const settings of [{ fair: true }, { ratePerKey: '1/s' }, { maxJobsPerKey: 5 }])

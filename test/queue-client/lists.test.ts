@@ -3,8 +3,9 @@ import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { after, afterEach, before, test } from 'node:test'
-import { until } from '../../harness/until.ts'
+import { within } from '../../harness/until.ts'
 import { type JobInfo, type Queue, type QueueError, Reject } from '../../src/clients/queue-library/index.ts'
+import { holdsOn, testOnce } from './kind.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -30,7 +31,7 @@ test('jobs(): a page is a plain array that names the next one, and an iteration 
   assert.deepEqual(valuesOf(await Array.fromAsync(queue.jobs({ limit: 3 }))), upTo(3))
 })
 
-test('jobs(): a bad filter fails the page and the iteration', async () => {
+testOnce('jobs(): a bad filter fails the page and the iteration', async () => {
   const queue = await newQueue()
   assert.match((await failureOf(queue.jobs({ limit: 0 }))).message, /limit is 0/)
   assert.match(
@@ -69,20 +70,23 @@ test('jobs(): a node without the search serves the lists of its release, and oth
   assert.match((await failureOf(older.jobs({ state: 'all' }))).message, /needs nodes of a release after 0.6/)
 })
 
-test('progress of a plain job: fails if it is awaited, and else only tells onError, once', async () => {
-  const queue = await newQueue()
-  await queue.sendMany([{ value: 0 }, { value: 1 }])
-  const codes: string[] = []
-  queue.work(
-    async job => {
-      if (job.value === 1) return codes.push(`awaited ${(await failureOf(job.progress(1))).code}`)
-      void job.progress(50)
-      void job.log('half')
-      void job.update(2)
-      return null
-    },
-    { onError: (error, job) => codes.push(`${job!.value} ${(error as QueueError).code}`) },
-  )
-  await until('both have run', async () => codes.includes('awaited NOT_TRACKED'))
-  assert.deepEqual(codes, ['0 NOT_TRACKED', '1 NOT_TRACKED', 'awaited NOT_TRACKED'])
-})
+if (holdsOn(['plain'], 'a plain job has no status, and so no progress, log or new value'))
+  test('progress of a plain job: fails if it is awaited, and else only tells onError, once', async () => {
+    const queue = await newQueue()
+    await queue.sendMany([{ value: 0 }, { value: 1 }])
+    const codes: string[] = []
+    const awaited = Promise.withResolvers<QueueError>()
+    queue.work(
+      async job => {
+        if (job.value === 1) return awaited.resolve(await failureOf(job.progress(1)))
+        void job.progress(50)
+        void job.log('half')
+        void job.update(2)
+        return null
+      },
+      { onError: (error, job) => codes.push(`${job!.value} ${(error as QueueError).code}`) },
+    )
+    const { code, message } = await within('both have run', awaited.promise)
+    assert.deepEqual([codes, code], [['0 NOT_TRACKED', '1 NOT_TRACKED'], 'NOT_TRACKED'])
+    assert.match(message, /no status.*track: true/)
+  })

@@ -5,7 +5,8 @@ import { after, afterEach, before, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { partitionOfKey } from '../../src/shared/protocol/kafka/partitioner.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
-import { type Exchange, PATIENTLY, Scene } from './scene.ts'
+import { holdsOn, KIND, KIND_SETTINGS, testOnce } from './kind.ts'
+import { isWritten, PATIENTLY, Scene } from './scene.ts'
 
 let scene: Scene
 let successor: Cluster
@@ -17,9 +18,6 @@ afterEach(() => scene.clear())
 after(() => Promise.all([scene?.[Symbol.asyncDispose](), successor?.stop()]))
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key-${i}`)
-const isWritten = ({ answer }: Exchange): boolean => answer?.includes('"offset"') === true
-const valuesIn = async (cluster: Cluster, topic: string) =>
-  (await cluster.records(topic, PATIENTLY)).map(({ value }) => JSON.parse(value!))
 
 async function assertKeysAreIn(cluster: Cluster, topic: string, partitions: number): Promise<void> {
   const records = (await cluster.records(topic, PATIENTLY)).filter(({ key }) => key !== null)
@@ -31,7 +29,7 @@ async function assertKeysAreIn(cluster: Cluster, topic: string, partitions: numb
 
 test('send: loses no job and fences no other sender when its address comes to lead to another cluster', async () => {
   const [relay, name] = [await scene.relay(), await scene.newQueue()]
-  await successor.createQueue(name)
+  await successor.createQueue(name, KIND_SETTINGS[KIND])
   const survivor = scene.connect({ urls: relay.url }).queue<string>(name)
   await survivor.send('to the old cluster')
 
@@ -43,55 +41,60 @@ test('send: loses no job and fences no other sender when its address comes to le
     await survivor.send(`survivor ${n}`)
     sent.push(`newcomer ${n}`, `survivor ${n}`)
   }
-  assert.deepEqual(await valuesIn(successor, name), sent)
+  assert.deepEqual(
+    (await successor.jobs(name)).map(({ value }) => value),
+    sent,
+  )
 })
 
-for (const partitions of [1, 4])
-  test(`send: a repeat of 4 partitions that reaches another cluster with ${partitions} is stored there once`, async () => {
-    const [relay, name] = [await scene.relay(), await scene.newQueue({ partitions: 4 })]
-    await successor.createQueue(name, { partitions })
-    let drops = 0
-    // The response of the old cluster is lost, and so is the first one of the new cluster.
-    relay.fate = exchange => {
-      if (!isWritten(exchange) || ++drops > 2) return 'pass'
-      relay.target = successor.urls[0]!
-      return 'drop'
-    }
-    await scene
-      .connect({ urls: relay.url })
-      .queue<string>(name)
-      .sendMany(KEYS.map(key => ({ key, value: key })))
-    assert.equal(drops, 3)
-    await assertKeysAreIn(successor, name, partitions)
+if (holdsOn(['plain'], 'only the sender of a plain job chooses its partition, with a ticket for the topic')) {
+  for (const partitions of [1, 4])
+    test(`send: a repeat of 4 partitions that reaches another cluster with ${partitions} is stored there once`, async () => {
+      const [relay, name] = [await scene.relay(), await scene.newQueue({ partitions: 4 })]
+      await successor.createQueue(name, { partitions })
+      let drops = 0
+      // The response of the old cluster is lost, and so is the first one of the new cluster.
+      relay.fate = exchange => {
+        if (!isWritten(exchange) || ++drops > 2) return 'pass'
+        relay.target = successor.urls[0]!
+        return 'drop'
+      }
+      await scene
+        .connect({ urls: relay.url })
+        .queue<string>(name)
+        .sendMany(KEYS.map(key => ({ key, value: key })))
+      assert.equal(drops, 3)
+      await assertKeysAreIn(successor, name, partitions)
+    })
+
+  test('send: keys go to the partitions of a topic that has grown since the last send', async () => {
+    const { cluster } = scene
+    const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 2 }))
+    await queue.send('gets a ticket')
+    const grown = await ask('POST', `${cluster.restUrl}/api/v1/metadata/topics/${queue.name}/partitions`, {
+      numPartitions: 7,
+    })
+    assert.equal(grown.status, 200)
+    await cluster.settled(PATIENTLY)
+
+    await queue.sendMany(KEYS.map(key => ({ key, value: key })))
+    await assertKeysAreIn(cluster, queue.name, 7)
   })
 
-test('send: keys go to the partitions of a topic that has grown since the last send', async () => {
-  const { cluster } = scene
-  const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 2 }))
-  await queue.send('gets a ticket')
-  const grown = await ask('POST', `${cluster.restUrl}/api/v1/metadata/topics/${queue.name}/partitions`, {
-    numPartitions: 7,
+  test('send: goes on in a queue that was recreated with fewer partitions', async () => {
+    const { cluster } = scene
+    const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 6 }))
+    await queue.send('gets a ticket')
+    assert.ok((await ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}`)).status < 300)
+    await cluster.createQueue(queue.name, { partitions: 2 })
+    await cluster.settled(PATIENTLY)
+
+    await queue.sendMany(KEYS.map(key => ({ key, value: key })))
+    await assertKeysAreIn(cluster, queue.name, 2)
   })
-  assert.equal(grown.status, 200)
-  await cluster.settled(PATIENTLY)
+}
 
-  await queue.sendMany(KEYS.map(key => ({ key, value: key })))
-  await assertKeysAreIn(cluster, queue.name, 7)
-})
-
-test('send: goes on in a queue that was recreated with fewer partitions', async () => {
-  const { cluster } = scene
-  const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 6 }))
-  await queue.send('gets a ticket')
-  assert.ok((await ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}`)).status < 300)
-  await cluster.createQueue(queue.name, { partitions: 2 })
-  await cluster.settled(PATIENTLY)
-
-  await queue.sendMany(KEYS.map(key => ({ key, value: key })))
-  await assertKeysAreIn(cluster, queue.name, 2)
-})
-
-test('producer ids: two clusters give out different ones', async () => {
+testOnce('producer ids: two clusters give out different ones', async () => {
   const name = await scene.newQueue()
   await successor.createQueue(name)
   const idsOf = async ({ urls }: Cluster): Promise<number[]> => {

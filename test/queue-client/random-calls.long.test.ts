@@ -10,13 +10,14 @@ import { until } from '../../harness/until.ts'
 import type { JobInfo } from '../../src/clients/queue-library/index.ts'
 import { PHASES, type Phase } from '../../src/shared/protocol/rest/job-phases.ts'
 import { totalOf } from '../../src/shared/protocol/rest/purge-all.ts'
+import { byKind } from './kind.ts'
 import {
   DELAY_MS,
   type Driver,
   driverOf,
   type End,
   endRemoved,
-  type Kind,
+  type JobKind,
   type Value,
 } from './one-view/kinds.ts'
 import { RETRIED } from './one-view/table.ts'
@@ -32,7 +33,7 @@ type Job = {
   phase: Phase
   end?: End
 }
-type Setting = { readonly kind: Kind; readonly partitions?: number; readonly order?: 'key' }
+type Setting = { readonly kind: JobKind; readonly partitions?: number; readonly order?: 'key' }
 
 let scene: Scene
 before(async () => {
@@ -196,11 +197,18 @@ function purgedBy(state: Phase, jobs: readonly JobInfo<Value>[]): JobInfo<Value>
   return jobs.filter(({ phase }) => phase === state || (phase === 'blocked' && state === 'available'))
 }
 
-const SETTINGS: Record<string, Setting> = {
-  'plain and tracked jobs in two partitions': { kind: 'plain', partitions: 2 },
-  'plain and tracked jobs in order by key': { kind: 'plain', order: 'key' },
-  'jobs of BullMQ': { kind: 'BullMQ' },
-}
+const SETTINGS = byKind<Record<string, Setting>>({
+  direct: {
+    'jobs with priorities': { kind: 'tracked' },
+    'jobs in order by key': { kind: 'tracked', order: 'key' },
+    'jobs of BullMQ': { kind: 'BullMQ' },
+  },
+  plain: {
+    'plain and tracked jobs in two partitions': { kind: 'plain', partitions: 2 },
+    'plain and tracked jobs in order by key': { kind: 'plain', order: 'key' },
+  },
+  tracked: { 'jobs of BullMQ': { kind: 'BullMQ' } },
+})
 
 for (const [name, setting] of Object.entries(SETTINGS))
   test(`counts, lists and purges agree after random calls: ${name}`, async () => {

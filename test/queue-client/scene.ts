@@ -16,6 +16,7 @@ import {
   type QueueOptions,
   startCluster,
 } from '../../src/testing/index.ts'
+import { KIND, KIND_SETTINGS, type Kind } from './kind.ts'
 
 export const HOUR_MS = 3_600_000
 export const PATIENTLY = { withinMs: 150_000 }
@@ -26,11 +27,15 @@ const stream = process.env.DMQ_TEST_STREAM !== 'off'
 /** `other-node.long.test.ts` runs them with a client that knows only a node which does not lead its queues. */
 const isFarAway = process.env.DMQ_TEST_NODE === 'other'
 
+export type NewQueue = QueueOptions & { readonly kind?: Kind }
+
 /** A cluster with the connections and relays of its tests. */
 export class Scene {
   readonly cluster: Cluster
   readonly #connections: Connection[] = []
   readonly #relays: Relay[] = []
+  /** Queues of the kind `tracked`. A send that does not ask for tracking would write a plain job to them. */
+  readonly #tracked = new Set<string>()
   #queues = 0
 
   static async start(options?: ClusterOptions): Promise<Scene> {
@@ -44,21 +49,40 @@ export class Scene {
   connect(options: Partial<ConnectOptions> = {}): Connection {
     const urls = isFarAway ? this.cluster.urls.slice(0, 1) : this.cluster.urls
     const connection = connect({ urls, timeoutMs: PATIENTLY.withinMs, stream, ...options })
+    const queue = connection.queue.bind(connection)
+    connection.queue = (name, own) => queue(name, this.#tracked.has(name) ? { track: true, ...own } : own)
     this.#connections.push(connection)
     return connection
   }
 
-  /** Resolves with the name of a new queue. No lock ends there by itself, and a failed job comes again at once. */
-  async newQueue(options: QueueOptions = {}): Promise<string> {
+  /** Creates a queue of the run's kind, unless `kind` names another. No lock ends there by itself, and a failed job comes again at once. */
+  async createQueue(name: string, { kind = KIND, ...options }: NewQueue = {}): Promise<void> {
+    if (kind === 'tracked') this.#tracked.add(name)
+    await this.cluster.createQueue(name, {
+      lockMs: HOUR_MS,
+      backoff: 'off',
+      ...KIND_SETTINGS[kind],
+      ...options,
+    })
+  }
+
+  /** Does the same under a new name, and resolves with that. */
+  async newQueue(options: NewQueue = {}): Promise<string> {
     const name = `queue-${++this.#queues}`
-    await this.cluster.createQueue(name, { lockMs: HOUR_MS, backoff: 'off', ...options })
+    await this.createQueue(name, options)
     if (!isFarAway || (options.partitions ?? 1) > 1 || 'topic' in options) return name
-    const { headers } = await fetch(`${this.cluster.urls[0]}/api/v1/storage/records/${name}?ticket=new`, {
+    const led = (options.kind ?? KIND) === 'plain' ? name : `${name}.scheduled`
+    const { headers } = await fetch(`${this.cluster.urls[0]}/api/v1/storage/records/${led}?ticket=new`, {
       method: 'POST',
       headers: { 'content-type': 'application/x-ndjson' },
       body: '',
     })
     return headers.has('x-leader-id') ? name : this.newQueue(options)
+  }
+
+  /** Resolves with the values of the unfinished jobs, in their order. */
+  async valuesIn(queue: string): Promise<any[]> {
+    return (await this.cluster.jobs(queue)).map(({ value }) => value)
   }
 
   async relay(): Promise<Relay> {
@@ -81,6 +105,11 @@ export class Scene {
 }
 
 export type Exchange = { readonly path: string; readonly body: string; answer?: string }
+
+/** True if its answer says that a job is stored: as a record, or with a status. */
+export function isWritten({ answer = '' }: Exchange): boolean {
+  return /"offset"|"results":\[\{"id"/.test(answer)
+}
 
 /** Stands before a node, and sees all requests: it upgrades no connection. It may drop them, or their answers, or keep an answer back for ever. */
 export class Relay {

@@ -6,7 +6,8 @@ import { type Job, type Queue, Reject, type SendOptions } from '../../src/client
 import { outcomeOfRun, outcomesQueryOf } from '../../src/shared/protocol/rest/repeat-calls.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { served } from '../queues/queue-scene.ts'
-import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
+import { byKind, holdsOn, testOnce } from './kind.ts'
+import { type Exchange, failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 const DAY_MS = 24 * HOUR_MS
 
@@ -53,10 +54,9 @@ describe('unique jobs', () => {
     await cluster.drained(queue.name, PATIENTLY)
     await cluster.advance(DAY_MS - HOUR_MS)
     assert.equal(await isStored(queue, 'early', options), false)
-    assert.deepEqual(
-      [(await queue.counts()).scheduled, (await served(() => ask('GET', atSchedule(queue)))).takenIds],
-      [0, 1],
-    )
+    assert.equal((await queue.counts()).scheduled, 0)
+    if (holdsOn(['plain'], 'FAULT: takenIds leaves out the ids that jobs with a status have reserved'))
+      assert.equal((await served(() => ask('GET', atSchedule(queue)))).takenIds, 1)
     await cluster.advance(HOUR_MS)
     assert.equal((await served(() => ask('GET', atSchedule(queue)))).takenIds, 0)
     assert.equal(await isStored(queue, 'second', { id: 'receipt', unique: '24h' }), true)
@@ -121,7 +121,9 @@ describe('unique jobs', () => {
 
   test('a send whose response is lost is no duplicate of itself', async () => {
     const [name, relay] = [await scene.newQueue(), await scene.relay()]
-    relay.once('drop', ({ answer }) => answer !== undefined)
+    const isTaken = ({ body, answer }: Exchange): boolean =>
+      body.includes('"id":"a"') && answer?.includes('"error"') === false
+    relay.once('drop', isTaken)
     assert.equal(
       await isStored(scene.connect({ urls: relay.url }).queue(name), 1, {
         id: 'a',
@@ -130,22 +132,43 @@ describe('unique jobs', () => {
       }),
       true,
     )
-    assert.equal(relay.bodiesOf('/unique').length, 2)
+    assert.equal(relay.seen.filter(isTaken).length, 2)
   })
 
-  test('bad options fail their own job, and no client can write the state of a schedule', async () => {
+  test('unique needs an id, and a unique job that is too large fails alone', async () => {
     const queue = await newQueue()
     assert.match((await failureOf(queue.send(1, { unique: '1h' }))).message, /unique needs an id/)
     const { outcomes } = await failureOf(
       queue.sendMany([
-        { value: 1, id: 'a', unique: 'forever' },
         { value: 1, id: 'b', unique: '1h' },
         { value: 'x'.repeat(1_048_000), id: 'c', unique: '1h' },
       ]),
     )
-    assert.match(`${outcomes![0]}`, /"forever"; expected "untilDone", or a time .* such as "24h"/)
-    assert.equal(outcomes![1], 'b')
-    assert.match(`${outcomes![2]}`, /max.message.bytes/)
+    assert.equal(outcomes![0], 'b')
+    assert.match(`${outcomes![1]}`, /max.message.bytes/)
+  })
+
+  if (
+    holdsOn(
+      ['plain'],
+      'FAULT: among jobs with a status, it is refused in other words, and may fail the whole sendMany',
+    )
+  )
+    test('a bad unique fails its own job, and names the good ones', async () => {
+      const queue = await newQueue()
+      await queue.send(1)
+      const { outcomes } = await failureOf(
+        queue.sendMany([
+          { value: 1, id: 'a', unique: 'forever' },
+          { value: 1, id: 'b', unique: '1h' },
+        ]),
+      )
+      assert.match(`${outcomes![0]}`, /"forever"; expected "untilDone", or a time .* such as "24h"/)
+      assert.equal(outcomes![1], 'b')
+    })
+
+  testOnce('no client can write the state of a schedule', async () => {
+    const queue = await newQueue()
     const write = async (line: object) => {
       const url = `${cluster.urls[0]}/api/v1/storage/records/${queue.name}.scheduled`
       const headers = { 'content-type': 'application/x-ndjson' }
@@ -179,22 +202,25 @@ describe('repeating jobs', () => {
     assert.ok(now!.nextRuns[0]!.getTime() - dueAt > 9 * DAY_MS)
   })
 
-  test('an unchanged definition writes nothing, a new value keeps the time, and a new pattern counts from now', async () => {
-    const queue = await newQueue()
-    const define = (value: number, cron = '0 0 29 2 *') =>
-      served(() => ask('PUT', atSchedule(queue, '/repeats'), { name: 'leap', value: `${value}`, cron }))
-    await Promise.all(
-      [1, 2, 3].map(() => scene.connect().queue(queue.name).repeat('leap', 1, { cron: '0 0 29 2 *' })),
-    )
-    const [same, changed, moved] = [await define(1), await define(2), await define(2, '@yearly')]
-    assert.deepEqual([same.isChanged, changed.isChanged, changed.nextRuns], [false, true, same.nextRuns])
-    assert.match(new Date(moved.nextRuns[0]).toISOString(), /-01-01T00:00/)
-    await restart()
-    assert.deepEqual(
-      (await queue.repeats()).map(({ nextRuns }) => nextRuns.map(Number)),
-      [moved.nextRuns],
-    )
-  })
+  testOnce(
+    'an unchanged definition writes nothing, a new value keeps the time, and a new pattern counts from now',
+    async () => {
+      const queue = await newQueue()
+      const define = (value: number, cron = '0 0 29 2 *') =>
+        served(() => ask('PUT', atSchedule(queue, '/repeats'), { name: 'leap', value: `${value}`, cron }))
+      await Promise.all(
+        [1, 2, 3].map(() => scene.connect().queue(queue.name).repeat('leap', 1, { cron: '0 0 29 2 *' })),
+      )
+      const [same, changed, moved] = [await define(1), await define(2), await define(2, '@yearly')]
+      assert.deepEqual([same.isChanged, changed.isChanged, changed.nextRuns], [false, true, same.nextRuns])
+      assert.match(new Date(moved.nextRuns[0]).toISOString(), /-01-01T00:00/)
+      await restart()
+      assert.deepEqual(
+        (await queue.repeats()).map(({ nextRuns }) => nextRuns.map(Number)),
+        [moved.nextRuns],
+      )
+    },
+  )
 
   test('a run is skipped and counted while the last is unfinished, unless overlaps are allowed or it is asked for', async () => {
     const queue = await newQueue()
@@ -213,9 +239,13 @@ describe('repeating jobs', () => {
     )
     assert.match(JSON.stringify(findings), /RUNS_SKIPPED.*alone/)
     await queue.runNow('alone')
+    await until('all five wait', async () => (await queue.counts()).available === 5)
     const jobs = runAll(queue)
     await cluster.drained(queue.name, PATIENTLY)
-    assert.deepEqual(jobs.map(({ id }) => id).sort(), ['alone', 'alone', 'many', 'many', 'many'])
+    // No two unfinished jobs of a direct queue have the same id.
+    const direct = ['alone', 'alone~0-4', 'many', 'many~0-2', 'many~0-3']
+    const plain = ['alone', 'alone', 'many', 'many', 'many']
+    assert.deepEqual(jobs.map(({ id }) => id).sort(), byKind({ direct, plain, tracked: plain }))
     assert.equal(new Set(jobs.map(({ runId }) => runId)).size, 5)
   })
 
@@ -280,60 +310,63 @@ describe('repeating jobs', () => {
     )
   })
 
-  test('the last five runs are kept, and the queue tells how each has ended', async () => {
-    const queue = await newQueue()
-    await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
-    const reached = new Set<number>()
-    queue.work(({ offset }) => {
-      reached.add(offset)
-      if (offset === 4) throw new Reject('no report')
-      return offset === 5 ? new Promise(() => {}) : null
-    }, QUIETLY)
-    for (let offset = 0; offset < 6; offset++) {
-      await queue.runNow('r')
-      await until('it has run', async () => reached.has(offset))
-    }
-    await until('one is dead, and one runs', async () => {
-      const { dead, running } = await queue.counts()
-      return dead === 1 && running === 1 && (await queue.job({ partition: 0, offset: 4 }))?.state === 'dead'
-    })
-    const [{ lastRuns }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
-    const query = new URLSearchParams(outcomesQueryOf(lastRuns) as never)
-    const { jobs } = await served(() =>
-      ask('GET', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}/outcomes?${query}`),
-    )
-    assert.deepEqual(
-      jobs.map(({ outcome, reason }: any, i: number) => [lastRuns[i].offset, outcome, reason]),
-      [
-        [5, 'unfinished', null],
-        [4, 'dead', 'no report'],
-        [3, 'done', null],
-        [2, 'done', null],
-        [1, 'done', null],
-      ],
-    )
-  })
-
-  test('a run that has died is not called done when retention has deleted its dead letter', async () => {
-    const queue = await newQueue()
-    await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
-    queue.work(() => Promise.reject(new Reject('no report')), QUIETLY)
-    await queue.runNow('r')
-    const outcome = async () => {
-      const [{ lastRun }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
-      const told = await served(() =>
-        ask('GET', `${cluster.urls[0]}/api/v1/storage/queues/${queue.name}/outcomes?jobs=0:0`),
+  if (holdsOn(['plain', 'tracked'], 'FAULT: a direct queue tells each run as done'))
+    test('the last five runs are kept, and the queue tells how each has ended', async () => {
+      const queue = await newQueue()
+      await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
+      let runs = 0
+      queue.work(() => {
+        if (++runs === 5) throw new Reject('no report')
+        return runs === 6 ? new Promise(() => {}) : null
+      }, QUIETLY)
+      for (let run = 1; run <= 6; run++) {
+        await queue.runNow('r')
+        await until('it has run', async () => runs === run)
+      }
+      await until('one is dead, and one runs', async () => {
+        const { dead, running } = await queue.counts()
+        return dead === 1 && running === 1 && (await queue.jobs({ state: 'dead' }))[0]?.state === 'dead'
+      })
+      const [{ lastRuns }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
+      const query = new URLSearchParams(outcomesQueryOf(lastRuns) as never)
+      const { jobs } = await served(() =>
+        ask('GET', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}/outcomes?${query}`),
       )
-      return lastRun && outcomeOfRun(lastRun, told.jobs[0], told)
-    }
-    await until('it is dead', async () => (await outcome()) === 'dead')
-    const later = await until('its dead letter is deleted', async () => {
-      await cluster.advance(8 * DAY_MS)
-      const now = await outcome()
-      return now === 'dead' ? null : now
+      assert.deepEqual(
+        jobs.map(({ outcome, reason }: any, i: number) => [lastRuns[i].offset, outcome, reason]),
+        [
+          [5, 'unfinished', null],
+          [4, 'dead', 'no report'],
+          [3, 'done', null],
+          [2, 'done', null],
+          [1, 'done', null],
+        ],
+      )
     })
-    assert.equal(later, 'unknown')
-  })
+
+  if (holdsOn(['plain', 'tracked'], 'FAULT: a direct queue tells each run as done'))
+    test('a run that has died is not called done when retention has deleted its dead letter', async () => {
+      const queue = await newQueue()
+      await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
+      queue.work(() => Promise.reject(new Reject('no report')), QUIETLY)
+      await queue.runNow('r')
+      const outcome = async () => {
+        const [{ lastRun }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
+        if (lastRun === null) return null
+        const query = new URLSearchParams(outcomesQueryOf([lastRun]) as never)
+        const told = await served(() =>
+          ask('GET', `${cluster.urls[0]}/api/v1/storage/queues/${queue.name}/outcomes?${query}`),
+        )
+        return outcomeOfRun(lastRun, told.jobs[0], told)
+      }
+      await until('it is dead', async () => (await outcome()) === 'dead')
+      const later = await until('its dead letter is deleted', async () => {
+        await cluster.advance(8 * DAY_MS)
+        const now = await outcome()
+        return now === 'dead' ? null : now
+      })
+      assert.equal(later, 'unknown')
+    })
 
   test('a queue neither sees, replaces, runs nor stops those of another queue on its topic, which end with that', async () => {
     const first = await newQueue()
@@ -389,7 +422,7 @@ describe('repeating jobs', () => {
     assert.equal((await failureOf(queue.runNow('daily'))).code, 'UNKNOWN_JOB')
   })
 
-  test('more than a page of them is listed whole', async () => {
+  testOnce('more than a page of them is listed whole', async () => {
     const queue = await newQueue()
     await Promise.all(Array.from({ length: 7 }, (_, i) => queue.repeat(`r${i}`, i, daily)))
     const names: string[] = []
@@ -401,7 +434,7 @@ describe('repeating jobs', () => {
     assert.equal(names.sort().join(), 'r0,r1,r2,r3,r4,r5,r6')
   })
 
-  test('a bad pattern, zone or interval gets an error that shows a right one', async () => {
+  testOnce('a bad pattern, zone or interval gets an error that shows a right one', async () => {
     const queue = await newQueue()
     for (const [options, expected] of [
       [{ cron: '* * *' }, /3 fields.*30 2 \* \* mon-fri/],

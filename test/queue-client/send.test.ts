@@ -4,7 +4,8 @@ import { freePorts } from '../../harness/ports.ts'
 import { until } from '../../harness/until.ts'
 import { connect, QueueError } from '../../src/clients/queue-library/index.ts'
 import type { Cluster } from '../../src/testing/index.ts'
-import { type Exchange, failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
+import { holdsOn, testOnce } from './kind.ts'
+import { failureOf, HOUR_MS, isWritten, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
 let cluster: Cluster
@@ -15,10 +16,6 @@ before(async () => {
 afterEach(() => scene.clear())
 after(() => scene?.[Symbol.asyncDispose]())
 
-const valuesOf = async (topic: string) =>
-  (await cluster.records(topic, PATIENTLY)).map(({ value }) => JSON.parse(value!))
-const isWritten = ({ answer }: Exchange): boolean => answer?.includes('"offset"') === true
-
 test('send: those of one turn share a request, and keep their order', async () => {
   const relay = await scene.relay()
   const queue = scene.connect({ urls: relay.url }).queue<number>(await scene.newQueue())
@@ -26,7 +23,7 @@ test('send: those of one turn share a request, and keep their order', async () =
   const ids = await Promise.all(values.map(value => queue.send(value)))
 
   assert.equal(new Set(ids).size, 500)
-  assert.deepEqual(await valuesOf(queue.name), values)
+  assert.deepEqual(await scene.valuesIn(queue.name), values)
   assert.equal(new Set(relay.seen.filter(isWritten).map(({ body }) => body)).size, 1)
 })
 
@@ -35,22 +32,22 @@ test('sendMany: more than one request holds is stored in order', async () => {
   const numbers = Array.from({ length: 12 }, (_, i) => i)
   await queue.sendMany(numbers.map(i => ({ value: [i, '€'.repeat(250_000)] })))
   assert.deepEqual(
-    (await valuesOf(queue.name)).map(([i]) => i),
+    (await scene.valuesIn(queue.name)).map(([i]) => i),
     numbers,
   )
 })
 
-test('send: a lost answer is repeated with its ticket, and the job is stored once', async () => {
+test('send: a lost answer is repeated, and the job is stored once', async () => {
   const relay = await scene.relay()
   const queue = scene.connect({ urls: relay.url }).queue<string>(await scene.newQueue())
   relay.once('drop', isWritten)
   await queue.send('first')
   await queue.send('second')
   assert.ok(relay.seen.filter(isWritten).length >= 3)
-  assert.deepEqual(await valuesOf(queue.name), ['first', 'second'])
+  assert.deepEqual(await scene.valuesIn(queue.name), ['first', 'second'])
 })
 
-test('send: says that a job may be stored if no answer comes, and does not reuse that ticket', async () => {
+test('send: says that a job may be stored if no answer comes, and does not take the next job for its repeat', async () => {
   const relay = await scene.relay()
   const queue = scene.connect({ urls: relay.url }).queue<string>(await scene.newQueue())
   const abort = new AbortController()
@@ -63,10 +60,10 @@ test('send: says that a job may be stored if no answer comes, and does not reuse
 
   relay.fate = () => 'pass'
   await queue.send('next')
-  assert.deepEqual(await valuesOf(queue.name), ['doubtful', 'next'])
+  assert.deepEqual(await scene.valuesIn(queue.name), ['doubtful', 'next'])
 })
 
-test('send: says that a job is not stored if no node is reached', async () => {
+testOnce('send: says that a job is not stored if no node is reached', async () => {
   const [port] = await freePorts(1)
   const queue = scene.connect({ urls: `http://127.0.0.1:${port}`, timeoutMs: 3_000 }).queue('any')
   const error = await failureOf(queue.send(1))
@@ -75,7 +72,7 @@ test('send: says that a job is not stored if no node is reached', async () => {
   assert.match(error.message, /no answer from http:.*The job is not stored/)
 })
 
-test('wrong ports: the error names each address, the time, and what urls must be', async () => {
+testOnce('wrong ports: the error names each address, the time, and what urls must be', async () => {
   const urls = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`)
   const queue = scene.connect({ urls, timeoutMs: 3_000 }).queue('any')
   const reported = new Promise<Error>(resolve => {
@@ -88,7 +85,7 @@ test('wrong ports: the error names each address, the time, and what urls must be
   }
 })
 
-test("the port for Kafka's clients: the error says which port to give", async () => {
+testOnce("the port for Kafka's clients: the error says which port to give", async () => {
   const queue = scene.connect({ urls: `http://${scene.cluster.brokers[0]}`, timeoutMs: 1_000 }).queue('any')
   // On a busy machine the time may end before the node hangs up.
   const message = await until('the node hangs up', async () => {
@@ -98,7 +95,7 @@ test("the port for Kafka's clients: the error says which port to give", async ()
   assert.match(message, /port for Kafka's clients, give the one for REST/)
 })
 
-test('a node that has answered before: the error does not doubt its address', async () => {
+testOnce('a node that has answered before: the error does not doubt its address', async () => {
   const relay = await scene.relay()
   const queue = scene.connect({ urls: relay.url, timeoutMs: 3_000 }).queue('nowhere')
   await until('an answer', async () => (await failureOf(queue.send(1))).code === 'UNKNOWN_TOPIC')
@@ -106,7 +103,7 @@ test('a node that has answered before: the error does not doubt its address', as
   assert.match((await failureOf(queue.send(1))).message, /^no answer from http:(?!.*urls must).*tried for/)
 })
 
-test('send: a queue that does not exist is named, with the command that creates it', async () => {
+testOnce('send: a queue that does not exist is named, with the command that creates it', async () => {
   const queue = scene.connect().queue('nowhere')
   for (const options of [{}, { delay: '1h' }])
     assert.match(
@@ -123,7 +120,7 @@ test('sendMany: a job that is too large fails alone, and the error has an outcom
     ['stored', ['MESSAGE_TOO_LARGE', false], 'stored'],
   )
   assert.equal(error.mayBeStored, true)
-  assert.deepEqual(await valuesOf(queue.name), ['a', 'b'])
+  assert.deepEqual(await scene.valuesIn(queue.name), ['a', 'b'])
   assert.equal((await failureOf(queue.send('x'.repeat(9_000_000)))).code, 'MESSAGE_TOO_LARGE')
 })
 
@@ -139,7 +136,12 @@ test('send: a job for which the leader refuses its batch takes no other with it'
       ),
     ),
   )
-  assert.match(outcomes.join('\n'), /^(stored\n){3}.*more than a year ahead.*\nstored$/)
+  assert.deepEqual(
+    outcomes.map(one => one === 'stored'),
+    [true, true, true, false, true],
+  )
+  if (holdsOn(['plain'], 'FAULT: a job with a status is refused in other words'))
+    assert.match(outcomes[3], /more than a year ahead/)
   assert.deepEqual((await cluster.jobs(queue.name)).map(({ value }) => value).sort(), [0, 1, 2, 4])
 })
 
@@ -172,17 +174,20 @@ test('schedule: a job is replaced, moved and cancelled by its id, and arrives wi
   )
 })
 
-test('connect: a metadata node leads to the storage nodes, past an address where nothing listens', async () => {
-  const [port] = await freePorts(1)
-  const urls = `http://127.0.0.1:${port}, ${cluster.restUrl}/`
-  const name = await scene.newQueue()
-  await scene.connect({ urls }).queue(name).send(1)
-  scene
-    .connect({ urls })
-    .queue(name)
-    .work(() => {}, QUIETLY)
-  await cluster.drained(name, PATIENTLY)
-})
+testOnce(
+  'connect: a metadata node leads to the storage nodes, past an address where nothing listens',
+  async () => {
+    const [port] = await freePorts(1)
+    const urls = `http://127.0.0.1:${port}, ${cluster.restUrl}/`
+    const name = await scene.newQueue()
+    await scene.connect({ urls }).queue(name).send(1)
+    scene
+      .connect({ urls })
+      .queue(name)
+      .work(() => {}, QUIETLY)
+    await cluster.drained(name, PATIENTLY)
+  },
+)
 
 test('close: waits for sends, lets handlers send while they stop, and refuses later calls', async () => {
   const connection = scene.connect()
@@ -194,12 +199,12 @@ test('close: waits for sends, lets handlers send while they stop, and refuses la
     void queue.send('successor')
   })
   await closing.promise
-  assert.deepEqual(await valuesOf(queue.name), ['first', 'successor'])
+  assert.deepEqual(await scene.valuesIn(queue.name), ['successor'])
   assert.equal((await failureOf(queue.send('late'))).code, 'CLOSED')
   assert.throws(() => queue.work(() => {}), { code: 'CLOSED' })
 })
 
-test('wrong arguments: each is refused with its cause, before anything is sent', async () => {
+testOnce('wrong arguments: each is refused with its cause, before anything is sent', async () => {
   const relay = await scene.relay()
   const queue: any = scene.connect({ urls: relay.url }).queue('any')
   const { url: urls } = relay

@@ -9,6 +9,7 @@ import { batch, produceRequest, record } from '../../harness/kafka/requests.ts'
 import { until } from '../../harness/until.ts'
 import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
 import type { QueueOptions } from '../../src/testing/index.ts'
+import { holdsOn, KIND } from './kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -67,10 +68,13 @@ async function newSenders(
   ]
 }
 
-for (const tracks of [
-  [false, true],
-  [true, false],
-])
+// A direct queue tracks the jobs of both senders. The one that does not ask for that learns it from a refusal.
+for (const tracks of KIND === 'direct'
+  ? [[true, false]]
+  : [
+      [false, true],
+      [true, false],
+    ])
   describe(tracks[0] ? 'a tracked job, and then a plain one' : 'a plain job, and then a tracked one', () => {
     test('an id is reserved while its job is delayed, and then for its time', async () => {
       const [first, second] = await newSenders(tracks)
@@ -86,11 +90,10 @@ for (const tracks of [
     test('untilDone reserves an id until its job is finished', async () => {
       const [first, second] = await newSenders(tracks)
       await isStored(first, UNTIL_DONE, 'first')
-      await until(
-        'it is in the queue',
-        async () => (await first.job('a'))?.offset != null,
-        PATIENTLY.withinMs,
-      )
+      await until('it is in the queue', async () => {
+        const job = await first.job('a')
+        return KIND === 'direct' ? job?.phase === 'available' : job?.offset != null
+      })
       assert.deepEqual([await isStored(second, TIMED), await isStored(second, UNTIL_DONE)], [false, false])
       assert.deepEqual(await runAfter(first, 0), ['first'])
       assert.equal(await isStored(second, UNTIL_DONE), true)
@@ -190,42 +193,43 @@ for (const tracks of [
       })
   })
 
-describe('a plain job that gets its status from a worker', () => {
-  async function whileRunning(
-    options: SendOptions,
-    check: (plain: Queue<unknown>, tracked: Queue<unknown>) => Promise<void>,
-  ) {
-    const [plain, tracked] = await newSenders([false, true], { track: true, lockMs: 10 * HOUR_MS })
-    await isStored(plain, options)
-    const [begun, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-    await using _ = plain.work(() => {
-      begun.resolve()
-      return ended.promise
+if (holdsOn(['plain'], 'a job of a direct queue has its status from its send on'))
+  describe('a plain job that gets its status from a worker', () => {
+    async function whileRunning(
+      options: SendOptions,
+      check: (plain: Queue<unknown>, tracked: Queue<unknown>) => Promise<void>,
+    ) {
+      const [plain, tracked] = await newSenders([false, true], { track: true, lockMs: 10 * HOUR_MS })
+      await isStored(plain, options)
+      const [begun, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+      await using _ = plain.work(() => {
+        begun.resolve()
+        return ended.promise
+      })
+      await begun.promise
+      await check(plain, tracked).finally(ended.resolve)
+      await scene.cluster.drained(plain.name, PATIENTLY)
+      return tracked
+    }
+
+    test('it keeps its reservation after that status is completed', async () => {
+      const tracked = await whileRunning(TIMED, async (plain, tracked) =>
+        assert.deepEqual([await isStored(plain, TIMED), await isStored(tracked, TIMED)], [false, false]),
+      )
+      assert.equal((await tracked.status('a'))?.state, 'completed')
+      assert.equal(await isStored(tracked, TIMED), false)
     })
-    await begun.promise
-    await check(plain, tracked).finally(ended.resolve)
-    await scene.cluster.drained(plain.name, PATIENTLY)
-    return tracked
-  }
 
-  test('it keeps its reservation after that status is completed', async () => {
-    const tracked = await whileRunning(TIMED, async (plain, tracked) =>
-      assert.deepEqual([await isStored(plain, TIMED), await isStored(tracked, TIMED)], [false, false]),
-    )
-    assert.equal((await tracked.status('a'))?.state, 'completed')
-    assert.equal(await isStored(tracked, TIMED), false)
+    test('its status reserves no id that its send has not', async () => {
+      await whileRunning({}, async plain => assert.equal(await isStored(plain, TIMED), true))
+    })
   })
 
-  test('its status reserves no id that its send has not', async () => {
-    await whileRunning({}, async plain => assert.equal(await isStored(plain, TIMED), true))
-  })
-})
-
-test('a plain send without unique adds a job beside a tracked one that is due', async () => {
+test('a plain send without unique adds a job beside a tracked one that is due, unless the queue is direct', async () => {
   const [tracked, plain] = await newSenders([true, false])
   await isStored(tracked, {}, 'first')
   await isStored(plain, {}, 'second')
-  assert.deepEqual((await runAfter(plain, 0)).sort(), ['first', 'second'])
+  assert.deepEqual((await runAfter(plain, 0)).sort(), KIND === 'direct' ? ['first'] : ['first', 'second'])
 })
 
 test("a batch of Kafka's Produce replaces a delayed tracked job, and its repeat does not replace a newer one", async t => {
@@ -253,11 +257,12 @@ test("a batch of Kafka's Produce replaces a delayed tracked job, and its repeat 
   assert.deepEqual(await runAfter(tracked, 2), ['third'])
 })
 
-test('an add that says nothing of reservations, as that of BullMQ, heeds only statuses', async () => {
-  const [plain] = await newSenders([false, false])
-  await isStored(plain, { ...TIMED, delay: '1h' })
-  const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${plain.name}/tracked/change`
-  const { body } = await ask('POST', url, { changes: [{ add: { id: 'a', value: '"added"' } }] })
-  assert.deepEqual(body.results, [{ id: 'a' }])
-  assert.equal((await runAfter(plain, 1)).length, 2)
-})
+if (holdsOn(['plain'], 'only a plain job can have an id and no status'))
+  test('an add that says nothing of reservations, as that of BullMQ, heeds only statuses', async () => {
+    const [plain] = await newSenders([false, false])
+    await isStored(plain, { ...TIMED, delay: '1h' })
+    const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${plain.name}/tracked/change`
+    const { body } = await ask('POST', url, { changes: [{ add: { id: 'a', value: '"added"' } }] })
+    assert.deepEqual(body.results, [{ id: 'a' }])
+    assert.equal((await runAfter(plain, 1)).length, 2)
+  })

@@ -20,6 +20,7 @@ import {
   STREAMED_ROUTES,
 } from '../../src/shared/protocol/rest/call-frames.ts'
 import * as routes from '../../src/shared/protocol/rest/routes.ts'
+import { KIND, testOnce } from './kind.ts'
 import { metricAt, RawStream } from './raw-stream.ts'
 import { PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
@@ -36,8 +37,6 @@ afterEach(async () => {
 after(() => scene?.[Symbol.asyncDispose]())
 
 const streams = () => metricAt(url, 'dmq_http_call_streams')
-const valuesIn = async (name: string) =>
-  (await scene.cluster.records(name, PATIENTLY)).map(({ value }) => JSON.parse(value!))
 
 /** Sends until a job has gone over a stream. Resolves with all that it has sent. */
 async function warmUp(queue: Queue<unknown>, calls: { mock: { callCount(): number } }): Promise<unknown[]> {
@@ -49,7 +48,7 @@ async function warmUp(queue: Queue<unknown>, calls: { mock: { callCount(): numbe
   return sent
 }
 
-test('frames: are read whole, wherever the bytes are cut', () => {
+testOnce('frames: are read whole, wherever the bytes are cut', () => {
   const bodies = ['', 'ä€𝄞', 'x'.repeat(300)]
   const bytes = Buffer.concat(bodies.map((body, id) => frameOf([id, 'route', '/päth'], body)))
   for (let size = 1; size <= bytes.length; size++) {
@@ -65,7 +64,7 @@ test('frames: are read whole, wherever the bytes are cut', () => {
   }
 })
 
-test('frames: past the budget for unfinished ones, the stream with the oldest is closed', async () => {
+testOnce('frames: past the budget for unfinished ones, the stream with the oldest is closed', async () => {
   const part = frameOf([1, 'writeRecords', '/records/x'], ' '.repeat(CALL_BYTES_MAX - 100)).subarray(0, -1)
   const open = async () => {
     const stream = await RawStream.open(url)
@@ -84,7 +83,8 @@ test('stream: carries the calls of senders and workers, which count as requests;
   const name = await scene.newQueue()
   const queue = scene.connect({ stream: true }).queue(name)
   const sent = await warmUp(queue, calls)
-  const writes = () => metricAt(url, 'dmq_http_requests_total', '/records/:topic')
+  const write = KIND === 'plain' ? routes.writeRecords : routes.changeTrackedJobs
+  const writes = () => metricAt(url, 'dmq_http_requests_total', write.path)
   const [counted, streamed] = [await writes(), calls.mock.callCount()]
   for (const value of ['a', 'b'.repeat(CALL_BYTES_MAX), 'c']) await queue.send(sent[sent.push(value) - 1])
   assert.deepEqual([calls.mock.callCount() - streamed, await streams()], [2, 1])
@@ -95,18 +95,18 @@ test('stream: carries the calls of senders and workers, which count as requests;
   await until('all jobs have run', async () => ran.length === sent.length)
   await worker.stop()
   assert.deepEqual(ran.sort(), sent.sort())
-  const routes = new Set(calls.mock.calls.map(({ arguments: [request] }) => request!.route.name))
-  assert.deepEqual([...routes].sort(), ['acknowledgeJobs', 'receiveJobs', 'writeRecords'])
+  const names = new Set(calls.mock.calls.map(({ arguments: [request] }) => request!.route.name))
+  assert.deepEqual(names, new Set(['acknowledgeJobs', 'receiveJobs', write.name]))
 })
 
-test('stream: is not used with stream: false, nor behind a proxy that does not upgrade', async t => {
+testOnce('stream: is not used with stream: false, nor behind a proxy that does not upgrade', async t => {
   const calls = t.mock.method(CallStream.prototype, 'call')
   const [name, relay] = [await scene.newQueue(), await scene.relay()]
   for (const options of [{ stream: false }, { stream: true, urls: relay.url }]) {
     const queue = scene.connect(options).queue(name)
     for (let i = 0; i < 10; i++) await queue.send(i)
   }
-  assert.deepEqual([calls.mock.callCount(), await streams(), (await valuesIn(name)).length], [0, 0, 20])
+  assert.deepEqual([calls.mock.callCount(), await streams(), (await scene.valuesIn(name)).length], [0, 0, 20])
 })
 
 test('stream: a job whose response is lost with it is stored once, and a new stream follows', async t => {
@@ -119,11 +119,11 @@ test('stream: a job whose response is lost with it is stored once, and a new str
 
   proxy.silence({ there: true, back: false })
   const sending = queue.send(sent[sent.push('unanswered') - 1])
-  await until('it is stored', async () => (await valuesIn(name)).includes('unanswered'))
+  await until('it is stored', async () => (await scene.valuesIn(name)).includes('unanswered'))
   proxy.heal()
   await sending
   sent.push(...(await warmUp(queue, calls)))
-  assert.deepEqual((await valuesIn(name)).sort(), sent.sort())
+  assert.deepEqual((await scene.valuesIn(name)).sort(), sent.sort())
 })
 
 function mockSocket(written = (_frame: Buffer) => {}): any {
@@ -140,18 +140,21 @@ function mockSocket(written = (_frame: Buffer) => {}): any {
   return socket
 }
 
-test('stream: a call waits while the node responds to pings, and ends after two that it does not', async () => {
-  let [pings, silences] = [0, 0]
-  const socket = mockSocket(frame => {
-    if (frame.includes('ping') && ++pings <= 5) socket.bytesRead += 1
-  })
-  const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1), 6)
-  const call = stream.call({ route: { name: 'receiveJobs' }, path: '/' } as any, PATIENTLY.withinMs)
-  await assert.rejects(call, /silent for 6 ms/)
-  assert.deepEqual([pings, silences, stream.isOver], [7, 1, true])
-})
+testOnce(
+  'stream: a call waits while the node responds to pings, and ends after two that it does not',
+  async () => {
+    let [pings, silences] = [0, 0]
+    const socket = mockSocket(frame => {
+      if (frame.includes('ping') && ++pings <= 5) socket.bytesRead += 1
+    })
+    const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1), 6)
+    const call = stream.call({ route: { name: 'receiveJobs' }, path: '/' } as any, PATIENTLY.withinMs)
+    await assert.rejects(call, /silent for 6 ms/)
+    assert.deepEqual([pings, silences, stream.isOver], [7, 1, true])
+  },
+)
 
-test('stream: a silent call ends alone, unless nothing else came either', async () => {
+testOnce('stream: a silent call ends alone, unless nothing else came either', async () => {
   const socket = mockSocket()
   let silences = 0
   const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1), PATIENTLY.withinMs)
@@ -229,7 +232,7 @@ test('stream: answers a call as HTTP answers the same request', async () => {
     assert.match((await stream.call('receiveJobs', path, {})).text, /expected \/queues\/:groupId\/receive/)
 })
 
-test('stream: sends other routes and calls past its limit to plain requests', async () => {
+testOnce('stream: sends other routes and calls past its limit to plain requests', async () => {
   const name = await scene.newQueue()
   using stream = await RawStream.open(url)
   assert.equal((await stream.call('deleteRecords', `/records/${name}`, '')).status, SEND_PLAINLY)
@@ -239,7 +242,7 @@ test('stream: sends other routes and calls past its limit to plain requests', as
   assert.ok(waiting.every(id => !stream.responses.has(id)))
 })
 
-test('stream: a client whose waiting workers fill one opens another', async t => {
+testOnce('stream: a client whose waiting workers fill one opens another', async t => {
   const calls = t.mock.method(CallStream.prototype, 'call')
   const connection = scene.connect({ stream: true })
   const busy = connection.queue(await scene.newQueue())
@@ -253,7 +256,7 @@ test('stream: a client whose waiting workers fill one opens another', async t =>
   assert.equal(await streams(), 2)
 })
 
-test('stream: is refused for another protocol or host, and closed for what is no frame', async () => {
+testOnce('stream: is refused for another protocol or host, and closed for what is no frame', async () => {
   await assert.rejects(RawStream.open(url, { upgrade: 'websocket' }), {
     status: 400,
     message: `the header Upgrade is "websocket"; expected ${CALL_STREAM.protocol}`,
@@ -272,7 +275,7 @@ test('stream: is refused for another protocol or host, and closed for what is no
   }
 })
 
-test('the library as it is published opens a stream, and each streamed name is a route', async t => {
+testOnce('the library as it is published opens a stream, and each streamed name is a route', async t => {
   const names = Object.values(routes).map(({ name }) => name)
   assert.deepEqual(
     [...STREAMED_ROUTES].filter(name => !names.includes(name)),
@@ -284,11 +287,11 @@ test('the library as it is published opens a stream, and each streamed name is a
   await bundleQueue([folder])
   const dmq = createRequire(import.meta.url)(join(folder, 'index.cjs')).connect({ urls: [url] })
   try {
-    await scene.cluster.createQueue('bundled')
+    await scene.createQueue('bundled')
     await dmq.queue('bundled').send('a')
     await until('a stream is open', async () => (await streams()) === 1)
     await dmq.queue('bundled').send('b')
-    assert.deepEqual((await valuesIn('bundled')).sort(), ['a', 'b'])
+    assert.deepEqual((await scene.valuesIn('bundled')).sort(), ['a', 'b'])
   } finally {
     await dmq.close()
   }

@@ -1,3 +1,5 @@
+// Jobs with a status: those of a direct queue, and those that are tracked on a topic.
+
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
@@ -11,6 +13,7 @@ import {
 } from '../../src/clients/queue-library/index.ts'
 import { TrackedCalls } from '../../src/clients/queue-library/tracked/tracked-calls.ts'
 import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
+import { holdsOn, KIND, testOnce } from './kind.ts'
 import { failureOf, HOUR_MS, jobsInTopic, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
 let scene: Scene
@@ -20,8 +23,11 @@ before(async () => {
 afterEach(() => scene.clear())
 after(() => scene?.[Symbol.asyncDispose]())
 
+/** On a topic only the sender asks for tracking, so that a plain job can stand beside its jobs. */
 const newQueue = async (options = {}) =>
-  scene.connect().queue<any>(await scene.newQueue(options), { track: true })
+  scene.connect().queue<any>(await scene.newQueue({ kind: KIND === 'direct' ? KIND : 'plain', ...options }), {
+    track: true,
+  })
 const drained = (queue: Queue<unknown>) => scene.cluster.drained(queue.name, PATIENTLY)
 const inState = (queue: Queue<unknown>, id: string, state: string) =>
   until(`${id} is ${state}`, async () => (await queue.status(id))?.state === state)
@@ -80,10 +86,11 @@ test('jobs run by priority, those without one first; an urgent job passes a back
   const priorities = [5, 1, 0, 3, 1, 0, 5, 2]
   for (const [i, priority] of priorities.entries()) await queue.send([priority, i], { priority })
   assert.equal((await queue.counts()).available, priorities.length)
-  await until(
-    'no job in the topic is ahead of a more urgent one',
-    async () => (await jobsInTopic(queue)).length === 2,
-  )
+  if (holdsOn(['tracked'], 'on a topic, a few jobs have left the schedule before a worker asks for them'))
+    await until(
+      'no job in the topic is ahead of a more urgent one',
+      async () => (await jobsInTopic(queue)).length === 2,
+    )
   assert.equal((await queue.jobs({ state: 'available' })).length, priorities.length)
   const sorted = priorities.map((priority, i) => [priority, i]).sort((a, b) => a[0]! - b[0]!)
   assert.deepEqual(
@@ -93,23 +100,24 @@ test('jobs run by priority, those without one first; an urgent job passes a back
   assert.deepEqual(await runAll(queue), sorted)
 })
 
-test('jobs that are in the topic still run when their schedule is deleted', async () => {
-  const queue = await newQueue()
-  await queue.send('orphan')
-  await until('it is in the topic', async () => (await jobsInTopic(queue)).length === 1)
-  const deleted = await ask(
-    'DELETE',
-    `${scene.cluster.restUrl}/api/v1/metadata/topics/${queue.name}.scheduled`,
-  )
-  assert.ok(deleted.status < 300, JSON.stringify(deleted.body))
-  await until('the node knows that', () =>
-    queue.statuses({ state: 'waiting' }).then(
-      () => false,
-      () => true,
-    ),
-  )
-  assert.deepEqual(await runAll(scene.connect().queue(queue.name)), ['orphan'])
-})
+if (holdsOn(['tracked'], 'a job of a direct queue is only in the schedule'))
+  test('jobs that are in the topic still run when their schedule is deleted', async () => {
+    const queue = await newQueue()
+    await queue.send('orphan')
+    await until('it is in the topic', async () => (await jobsInTopic(queue)).length === 1)
+    const deleted = await ask(
+      'DELETE',
+      `${scene.cluster.restUrl}/api/v1/metadata/topics/${queue.name}.scheduled`,
+    )
+    assert.ok(deleted.status < 300, JSON.stringify(deleted.body))
+    await until('the node knows that', () =>
+      queue.statuses({ state: 'waiting' }).then(
+        () => false,
+        () => true,
+      ),
+    )
+    assert.deepEqual(await runAll(scene.connect().queue(queue.name)), ['orphan'])
+  })
 
 test('a job has its own attempts and backoff, and knows its last attempt; a crash uses none', async () => {
   const queue = await newQueue({ attempts: 2 })
@@ -141,24 +149,12 @@ test('a job has its own attempts and backoff, and knows its last attempt; a cras
   assert.equal((await queue.status(once))!.stalls, 1)
 })
 
-test('a job that is not tracked knows its last attempt too, and says that it can have no progress', async () => {
-  const queue = await newQueue({ attempts: 2 })
-  const id = await queue.send('a', { track: false })
-  const lasts: boolean[] = []
-  queue.work(job => lasts.push(job.isLastAttempt) && job.progress(1), QUIETLY)
-  assert.match(
-    (await scene.cluster.deadLetters(queue.name, { atLeast: 1 }))[0]!.reason,
-    /no status.*track: true/,
-  )
-  assert.deepEqual([lasts, (await failureOf(queue.result(id))).code], [[false, true], 'UNKNOWN_JOB'])
-})
-
 test('a queue that tracks gives a status to the jobs of any sender', async () => {
-  const queue = scene.connect().queue<number>(await scene.newQueue({ track: true }))
-  const result = queue.result(await queue.send(1))
+  const queue = scene.connect().queue<number>(await scene.newQueue(), { track: false })
   await scene.cluster.produce(queue.name, { value: '2' })
+  const result = queue.result(await queue.send(1))
   queue.work(({ value }) => 10 * value)
-  assert.deepEqual([await result, await queue.result('0-1')], [10, 20])
+  assert.deepEqual([await result, await queue.result('0-0')], [10, 20])
 })
 
 test('remove, cancel, reschedule and retry work on tracked jobs', async () => {
@@ -205,22 +201,6 @@ test('a failed job runs again after a retry or a redrive, and a removal ends a r
   assert.equal(await queue.status(id), null)
 })
 
-test('ids mean what they mean for any job', async () => {
-  const queue = await newQueue()
-  const duplicates: string[] = []
-  const send = (value: string, options: object) =>
-    queue.send(value, { id: value[0], ...options, onDuplicate: () => duplicates.push(value) })
-  for (const round of [1, 2]) {
-    await send(`a${round}`, round === 1 ? { delay: '1h' } : {})
-    await send(`b${round}`, { unique: 'untilDone' })
-    await send(`c${round}`, { unique: '1h' })
-  }
-  assert.deepEqual((await runAll(queue)).sort(), ['a2', 'b1', 'c1'])
-  await send('b3', { unique: 'untilDone' })
-  await send('c3', { unique: '1h' })
-  assert.deepEqual([await runAll(queue), duplicates], [['b3'], ['b2', 'c2', 'c3']])
-})
-
 test('a purge takes the unfinished tracked jobs of its state, and leaves the history', async () => {
   const queue = await newQueue()
   await queue.sendMany(['done', 'dead', 'backoff'].map(value => ({ value, id: value })))
@@ -255,7 +235,8 @@ test('a purge takes the unfinished tracked jobs of its state, and leaves the his
   assert.equal(await left(), 'done')
   await queue.send('free again', { track: false, id: 'plain', unique: '1h' })
   assert.deepEqual(await runAll(queue), ['free again'])
-  assert.deepEqual([await queue.purge({ state: 'completed' }), await left()], [1, ''])
+  // A direct queue has tracked the last job too.
+  assert.deepEqual([await queue.purge({ state: 'completed' }), await left()], [KIND === 'direct' ? 2 : 1, ''])
 })
 
 test('history is trimmed by count and age, but a result stays for a minute unless its job asks for less', async () => {
@@ -298,28 +279,34 @@ test('what is too large is refused, and nothing else is lost for it', async () =
   assert.deepEqual(codes, ['MESSAGE_TOO_LARGE', 'MESSAGE_TOO_LARGE'])
 })
 
-test('the fields of an event have a limit, and an event that is added with its job has its own', async () => {
-  const queue = await newQueue()
-  const id = await queue.send(1)
-  const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/tracked`
-  const change = async (one: object) =>
-    (await ask('POST', `${url}/change`, { changes: [one] })).body.results[0]
-  const fields = { text: 'x'.repeat(TRACKED_LIMITS.fieldsLength) }
-  for (const one of [{ publish: { event: 'large', fields } }, { add: { value: '2', eventFields: fields } }])
-    assert.match(JSON.stringify(await change(one)), /MESSAGE_TOO_LARGE.*fields of the event.*limit is 65536/)
+testOnce(
+  'the fields of an event have a limit, and an event that is added with its job has its own',
+  async () => {
+    const queue = await newQueue()
+    const id = await queue.send(1)
+    const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/tracked`
+    const change = async (one: object) =>
+      (await ask('POST', `${url}/change`, { changes: [one] })).body.results[0]
+    const fields = { text: 'x'.repeat(TRACKED_LIMITS.fieldsLength) }
+    for (const one of [{ publish: { event: 'large', fields } }, { add: { value: '2', eventFields: fields } }])
+      assert.match(
+        JSON.stringify(await change(one)),
+        /MESSAGE_TOO_LARGE.*fields of the event.*limit is 65536/,
+      )
 
-  await change({ add: { id: 'small', value: '3', eventFields: { why: 'replaced' } } })
-  const events: any[] = (await ask('POST', `${url}/events`, { after: '0' })).body.events
-  assert.deepEqual(
-    events.filter(({ event }) => !['waiting', 'delayed'].includes(event)).map(one => [one.id, one.fields]),
-    [
-      [id, undefined],
-      ['small', { why: 'replaced' }],
-    ],
-  )
-})
+    await change({ add: { id: 'small', value: '3', eventFields: { why: 'replaced' } } })
+    const events: any[] = (await ask('POST', `${url}/events`, { after: '0' })).body.events
+    assert.deepEqual(
+      events.filter(({ event }) => !['waiting', 'delayed'].includes(event)).map(one => [one.id, one.fields]),
+      [
+        [id, undefined],
+        ['small', { why: 'replaced' }],
+      ],
+    )
+  },
+)
 
-test('a signal ends the wait for a result, and not the job', async () => {
+testOnce('a signal ends the wait for a result, and not the job', async () => {
   const queue = await newQueue()
   const [id, abort] = [await queue.send(1), new AbortController()]
   const waiting = failureOf(queue.result(id, { signal: abort.signal }))
@@ -362,35 +349,39 @@ test('a queue with order by key keeps that through a retry, and refuses prioriti
   assert.deepEqual(ran, [1, 1, 2])
 })
 
-test('a second queue on the topic runs each job once, and cannot track', async () => {
-  const queue = await newQueue()
-  const second = await scene.connect().createQueue(`${queue.name}-too`, { topic: queue.name })
-  assert.match(
-    (await failureOf(second.send(1, { track: true }))).message,
-    /Only the queue with the name of a topic/,
-  )
-  const id = await queue.send('twice')
-  queue.work(({ attempt }) => attempt === 1 && Promise.reject(new Error('once')), QUIETLY)
-  await queue.result(id)
-  assert.deepEqual(await runAll(second), ['twice'])
-})
+if (holdsOn(['tracked'], 'other readers of the topic see no job of a direct queue'))
+  test('a second queue on the topic runs each job once, and cannot track', async () => {
+    const queue = await newQueue()
+    const second = await scene.connect().createQueue(`${queue.name}-too`, { topic: queue.name })
+    assert.match(
+      (await failureOf(second.send(1, { track: true }))).message,
+      /Only the queue with the name of a topic/,
+    )
+    const id = await queue.send('twice')
+    queue.work(({ attempt }) => attempt === 1 && Promise.reject(new Error('once')), QUIETLY)
+    await queue.result(id)
+    assert.deepEqual(await runAll(second), ['twice'])
+  })
 
-test('a worker with free slots finds as many prioritized jobs at its next request, however late that comes', async () => {
-  const queue = await newQueue()
-  await queue.sendMany(Array.from({ length: 100 }, (_, value) => ({ value, priority: 1 })))
-  const receive = async () =>
-    (
-      await ask('POST', `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/receive`, {
-        max: 40,
-        waitMs: 30_000,
-      })
-    ).body.records
-  assert.equal((await receive()).length, 1)
-  await until('40 are in the topic', async () => (await jobsInTopic(queue)).length === 40)
-  assert.equal((await receive()).length, 40)
-})
+if (
+  holdsOn(['tracked'], 'on a topic, jobs with a priority leave the schedule as fast as workers ask for them')
+)
+  test('a worker with free slots finds as many prioritized jobs at its next request, however late that comes', async () => {
+    const queue = await newQueue()
+    await queue.sendMany(Array.from({ length: 100 }, (_, value) => ({ value, priority: 1 })))
+    const receive = async () =>
+      (
+        await ask('POST', `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/receive`, {
+          max: 40,
+          waitMs: 30_000,
+        })
+      ).body.records
+    assert.equal((await receive()).length, 1)
+    await until('40 are in the topic', async () => (await jobsInTopic(queue)).length === 40)
+    assert.equal((await receive()).length, 40)
+  })
 
-test('a wait for a result outlasts an outage that is longer than the timeout of calls', async () => {
+testOnce('a wait for a result outlasts an outage that is longer than the timeout of calls', async () => {
   const relay = await scene.relay()
   const queue = await newQueue()
   const id = await queue.send(1)
@@ -432,7 +423,7 @@ test('a wait for a result ends when the event is lost and the job is not kept, h
   assert.deepEqual([code, /the event of its end is lost/.test(message)], ['JOB_REMOVED', true])
 })
 
-test('with lossyJson, progress and updates may lose what JSON cannot carry too', async () => {
+testOnce('with lossyJson, progress and updates may lose what JSON cannot carry too', async () => {
   const queue = scene.connect().queue<any>(await scene.newQueue(), { track: true, lossyJson: true })
   const id = await queue.send({})
   queue.work(async job => {

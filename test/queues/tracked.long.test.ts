@@ -26,7 +26,7 @@ const idsIn = async (queue: Queue<unknown>, state: 'completed' | 'failed') =>
 
 test('statuses, logs, results, priorities and the place of a reader of events survive each broker', async () => {
   await using scene = await Scene.start({ brokers: 3 })
-  const queue = scene.connect().queue<number>(await scene.newQueue(), { track: true })
+  const queue = scene.connect().queue<number>(await scene.newQueue({ kind: 'plain' }), { track: true })
   // So many that a new leader begins with a snapshot.
   const ids = await queue.sendMany(
     Array.from({ length: 6_000 }, (_, value) => ({ value, priority: 6_000 - value })),

@@ -8,10 +8,16 @@ import { dmqBackend, queueNameOf } from '../../../src/clients/bullmq-backend/ind
 import type { Queue, SendOptions } from '../../../src/clients/queue-library/index.ts'
 import type { QueueOptions } from '../../../src/testing/index.ts'
 import { Application } from '../../bullmq/application.ts'
+import { byKind, NEW_QUEUES } from '../kind.ts'
 import { HOUR_MS, PATIENTLY, type Scene } from '../scene.ts'
 
-export const KINDS = ['plain', 'tracked', 'BullMQ'] as const
-export type Kind = (typeof KINDS)[number]
+export type JobKind = 'plain' | 'tracked' | 'BullMQ'
+/** Those that a queue of the run's kind has. */
+export const JOB_KINDS = byKind<readonly JobKind[]>({
+  direct: ['tracked', 'BullMQ'],
+  plain: ['plain'],
+  tracked: ['tracked', 'BullMQ'],
+})
 
 export const JOB_NAME = 'encode'
 export const REASON = 'the encoder has crashed'
@@ -41,10 +47,8 @@ export type Driver = AsyncDisposable & {
   askInVain?(): Promise<void>
 }
 
-export function driverOf(scene: Scene, kind: Kind, options: QueueOptions = {}): Promise<Driver> {
-  return kind === 'BullMQ'
-    ? bullmqDriver(scene, options.direct)
-    : ownDriver(scene, kind === 'tracked', options)
+export function driverOf(scene: Scene, kind: JobKind, options: QueueOptions = {}): Promise<Driver> {
+  return kind === 'BullMQ' ? bullmqDriver(scene, options) : ownDriver(scene, kind === 'tracked', options)
 }
 
 async function ownDriver(scene: Scene, track: boolean, options: QueueOptions): Promise<Driver> {
@@ -84,11 +88,13 @@ async function ownDriver(scene: Scene, track: boolean, options: QueueOptions): P
 
 let bullmqQueues = 0
 
-async function bullmqDriver(scene: Scene, direct: boolean | undefined): Promise<Driver> {
+async function bullmqDriver(scene: Scene, { order }: QueueOptions): Promise<Driver> {
+  // BullMQ's queues have no order by key. A limit for each group blocks their jobs.
+  const newQueues = { ...NEW_QUEUES, ...(order === 'key' && { maxRunningPerKey: 1 }) }
   const bullmq = createRequire(import.meta.url)('bullmq')
   const app = new Application(
     bullmq,
-    dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs, newQueues: { direct } }),
+    dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs, newQueues }),
   )
   const displayName = `{video-${++bullmqQueues}}`
   const sender = app.queue(displayName)
@@ -99,8 +105,8 @@ async function bullmqDriver(scene: Scene, direct: boolean | undefined): Promise<
   return {
     displayName,
     queue: scene.connect().queue(queueNameOf(displayName)),
-    send: async (value, { delayMs: delay, priority } = {}) =>
-      (await sender.add(JOB_NAME, value, { ...retries, delay, priority })).id,
+    send: async (value, { delayMs: delay, priority, key } = {}) =>
+      (await sender.add(JOB_NAME, value, { ...retries, delay, priority, group: key && { id: key } })).id,
     async take() {
       const token = `token-${++tokens}`
       const job = await until<any>(`a job of ${displayName} is received`, () => worker.getNextJob(token))

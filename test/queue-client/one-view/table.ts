@@ -1,9 +1,10 @@
-// Runs checks on a job of each kind in each state.
+// Runs checks on a job of each kind in each state, in queues of the run's kind.
 
 import { after, before, describe, test } from 'node:test'
 import { until } from '../../../harness/until.ts'
 import type { JobPhase, Queue } from '../../../src/clients/queue-library/index.ts'
 import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
+import { holdsOn } from '../kind.ts'
 import { Scene } from '../scene.ts'
 import {
   DELAY_MS,
@@ -11,8 +12,8 @@ import {
   driverOf,
   type End,
   endRemoved,
-  KINDS,
-  type Kind,
+  JOB_KINDS,
+  type JobKind,
   type Value,
 } from './kinds.ts'
 
@@ -20,7 +21,7 @@ export const VALUE: Value = { file: 'intro.mp4' }
 
 /** One job in one state. It is alone in its queue, but for the running job that a blocked one waits for. */
 export type Cell = {
-  readonly kind: Kind
+  readonly kind: JobKind
   readonly phase: JobPhase
   /** What a lookup tells. Nobody remembers how a plain job has ended. */
   readonly shown: JobPhase | 'done'
@@ -48,23 +49,22 @@ export const OTHER_WORDS: Partial<Record<JobPhase, 'delayed' | 'active' | 'faile
   dead: 'failed',
 }
 
-/** A direct queue has no plain jobs. */
-export function testTable({ looking, changing }: Rows, direct = false): void {
+export function testTable({ looking, changing }: Rows): void {
   let scene: Scene
   before(async () => {
     scene = await Scene.start()
   })
   after(() => scene?.[Symbol.asyncDispose]())
 
-  for (const kind of KINDS.filter(one => !direct || one !== 'plain'))
-    describe(`a ${kind} job${direct ? ' of a direct queue' : ''}`, () => {
+  for (const kind of JOB_KINDS)
+    describe(`a ${kind} job`, () => {
       const drivers = new Map<'key' | 'none', Driver>()
       after(async () => {
         for (const driver of drivers.values()) await driver[Symbol.asyncDispose]()
       })
       const cellIn = async (phase: JobPhase): Promise<Cell> => {
         const order = phase === 'blocked' ? 'key' : 'none'
-        const driver = drivers.get(order) ?? (await driverOf(scene, kind, { order, direct }))
+        const driver = drivers.get(order) ?? (await driverOf(scene, kind, { order }))
         drivers.set(order, driver)
         const isForgotten = kind === 'plain' && phase === 'completed'
         const { queue, displayName } = driver
@@ -84,8 +84,10 @@ export function testTable({ looking, changing }: Rows, direct = false): void {
         return cell
       }
 
-      // BullMQ has no keys, and a direct queue no order by them.
-      for (const phase of PHASES.filter(one => one !== 'blocked' || (kind !== 'BullMQ' && !direct)))
+      const canBlock =
+        kind !== 'BullMQ' ||
+        holdsOn(['direct'], "the groups of BullMQ's jobs need a direct queue for their limits")
+      for (const phase of PHASES.filter(one => one !== 'blocked' || canBlock))
         describe(`that is ${phase}`, () => {
           let shared: Cell
           before(async () => {
@@ -97,6 +99,8 @@ export function testTable({ looking, changing }: Rows, direct = false): void {
     })
 }
 
+let keys = 0
+
 async function put(
   { queue, send, take, askInVain }: Driver,
   phase: JobPhase,
@@ -107,10 +111,15 @@ async function put(
   if (completed !== 0) await queue.purge({ state: 'completed' })
   if (phase === 'scheduled') return { id: await send(VALUE, { delayMs: DELAY_MS }) }
   if (phase === 'blocked') {
-    await send({ file: 'first.mp4' }, { key: 'a' })
+    // In a direct queue, the running job of an earlier cell holds its key through the purge, until its attempt ends.
+    const key = `key-${++keys}`
+    await send({ file: 'first.mp4' }, { key })
     await take()
-    const id = await send(VALUE, { key: 'a' })
-    await until('it is blocked', () => askInVain!().then(async () => (await queue.counts()).blocked === 1))
+    const id = await send(VALUE, { key })
+    await until('it is blocked', async () => {
+      await askInVain?.()
+      return (await queue.counts()).blocked === 1
+    })
     return { id }
   }
   const id = await send(VALUE)
