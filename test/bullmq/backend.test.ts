@@ -415,8 +415,7 @@ test('a handler that hangs is named with its process when other jobs wait for it
   await scene.cluster.advance(HOUR_MS / 4)
   const told = await explained(name)
   assert.match(told, /JOB_RUNS_LONG.*1 job that no worker takes/)
-  if (holdsOn(['tracked'], 'FAULT: dmq explain names no job of a direct queue'))
-    assert.match(told, new RegExp(`-${process.pid} \\[[0-9a-f-]+\\] runs it, as attempt 1, and`))
+  assert.match(told, new RegExp(`-${process.pid} \\[[0-9a-f-]+\\] runs it, as attempt 1 of 1, since`))
   assert.equal((await queue.getJob('1')).processedBy, undefined)
 })
 

@@ -430,25 +430,24 @@ describe('a worker', () => {
     assert.match(JSON.stringify(findings), /JOB_RUNS_LONG.*1 job blocked/)
   })
 
-  if (holdsOn(['plain'], 'FAULT: jobs with a status that a worker gives back come again in reverse order'))
-    test('with prefetch holds more jobs than it runs, and gives them back uncounted when it stops', async () => {
-      const queue = await newQueue()
-      await sendAll(queue, [1, 2, 3, 4, 5, 6])
-      const first = Promise.withResolvers<void>()
-      const worker = queue.work(() => first.promise, { prefetch: 3 })
-      await until(
-        'four locks',
-        async () => (await queue.counts()).running === 4 && worker.status().running === 1,
-      )
-      const stopping = worker.stop()
-      await until('one lock', async () => (await queue.counts()).running === 1)
-      first.resolve()
-      await stopping
-      assert.deepEqual(
-        (await cluster.jobs(queue.name)).map(({ value, attempts }) => [value, attempts]),
-        [2, 3, 4, 5, 6].map(value => [value, 0]),
-      )
-    })
+  test('with prefetch holds more jobs than it runs, and gives them back uncounted when it stops', async () => {
+    const queue = await newQueue()
+    await sendAll(queue, [1, 2, 3, 4, 5, 6])
+    const first = Promise.withResolvers<void>()
+    const worker = queue.work(() => first.promise, { prefetch: 3 })
+    await until(
+      'four locks',
+      async () => (await queue.counts()).running === 4 && worker.status().running === 1,
+    )
+    const stopping = worker.stop()
+    await until('one lock', async () => (await queue.counts()).running === 1)
+    first.resolve()
+    await stopping
+    assert.deepEqual(
+      (await cluster.jobs(queue.name)).map(({ value, attempts }) => [value, attempts]),
+      [2, 3, 4, 5, 6].map(value => [value, 0]),
+    )
+  })
 
   test('is listed while it is idle, until it stops', async () => {
     const queue = await newQueue({ partitions: 3 })

@@ -55,8 +55,7 @@ describe('unique jobs', () => {
     await cluster.advance(DAY_MS - HOUR_MS)
     assert.equal(await isStored(queue, 'early', options), false)
     assert.equal((await queue.counts()).scheduled, 0)
-    if (holdsOn(['plain'], 'FAULT: takenIds leaves out the ids that jobs with a status have reserved'))
-      assert.equal((await served(() => ask('GET', atSchedule(queue)))).takenIds, 1)
+    assert.equal((await served(() => ask('GET', atSchedule(queue)))).takenIds, 1)
     await cluster.advance(HOUR_MS)
     assert.equal((await served(() => ask('GET', atSchedule(queue)))).takenIds, 0)
     assert.equal(await isStored(queue, 'second', { id: 'receipt', unique: '24h' }), true)
@@ -148,12 +147,7 @@ describe('unique jobs', () => {
     assert.match(`${outcomes![1]}`, /max.message.bytes/)
   })
 
-  if (
-    holdsOn(
-      ['plain'],
-      'FAULT: among jobs with a status, it is refused in other words, and may fail the whole sendMany',
-    )
-  )
+  if (holdsOn(['plain'], 'the library checks all options of jobs with a status before it sends any'))
     test('a bad unique fails its own job, and names the good ones', async () => {
       const queue = await newQueue()
       await queue.send(1)
@@ -310,63 +304,61 @@ describe('repeating jobs', () => {
     )
   })
 
-  if (holdsOn(['plain', 'tracked'], 'FAULT: a direct queue tells each run as done'))
-    test('the last five runs are kept, and the queue tells how each has ended', async () => {
-      const queue = await newQueue()
-      await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
-      let runs = 0
-      queue.work(() => {
-        if (++runs === 5) throw new Reject('no report')
-        return runs === 6 ? new Promise(() => {}) : null
-      }, QUIETLY)
-      for (let run = 1; run <= 6; run++) {
-        await queue.runNow('r')
-        await until('it has run', async () => runs === run)
-      }
-      await until('one is dead, and one runs', async () => {
-        const { dead, running } = await queue.counts()
-        return dead === 1 && running === 1 && (await queue.jobs({ state: 'dead' }))[0]?.state === 'dead'
-      })
-      const [{ lastRuns }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
-      const query = new URLSearchParams(outcomesQueryOf(lastRuns) as never)
-      const { jobs } = await served(() =>
-        ask('GET', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}/outcomes?${query}`),
-      )
-      assert.deepEqual(
-        jobs.map(({ outcome, reason }: any, i: number) => [lastRuns[i].offset, outcome, reason]),
-        [
-          [5, 'unfinished', null],
-          [4, 'dead', 'no report'],
-          [3, 'done', null],
-          [2, 'done', null],
-          [1, 'done', null],
-        ],
-      )
-    })
-
-  if (holdsOn(['plain', 'tracked'], 'FAULT: a direct queue tells each run as done'))
-    test('a run that has died is not called done when retention has deleted its dead letter', async () => {
-      const queue = await newQueue()
-      await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
-      queue.work(() => Promise.reject(new Reject('no report')), QUIETLY)
+  test('the last five runs are kept, and the queue tells how each has ended', async () => {
+    const queue = await newQueue()
+    await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
+    let runs = 0
+    queue.work(() => {
+      if (++runs === 5) throw new Reject('no report')
+      return runs === 6 ? new Promise(() => {}) : null
+    }, QUIETLY)
+    for (let run = 1; run <= 6; run++) {
       await queue.runNow('r')
-      const outcome = async () => {
-        const [{ lastRun }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
-        if (lastRun === null) return null
-        const query = new URLSearchParams(outcomesQueryOf([lastRun]) as never)
-        const told = await served(() =>
-          ask('GET', `${cluster.urls[0]}/api/v1/storage/queues/${queue.name}/outcomes?${query}`),
-        )
-        return outcomeOfRun(lastRun, told.jobs[0], told)
-      }
-      await until('it is dead', async () => (await outcome()) === 'dead')
-      const later = await until('its dead letter is deleted', async () => {
-        await cluster.advance(8 * DAY_MS)
-        const now = await outcome()
-        return now === 'dead' ? null : now
-      })
-      assert.equal(later, 'unknown')
+      await until('it has run', async () => runs === run)
+    }
+    await until('one is dead, and one runs', async () => {
+      const { dead, running } = await queue.counts()
+      return dead === 1 && running === 1 && (await queue.jobs({ state: 'dead' }))[0]?.state === 'dead'
     })
+    const [{ lastRuns }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
+    const query = new URLSearchParams(outcomesQueryOf(lastRuns) as never)
+    const { jobs } = await served(() =>
+      ask('GET', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}/outcomes?${query}`),
+    )
+    assert.deepEqual(
+      jobs.map(({ outcome, reason }: any, i: number) => [lastRuns[i].offset, outcome, reason]),
+      [
+        [5, 'unfinished', null],
+        [4, 'dead', 'no report'],
+        [3, 'done', null],
+        [2, 'done', null],
+        [1, 'done', null],
+      ],
+    )
+  })
+
+  test('a run that has died is not called done when retention has deleted its dead letter', async () => {
+    const queue = await newQueue()
+    await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
+    queue.work(() => Promise.reject(new Reject('no report')), QUIETLY)
+    await queue.runNow('r')
+    const outcome = async () => {
+      const [{ lastRun }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
+      if (lastRun === null) return null
+      const query = new URLSearchParams(outcomesQueryOf([lastRun]) as never)
+      const told = await served(() =>
+        ask('GET', `${cluster.urls[0]}/api/v1/storage/queues/${queue.name}/outcomes?${query}`),
+      )
+      return outcomeOfRun(lastRun, told.jobs[0], told)
+    }
+    await until('it is dead', async () => (await outcome()) === 'dead')
+    const later = await until('its dead letter is deleted', async () => {
+      await cluster.advance(8 * DAY_MS)
+      const now = await outcome()
+      return now === 'dead' ? null : now
+    })
+    assert.equal(later, 'unknown')
+  })
 
   test('a queue neither sees, replaces, runs nor stops those of another queue on its topic, which end with that', async () => {
     const first = await newQueue()

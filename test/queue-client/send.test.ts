@@ -4,7 +4,7 @@ import { freePorts } from '../../harness/ports.ts'
 import { until } from '../../harness/until.ts'
 import { connect, QueueError } from '../../src/clients/queue-library/index.ts'
 import type { Cluster } from '../../src/testing/index.ts'
-import { holdsOn, testOnce } from './kind.ts'
+import { testOnce } from './kind.ts'
 import { failureOf, HOUR_MS, isWritten, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -140,8 +140,7 @@ test('send: a job for which the leader refuses its batch takes no other with it'
     outcomes.map(one => one === 'stored'),
     [true, true, true, false, true],
   )
-  if (holdsOn(['plain'], 'FAULT: a job with a status is refused in other words'))
-    assert.match(outcomes[3], /more than a year ahead/)
+  assert.match(outcomes[3], /more than a year ahead/)
   assert.deepEqual((await cluster.jobs(queue.name)).map(({ value }) => value).sort(), [0, 1, 2, 4])
 })
 

@@ -274,7 +274,7 @@ test('what is too large is refused, and nothing else is lost for it', async () =
   }, QUIETLY)
   assert.match(
     (await failureOf(queue.result(outcomes![1] as string))).message,
-    /result cannot be stored: the result has 1048578 bytes, and the queue \S+ takes 1044492. Raise its jobBytesMax/,
+    /its result was not stored: the result has 1048578 bytes, and the queue \S+ takes 1044492. Raise its jobBytesMax/,
   )
   assert.deepEqual(codes, ['MESSAGE_TOO_LARGE', 'MESSAGE_TOO_LARGE'])
 })

@@ -94,32 +94,26 @@ test('work: acknowledgements ride on receives, and never on one that waits', asy
   assert.deepEqual([...new Set(carrying.map(({ waitMs }) => waitMs))], [0])
 })
 
-if (
-  holdsOn(
-    ['direct', 'plain'],
-    'FAULT: the dead letter of a job that is tracked on a topic counts 1 attempt, however many it had',
+test('work: a throw is retried up to the limit, a Reject is dead at once, and onError hears of both', async () => {
+  const queue = scene.connect().queue<string>(await scene.newQueue({ attempts: 3 }))
+  await queue.sendMany([{ value: 'throws' }, { value: 'rejects' }, { value: 'throws null' }])
+  const heard: unknown[] = []
+  queue.work(
+    ({ value }) => {
+      if (value === 'rejects') throw new Reject('no address')
+      throw value === 'throws' ? new Error('fetch failed', { cause: new Error('no route') }) : null
+    },
+    { onError: (_, job) => job && heard.push(job.value) },
   )
-)
-  test('work: a throw is retried up to the limit, a Reject is dead at once, and onError hears of both', async () => {
-    const queue = scene.connect().queue<string>(await scene.newQueue({ attempts: 3 }))
-    await queue.sendMany([{ value: 'throws' }, { value: 'rejects' }, { value: 'throws null' }])
-    const heard: unknown[] = []
-    queue.work(
-      ({ value }) => {
-        if (value === 'rejects') throw new Reject('no address')
-        throw value === 'throws' ? new Error('fetch failed', { cause: new Error('no route') }) : null
-      },
-      { onError: (_, job) => job && heard.push(job.value) },
-    )
-    await cluster.drained(queue.name, PATIENTLY)
+  await cluster.drained(queue.name, PATIENTLY)
 
-    assert.deepEqual((await lettersOf(queue.name)).sort(), [
-      ['rejects', 1, 'no address'],
-      ['throws null', 3, 'null'],
-      ['throws', 3, 'Error: fetch failed; caused by Error: no route'],
-    ])
-    assert.equal(heard.length, 7)
-  })
+  assert.deepEqual((await lettersOf(queue.name)).sort(), [
+    ['rejects', 1, 'no address'],
+    ['throws null', 3, 'null'],
+    ['throws', 3, 'Error: fetch failed; caused by Error: no route'],
+  ])
+  assert.equal(heard.length, 7)
+})
 
 test('work: a handler knows its last attempt', async () => {
   const queue = scene.connect().queue(await scene.newQueue({ attempts: 2 }))
@@ -353,10 +347,7 @@ test('work: runId is equal in all attempts of a job, and differs between jobs wi
   )
   const { id, runId } = seen[4]!
   assert.match(runId.replace(id, 'id'), byKind({ direct: /^id@\w+$/, plain: /^id$/, tracked: /^id@\w+$/ }))
-  if (
-    holdsOn(['plain'], 'FAULT: a job with a status whose `at` has passed gets the time of its send as dueAt')
-  )
-    assert.equal(seen[0]!.dueAt, at)
+  assert.equal(seen[0]!.dueAt, at)
   if (
     holdsOn(
       ['direct', 'plain'],

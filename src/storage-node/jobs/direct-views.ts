@@ -6,7 +6,12 @@ import type { JobState } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { hashOf } from '../delivery/schedule/tracked-keys.ts'
 import type { StatusSource } from './sources/status-source.ts'
 
-const PHASES = { running: 'running', available: 'available', waiting: 'retrying' } as const
+const PHASES = {
+  running: 'running',
+  available: 'available',
+  waiting: 'retrying',
+  blocked: 'blocked',
+} as const
 
 type Asked = {
   readonly state?: JobState | undefined

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { type Run, runDmq } from '../../../harness/cli.ts'
 import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
-import { holdsOn } from '../kind.ts'
 import { hasFailed } from './calls.ts'
 import { JOB_NAME, REASON, RESULT } from './kinds.ts'
 import { becomes, type Cell, isGone, OTHER_WORDS, RETRIED, type Rows } from './table.ts'
@@ -91,11 +90,6 @@ export const LOOKING_COMMANDS: Rows['looking'] = {
 
   async 'the older queue jobs lists it with its fields'(cell) {
     const { id, phase, count } = cell
-    if (
-      phase === 'blocked' &&
-      !holdsOn(['plain', 'tracked'], 'FAULT: it lists no blocked job of a direct queue')
-    )
-      return
     const jobs = await json(cell, 'queue jobs', '--state', phase === 'retrying' ? 'waiting' : phase)
     assert.deepEqual(idsOf(jobs), count === 0 ? [] : [id])
     if (hasFailed(cell))

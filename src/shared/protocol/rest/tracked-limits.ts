@@ -70,6 +70,13 @@ export function resultFault(queue: string, result: string, bytesMax: number | un
   return bytes <= bytesMax ? null : tooLargeFor(queue, 'the result', bytes, bytesMax)
 }
 
+/** In a run header: the attempts that the job had made with its earlier records. */
+export const ATTEMPTS_MARK = ' attempts='
+
+export function earlierAttemptsIn(runHeader: string): number {
+  return Number.parseInt(runHeader.split(ATTEMPTS_MARK)[1] ?? '', 10) || 0
+}
+
 export function tooLargeFor(queue: string, what: string, bytes: number, bytesMax: number): string {
   const advice =
     bytes <= TRACKED_LIMITS.jobBytes

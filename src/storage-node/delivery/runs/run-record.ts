@@ -6,7 +6,12 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
-import { FLOW_HEADER, NAME_HEADER, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import {
+  ATTEMPTS_MARK,
+  FLOW_HEADER,
+  NAME_HEADER,
+  RUN_HEADER,
+} from '../../../shared/protocol/rest/tracked-limits.ts'
 import { OwnSettings } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
@@ -35,6 +40,11 @@ export function runHeaderIn(text: string): RunHeader {
 
 const SETTINGS_MARK = ' settings='
 const checkSettings = validatorFor(OwnSettings, 'body')
+
+/** The queue counts the deliveries of each record, and the dead letter is to count those of the job. */
+function attemptsMarkOf({ list, attempts }: Status): string {
+  return list === 'failed' || attempts === 0 ? '' : ATTEMPTS_MARK + attempts
+}
 
 /** A dead letter may outlast its status, and a backup may have a record without its status. */
 function settingsMarkOf({ priority, attemptsMax: attempts, backoff }: Status): string {
@@ -76,7 +86,7 @@ export function runRecord(status: Status, data: KeyAndValue): KeyAndValue {
   const own = [
     {
       name: RUN_HEADER,
-      value: `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}${settingsMarkOf(status)}`,
+      value: `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}${attemptsMarkOf(status)}${settingsMarkOf(status)}`,
     },
     ...jobHeadersOf(status),
     ...(status.list === 'failed' && (status.parent ?? status.children)

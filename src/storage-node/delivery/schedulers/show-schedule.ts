@@ -5,6 +5,7 @@ import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { anyStateOf } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { MARKS } from '../../queues/tracked/row-marks.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import { unlessNotNow } from '../schedule/not-now.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
@@ -79,7 +80,7 @@ export async function show(
         ? schedule.repeats.all().reduce((sum, { due }) => sum + (Number.isFinite(due) ? 0 : 1), 0)
         : 0,
     skipping: scheduler.repeating.skipping,
-    takenIds: schedule.markers,
+    takenIds: schedule.markers + schedule.tracked.table.countMarked('notes', MARKS.reservesId),
     isFull,
     tracked: JSON.stringify(
       tracked === undefined

@@ -10,6 +10,8 @@ import {
   type Header,
   type KeyAndValue,
 } from '../../../shared/protocol/kafka/records.ts'
+import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { earlierAttemptsIn, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { failureText } from '../../queues/job.ts'
 import { recordOf } from './acquisition.ts'
@@ -141,7 +143,7 @@ async function lettersOf(
   for (const offset of offsets) {
     const record = share.partition.rules.copiesRecords ? await recordOf(share, offset) : undefined
     if (record === null || !share.partition.dead.has(offset)) continue
-    if (!batch.add(offset, deathOf(share, offset), record)) break
+    if (!batch.add(offset, deathOf(share, offset, record), record)) break
   }
   return batch.letters
 }
@@ -150,7 +152,12 @@ function header(name: keyof typeof LETTER_HEADERS, value: string | number): Head
   return { name: LETTER_HEADERS[name], value: Buffer.from(`${value}`) }
 }
 
-function deathOf({ key, log, partition: { state }, topicName }: SharePartitionLeader, offset: number): Death {
+function deathOf(
+  { key, log, partition: { state }, topicName }: SharePartitionLeader,
+  offset: number,
+  record: KeyAndValue | string | undefined,
+): Death {
+  const run = typeof record === 'object' ? headerIn(record, RUN_HEADER) : null
   const job = state.jobs.get(offset)
   assert(job?.state === 'dead', 'only a dead job gets a dead letter')
   return {
@@ -158,7 +165,7 @@ function deathOf({ key, log, partition: { state }, topicName }: SharePartitionLe
     partition: key.partition,
     offset,
     group: key.group,
-    deliveryCount: job.deliveryCount,
+    deliveryCount: earlierAttemptsIn(`${run}`) + job.deliveryCount,
     message: failureText(job),
     topicId: key.topicId,
     leaderEpoch: log.epochAt(offset) ?? -1,

@@ -20,6 +20,8 @@ export const MARKS = {
   letterDue: 4,
   /** A job scheduler of BullMQ waits for an unfinished job. */
   nextRun: 4,
+  /** A note reserves the id of a unique job. Those that release 0.7 has stored lack it. */
+  reservesId: 1,
 } as const
 
 /** Each set of marks is less than this. */
