@@ -6,26 +6,18 @@
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
 // speed. docs/internals/tests.md has the environment variables.
 
-import { join } from 'node:path'
-import { bundleProgram, bundleTesting, writeConsole } from './bundle.ts'
 import { filesOf, longFiles, partNamed } from './ci/parts.ts'
 import { runAll } from './run.ts'
 import { inSharedProcesses } from './shared-processes.ts'
 import { runSuite } from './suite.ts'
 import { longestFirst, watchTimes } from './test-times.ts'
+import { useBundles } from './use-bundles.ts'
 
 /** Files at a time, and the limit for one test: enough for the slowest on a machine that is eight times as slow. A test may set its own. */
 const SHORT_RUN = { concurrency: { min: 5, max: 5 }, timeoutMs: 600_000 }
 const LONG_RUN = { concurrency: { min: 3, max: 6 }, timeoutMs: 1_200_000 }
 
-// Hundreds of processes run the same sources: each is compiled once.
-process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '..', 'node_modules', '.cache', 'compiled')
-// Nodes, commands and the clusters of `dmq/testing` run as they are published: they start in less than half the time.
-await Promise.all([bundleProgram(), bundleTesting(), writeConsole()])
-process.env.DMQ_COMPILED = '1'
-process.env.STORAGE_SPOIL_MEMORY = 'true'
-process.env.DMQ_TEST_COMMANDS ??= 'thread'
-process.env.DMQ_TEST_TIMEOUT_FACTOR ??= '4'
+await useBundles()
 watchTimes()
 
 const args = process.argv.slice(2)
