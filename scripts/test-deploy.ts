@@ -4,12 +4,12 @@ import { execFileSync } from 'node:child_process'
 import { globSync } from 'node:fs'
 import { runAll } from './run.ts'
 
-const KUBERNETES = 'test/deploy/kubernetes.long.ts'
+const KUBERNETES = 'test/deploy/kubernetes.kubernetes.test.ts'
 
 const named = process.argv.slice(2)
-const others = globSync('test/deploy/*.long.ts', { exclude: [KUBERNETES] }).sort()
+const others = globSync('test/deploy/*.test.ts', { exclude: [KUBERNETES] }).sort()
 // Kubernetes needs the machine for itself.
 const runs = named.length > 0 ? [named] : [others, [KUBERNETES]]
-const hasKubernetes = runs.flat().some(file => file.endsWith('kubernetes.long.ts'))
+const hasKubernetes = runs.flat().some(file => file.endsWith('.kubernetes.test.ts'))
 execFileSync('.ci/deploy-tools', hasKubernetes ? ['kubernetes'] : [], { stdio: 'inherit' })
 runAll(runs.map(files => ['node', 'scripts/test.ts', ...files]))

@@ -3,6 +3,7 @@
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
+import { isQuick } from './ci/parts.ts'
 
 /** `file` is null for what no one file has caused, such as the loading of those that share a process. */
 type FileTime = { readonly file: string | null; readonly cpuSeconds: number; readonly seconds: number }
@@ -48,7 +49,7 @@ function keepSeconds(times: readonly FileTime[]): void {
   const all = keptSeconds()
   for (const { file, seconds, cpuSeconds } of times) {
     if (file === null) continue
-    if (/\blong\b/.test(file)) all[file] = Math.ceil(seconds)
+    if (!isQuick(file)) all[file] = Math.ceil(seconds)
     else if (cpuSeconds >= 1) all[file] = Math.round(cpuSeconds)
     else delete all[file]
   }

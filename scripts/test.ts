@@ -1,12 +1,11 @@
 // npm test: one path through each feature, and the quick unit tests.
-// npm run test-long: the long ones, which kill, cut off and restart whole clusters for minutes, or try thousands of random histories.
-//   Also the part `details`. With files, only those.
+// npm run test-long: the parts `long` and `details`, with edge cases, kills and restarts. With files, only those.
 // npm test -- --part NAME: the files of one part of CI (`ci/parts.ts`). With files after the name, only those, as a suite.
 // npm test -- FILE ...: only these files, with a line for each test. Flags of `node --test` may stand before them.
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
 // speed. docs/internals/tests.md has the environment variables.
 
-import { filesOf, longFiles, partNamed } from './ci/parts.ts'
+import { filesOf, isQuick, partNamed } from './ci/parts.ts'
 import { runAll } from './run.ts'
 import { inSharedProcesses } from './shared-processes.ts'
 import { runSuite } from './suite.ts'
@@ -25,24 +24,24 @@ const [first, part, ...some] = args
 if (first === undefined) process.exitCode = await runSuite(sharing('short'), SHORT_RUN)
 else if (first === '--long')
   process.exitCode = await runSuite(
-    args.length > 1 ? longestFirst(args.slice(1)) : [...longestFirst(longFiles()), ...sharing('details')],
+    args.length > 1 ? longestFirst(args.slice(1)) : [...longestFirst(filesOf('long')), ...sharing('details')],
     LONG_RUN,
   )
 else if (first === '--part' && part === 'details' && some.length === 0)
   process.exitCode = await runSuite(sharing(part), SHORT_RUN)
 else if (first === '--part')
   process.exitCode = await runSuite(
-    longestFirst(some.length > 0 ? some : filesOf(partNamed(part!))),
+    longestFirst(some.length > 0 ? some : filesOf(partNamed(part!).name)),
     LONG_RUN,
   )
 else runNamed()
 
 function sharing(name: string): string[] {
-  return inSharedProcesses(filesOf(partNamed(name)))
+  return inSharedProcesses(filesOf(name))
 }
 
 function runNamed(): never {
-  const { concurrency, timeoutMs } = args.some(file => /\blong\b/.test(file)) ? LONG_RUN : SHORT_RUN
+  const { concurrency, timeoutMs } = args.every(isQuick) ? SHORT_RUN : LONG_RUN
   const reporters = [
     process.env.DMQ_TEST_REPORTER ?? 'spec',
     ...(process.env.DMQ_TEST_SKIPS === 'fail' ? ['./scripts/no-skips.ts'] : []),

@@ -1,39 +1,51 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { projectFiles } from '../harness/files.ts'
 import { root } from '../harness/program.ts'
 import { nightlyJobs } from '../scripts/ci/nightly-jobs.ts'
-import { filesOf, PARTS, partNamed } from '../scripts/ci/parts.ts'
-import { shareOf, shares } from '../scripts/ci/share.ts'
+import { filesOf, PARTS } from '../scripts/ci/parts.ts'
+import { shareOf, touchedBy } from '../scripts/ci/share.ts'
 import { keptSeconds } from '../scripts/test-times.ts'
 
-test('CI: every file with tests belongs to exactly one part', () => {
+test('CI: the name of each file with tests names a part that runs it', () => {
   const withTests = projectFiles(
     'test/**/*.ts',
     // Each of these two folders is the parts of one test file.
     ['test/api/{contract,hostile}/*'],
   ).filter(
-    file =>
-      /\.(test|long)\.ts$/.test(file) || /^(test|describe)\(/m.test(readFileSync(join(root, file), 'utf8')),
+    file => /\.test\.ts$/.test(file) || /^(test|describe)\(/m.test(readFileSync(join(root, file), 'utf8')),
   )
-  assert.deepEqual(PARTS.flatMap(filesOf).sort(), withTests.sort())
-})
-
-test('CI: every pattern of a part names a file, and a part with files runs them', () => {
-  for (const { name, files = [], command } of PARTS) {
-    for (const pattern of files) assert.notDeepEqual(projectFiles(pattern), [], `${name}: ${pattern}`)
-    if (files.length > 0 && command !== undefined)
-      assert.ok(command.includes(name === 'short' ? 'npm test' : `--part ${name}`), name)
+  assert.deepEqual(PARTS.flatMap(({ name }) => filesOf(name)).sort(), withTests.sort())
+  for (const { name, command } of PARTS) {
+    const runsFiles =
+      command === undefined || command.includes(name === 'short' ? 'npm test' : `--part ${name}`)
+    assert.equal(filesOf(name).length > 0, runsFiles, name)
   }
 })
 
-test('CI: the commits of the gate reach every test that is shared', () => {
-  const reached = Array.from(shares().keys(), i => shareOf(i.toString(16).padStart(8, '0')))
-  const shared = PARTS.filter(({ stage }) => stage === 'shared')
-  assert.deepEqual(reached.flatMap(({ files = [] }) => files).sort(), shared.flatMap(filesOf).sort())
-  assert.deepEqual(new Set(reached.map(({ name }) => name)), new Set(shared.map(({ name }) => name)))
+test('CI: each part of which the gate takes shares watches folders that exist', () => {
+  for (const { name, stage, watches = [] } of PARTS) {
+    if (stage === 'shared') assert.notDeepEqual(watches, [], name)
+    for (const path of watches) assert.ok(existsSync(join(root, path)), `${name} watches ${path}`)
+  }
+})
+
+test("CI: the gate's share is of the part with the most changed files: its changed tests, and then its quickest", () => {
+  const ofConsole = ['src/clients/console/app.tsx', 'src/clients/console/main.tsx']
+  const changed = ['src/clients/bullmq-backend/index.ts', 'src/shared/schemas/avro/parse.ts', ...ofConsole]
+  assert.deepEqual(
+    touchedBy(changed).map(({ name }) => name),
+    ['console', 'schemas', 'bullmq'],
+  )
+  const [slow, quick, ...others] = filesOf('console') as [string, string, ...string[]]
+  const kept = { [slow]: 390, [quick]: 5, ...Object.fromEntries(others.map(file => [file, 399])) }
+  const filesIn = (more: string[]) =>
+    shareOf([...changed, ...more], kept)!.command!.split(' --part console ')[1]
+  assert.equal(filesIn([]), `${quick} ${slow}`)
+  assert.equal(filesIn([others[0]!]), others[0])
+  assert.equal(shareOf(['README.md', 'src/clients/bullmq-backend/index.ts']), null)
 })
 
 test('CI: a part that needs a special runner gets the one of its variable, or is left out with a warning', () => {
@@ -47,9 +59,9 @@ test('CI: a part that needs a special runner gets the one of its variable, or is
   for (const { runner } of PARTS) if (runner) assert.ok(workflow.includes(`vars.${runner.variable} `))
 })
 
-test('npm test: the kept processor time of its files leaves it within three minutes on two cores', () => {
+test('npm test: the kept processor time of its files leaves it within 150 s on two cores', () => {
   // The files of under a second, and the loading of all, take about 130 s more.
   const kept = keptSeconds()
-  const seconds = filesOf(partNamed('short')).reduce((sum, file) => sum + (kept[file] ?? 0), 0)
-  assert.ok(seconds <= 210, `they take ${seconds} s. Move some to DETAILS in scripts/ci/parts.ts`)
+  const seconds = filesOf('short').reduce((sum, file) => sum + (kept[file] ?? 0), 0)
+  assert.ok(seconds <= 210, `they take ${seconds} s. Name some NAME.details.test.ts`)
 })

@@ -151,7 +151,7 @@ test('a module that test files share has no hooks or tests of its own: in a shar
   const modules = projectFiles(
     ['harness/**/*.ts', 'test/**/*.ts'],
     // Each of these two folders is the parts of one test file.
-    ['**/*.test.ts', '**/*.long.ts', 'test/api/{contract,hostile}/*'],
+    ['**/*.test.ts', 'test/api/{contract,hostile}/*'],
   )
   assert.ok(modules.includes('harness/cluster.ts'))
   for (const file of modules)

@@ -21,6 +21,9 @@ jobs:
       image: node:24-bookworm
       options: --privileged --init --ulimit nofile=524288
     timeout-minutes: 120
+    env:
+      # The folders that have changed since then choose the gate's share.
+      DMQ_CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
     steps:
       - uses: actions/checkout@v5
         with:

@@ -1,4 +1,5 @@
-// The parts of CI. Each runs alone on a clean checkout. Every file of tests belongs to exactly one.
+// The parts of CI. Each runs alone on a clean checkout. The name of a file of tests says to which it belongs: `NAME.PART.test.ts`.
+// `NAME.test.ts` belongs to `short`, which is `npm test`.
 
 import { projectFiles } from '../../harness/files.ts'
 import { LAST_RELEASE } from '../../test/releases/releases.ts'
@@ -6,38 +7,18 @@ import { LAST_RELEASE } from '../../test/releases/releases.ts'
 export type Part = {
   readonly name: string
   readonly about: string
-  /** `gate`: for each change. `shared`: each night, and the gate takes a share of these. `nightly`: only each night. */
+  /** `gate`: for each change. `shared`: each night, and in the gate of a change that concerns it most. `nightly`: only each night. */
   readonly stage: 'gate' | 'shared' | 'nightly'
   /** A line of bash that installs what it needs. */
   readonly install?: string
-  /** Patterns of its files of tests. A file that several parts name belongs to the first of them, and to `long` or `short` last. */
-  readonly files?: readonly string[]
+  /** In the second stage: the folders and files whose changes concern it, beside its own tests. */
+  readonly watches?: readonly string[]
   /** A line of bash. Default: {@link suiteOf}. In the second stage, `SEED` is a fresh one. */
   readonly command?: string
   /** Set if GitHub's own runners cannot run it. `variable`: that of the repository which has the label of one that can. */
   readonly runner?: { readonly needs: string; readonly variable: string }
 }
 
-const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
-/** They share processes, as those of `npm test` do, so the gate takes no longer for having them apart. */
-const DETAILS = [
-  'test/api/contract.test.ts',
-  'test/bullmq/{handlers,schedulers}.test.ts',
-  'test/cli/job.test.ts',
-  'test/cluster/moved-node.test.ts',
-  'test/docs/examples.test.ts',
-  'test/kafka/{admin,own-configs,share-groups}.test.ts',
-  'test/queue-client/{control,direct,one-view,schedule,shared-ids,stream,unique-ids,whole-queue}.test.ts',
-  'test/queues/{create,delivery,direct-races,first-start,flow-slots,job-lists,key-room,nameless-batches,purge-dead,schedule,short-way,unique-ids}.test.ts',
-  'test/schemas/adopting.test.ts',
-  'test/security/job-lists.test.ts',
-  'test/testing/{queues,service}.test.ts',
-  'test/unit/clients/copy/{catalog,compaction}.test.ts',
-  'test/unit/metadata-node/{consensus/driver-crash,raft/default-timing}.test.ts',
-  'test/unit/shared/{metadata/snapshot,schemas/fuzz}.test.ts',
-  'test/unit/storage-node/records/{flushing,indexes,journal-damage,truncation}.test.ts',
-  'test/unit/storage-node/topics/topic-reader.test.ts',
-]
 /** The flags of each batch of seeds, with its minutes. */
 const SIMULATIONS = {
   '': 5,
@@ -58,34 +39,22 @@ const GATE: readonly Omit<Part, 'stage'>[] = [
     name: 'short',
     about: 'npm test, with the loopback addresses of macOS',
     install: '.ci/clients python',
-    files: ['test/**/*.test.ts'],
     command: '.ci/as-laptop .ci/with-postgres npm test',
   },
   {
     name: 'details',
-    about: 'tests like those of npm test, for which its three minutes have no room',
-    files: DETAILS,
+    about: 'tests like those of npm test, for which it has no time',
     command: `.ci/as-laptop ${suiteOf('details')}`,
   },
   {
     name: 'long',
     about:
-      "the long tests that need only Node, with the kept seeds, Kafka's kept answers and the data of each release",
-    files: LONG,
+      "the long tests that need only Node, with seeds of queues, Kafka's kept answers and the data of the last release",
   },
   {
     name: 'outside',
     about: 'one path through librdkafka, Chromium, PostgreSQL, nginx and the last release',
     install: '.ci/clients debian python',
-    files: [
-      'test/compat/{compression-type,mixed-group}.long.test.ts',
-      'test/console/queues.long.test.ts',
-      'test/cluster/{log-stores,mirror,postgres-tls}.long.test.ts',
-      'test/unit/metadata-node/mirror/contract.long.test.ts',
-      'test/queue-client/{links,page}.long.test.ts',
-      'test/kafka/transactions.long.test.ts',
-      'test/releases/rolling.long.test.ts',
-    ],
     command: `.ci/with-postgres ${suiteOf('outside')}`,
   },
   {
@@ -104,73 +73,98 @@ const SHARED: readonly Omit<Part, 'stage'>[] = [
   {
     name: 'clients',
     about: "foreign clients, and Kafka's own tools",
+    watches: [
+      'src/storage-node/kafka-api/',
+      'src/storage-node/groups/',
+      'src/storage-node/transactions/',
+      'src/storage-node/coordinators/',
+      'harness/clients/',
+    ],
     install: '.ci/clients debian python kaskade go javascript kafka',
-    files: ['test/compat/*.test.ts', 'test/copy/old-kafka.long.test.ts'],
   },
   {
     name: 'schemas',
     about: 'foreign serializers, and the judges of schemas',
+    watches: ['src/shared/schemas/', 'src/storage-node/registry/'],
     install: '.ci/clients schemas',
-    files: ['test/schemas/{clients,referees}.long.test.ts'],
   },
   {
     name: 'console',
     about: 'the console in Chromium',
+    watches: ['src/clients/console/', 'src/metadata-node/insight/'],
     install: '.ci/clients debian',
-    files: ['test/console/*.test.ts', 'test/security/own-certificates.long.test.ts'],
   },
   {
     name: 'seaweedfs',
     about: 'backups and tiers in a real bucket',
+    watches: ['src/storage-node/tiers/', 'src/storage-node/broker/tiers/', 'src/clients/copy/'],
     install: '.ci/clients seaweedfs',
-    files: ['test/copy/bucket{,-store}.long.test.ts', 'test/tiers/bucket.long.test.ts'],
   },
   {
     name: 'releases',
-    about: 'upgrades and downgrades with the programs of older releases',
-    files: [
-      'test/releases/older-*.long.test.ts',
-      'test/long/upgrade.test.ts',
-      'test/cluster/rolling-upgrade.long.test.ts',
-    ],
+    about: 'the data of older releases, and upgrades and downgrades with their programs',
+    watches: ['src/shared/metadata/', 'src/shared/protocol/peers/', 'test/releases/'],
   },
   {
     name: 'disasters',
     about: 'restores, clones, lost disks and quorums, and a year of use',
-    files: [
-      'test/tiers/{recoveries,restores,short-disks}.long.test.ts',
-      'test/simulation/tiers.long.test.ts',
-      'test/cluster/copies.long.test.ts',
-      'test/cli/server-{nodes,quorum}.long.test.ts',
-      'test/long/{operations,year}.test.ts',
+    watches: [
+      'src/metadata-node/controller/',
+      'src/storage-node/node/',
+      'src/storage-node/broker/',
+      'src/server/',
     ],
   },
   {
     name: 'features',
-    about: 'fixed seeds of the simulator for flows, fair queues, copies, schemas, hosts and joins',
-    files: ['test/simulation/{flows,keys,copies,schemas,hosts,joins}.long.test.ts'],
+    about:
+      'the kept seeds of the simulator, and fixed ones for clients, flows, fair queues, copies, schemas, hosts and joins',
+    watches: ['simulator/', 'src/storage-node/delivery/', 'src/storage-node/queues/'],
   },
   {
     name: 'limits',
-    about: 'queues at their limits, fuzzed REST requests, and a history under faults',
-    files: [
-      'test/queues/{limits,queue-limit,large-results}.long.test.ts',
-      'test/queue-client/backlog.long.test.ts',
-      'test/api/fuzz.long.test.ts',
-      'test/soak/history.long.test.ts',
+    about:
+      'queues and dmq/testing at their limits, the library far from its leader, fuzzed REST requests, and a history under faults',
+    watches: ['src/storage-node/jobs/', 'src/clients/queue-library/', 'src/shared/rest/', 'src/testing/'],
+  },
+  {
+    name: 'storms',
+    about: 'thousands of random histories for Raft and for the disk, fuzzed Kafka requests, and short soaks',
+    watches: [
+      'src/metadata-node/raft/',
+      'src/metadata-node/raft-log/',
+      'src/metadata-node/consensus/',
+      'src/storage-node/records/',
+      'src/shared/io/',
     ],
+  },
+  {
+    name: 'security',
+    about: 'securing a running cluster, changing its certificates, and stolen credentials',
+    watches: ['src/shared/security/', 'src/shared/rest/rights/', 'src/server/certificates/'],
   },
   {
     name: 'chart',
     about: 'the chart, the unit and the Compose files',
+    watches: ['deploy/'],
     install: '.ci/deploy-tools',
-    files: ['test/deploy/{chart,units}.long.ts'],
   },
-  { name: 'examples', about: 'examples/ on each supported runtime', command: 'npm run --silent examples' },
-  { name: 'installs', about: 'an install from git', command: script('installs.ts git') },
+  {
+    name: 'examples',
+    about: 'examples/ on each supported runtime',
+    watches: ['examples/', 'packages/'],
+    command: 'npm run --silent examples',
+  },
+  {
+    name: 'installs',
+    about: 'an install from git',
+    watches: ['bin/', 'runtime/', 'scripts/bundle.ts', 'scripts/build.ts'],
+    command: script('installs.ts git'),
+  },
   {
     name: 'referee',
     about: 'the same requests to Apache Kafka and to DMQ',
+    watches: ['referee/', 'src/shared/protocol/kafka/'],
     install: '.ci/clients kafka',
     command: `npm run --silent referee -- --seed \${SEED:-1}`,
   },
@@ -181,6 +175,12 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
   {
     name: 'seeds',
     about: 'fresh seeds of the simulator',
+    watches: [
+      'simulator/',
+      'src/metadata-node/raft/',
+      'src/storage-node/broker/',
+      'src/storage-node/delivery/',
+    ],
     command: Object.entries(SIMULATIONS)
       .map(([flags, minutes]) => `npm run --silent simulate -- --minutes ${minutes} --seed $SEED ${flags}`)
       .join(' && '),
@@ -194,52 +194,47 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
     name: 'soaks',
     about: 'records, tiers and transactions at real processes, with loss of power',
     install: '.ci/clients python seaweedfs',
-    files: ['test/soak/*.long.ts'],
     // Each takes both cores.
-    command: `for file in test/soak/*.long.ts; do ${suiteOf('soaks')} $file; done`,
+    command: `for file in test/soak/*.soaks.test.ts; do ${suiteOf('soaks')} $file; done`,
   },
   {
     name: 'endurance',
     about: "copies from and to Apache Kafka, and the stalls of a large cluster's requests",
     install: '.ci/clients debian python go javascript kafka',
-    files: ['test/copy/kafka.long.ts', 'test/long/stalls.long.ts'],
   },
   {
     name: 'deploy',
     about: "the image, readiness, and the manual's commands on machines with systemd",
+    watches: ['deploy/'],
     install: '.ci/deploy-tools',
-    files: ['test/deploy/{image,manual,readiness}.long.ts'],
   },
   {
     name: 'kubernetes',
     about: 'the chart on a real Kubernetes',
+    watches: ['deploy/helm/'],
     install: '.ci/deploy-tools kubernetes',
-    files: ['test/deploy/kubernetes.long.ts'],
     runner: { needs: 'cgroups v1', variable: 'DMQ_RUNNER_WITH_CGROUPS_V1' },
   },
   {
     name: 'buckets',
     about: 'backups in MinIO and Ceph',
     install: '.ci/bucket-servers',
-    files: ['test/copy/servers.long.ts'],
   },
   {
     name: 'large-copy',
     about: '10 GB through dmq copy',
     install: '.ci/clients seaweedfs',
-    files: ['test/copy/large.long.ts'],
     runner: { needs: '30 GB of free disk', variable: 'DMQ_RUNNER_WITH_LARGE_DISK' },
   },
   {
     name: 'keycloak',
     about: 'single sign-on at a real Keycloak',
     install: '.ci/clients debian && .ci/keycloak',
-    files: ['test/security/keycloak.long.ts'],
   },
   {
     name: 'bullmq',
     about: 'the same steps in dmq-queue and in BullMQ, BullMQ on Redis and on DMQ, and the move between them',
-    files: ['test/queue-client/bullmq.long.ts', 'test/bullmq/*.long.ts'],
+    watches: ['src/clients/bullmq-backend/'],
   },
   {
     name: 'cost',
@@ -262,18 +257,16 @@ export function partNamed(name: string): Part {
   process.exit(2)
 }
 
-export function longFiles(): string[] {
-  return projectFiles(LONG)
+/** Returns the name of the part that a file of tests belongs to. */
+export function partOf(file: string): string {
+  return /\.([\w-]+)\.test\.ts$/.exec(file)?.[1] ?? 'short'
 }
 
-export function filesOf(part: Part): string[] {
-  const before = PRECEDENCE.slice(0, PRECEDENCE.indexOf(part))
-  const taken = new Set(before.flatMap(({ files = [] }) => projectFiles(files)))
-  return projectFiles(part.files ?? []).filter(file => !taken.has(file))
+export function filesOf(name: string): string[] {
+  return projectFiles('test/**/*.test.ts').filter(file => partOf(file) === name)
 }
 
-const PRECEDENCE = [
-  ...PARTS.filter(({ name }) => name !== 'short' && name !== 'long'),
-  partNamed('long'),
-  partNamed('short'),
-]
+/** The files of these two parts are quick, and share processes. */
+export function isQuick(file: string): boolean {
+  return ['short', 'details'].includes(partOf(file))
+}

@@ -1,11 +1,11 @@
 // What `.ci/run` does. Its comment has the arguments.
 
-import { execFileSync, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { table } from '../../src/clients/cli/table.ts'
 import { nightlyJobs } from './nightly-jobs.ts'
 import { PARTS, type Part, partNamed, suiteOf } from './parts.ts'
-import { shareOf } from './share.ts'
+import { changedFiles, shareOf, touchedBy } from './share.ts'
 
 const args = process.argv.slice(2)
 const isAll = args[0] === 'all'
@@ -28,15 +28,20 @@ else process.exitCode = runParts(chosen()) ? 0 : 1
 function chosen(): readonly Part[] {
   if (isAll) return PARTS
   const gate = PARTS.filter(({ stage }) => stage === 'gate').map(({ name }) => name)
-  return (args.length > 0 ? args : [...gate, 'share']).map(name =>
-    name === 'share' ? share() : partNamed(name),
-  )
+  return (args.length > 0 ? args : [...gate, 'share']).flatMap(name => {
+    if (name === 'touched') return touchedBy(changedFiles())
+    return name === 'share' ? share() : partNamed(name)
+  })
 }
 
 /** It is a part of the gate, so its seeds are the fixed ones. */
-function share(): Part {
-  const part = shareOf(execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }))
-  return { ...part, name: `share: ${part.name}`, stage: 'gate', command: part.command ?? suiteOf(part.name) }
+function share(): Part[] {
+  const changed = changedFiles()
+  const touched = touchedBy(changed).map(({ name }) => name)
+  if (touched.length > 0)
+    console.log(`This change concerns ${touched.join(', ')}. To run those whole: .ci/run touched`)
+  const part = shareOf(changed)
+  return part === null ? [] : [{ ...part, name: `share: ${part.name}`, stage: 'gate' }]
 }
 
 function runParts(parts: readonly Part[]): boolean {

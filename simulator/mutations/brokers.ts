@@ -246,7 +246,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   // Needs a replica that is away during two compactions: the simulator has caught it, but not within 300 seeds.
   foundByTest(
-    'test/unit/storage-node/broker/tombstones.test.ts',
+    'test/unit/storage-node/broker/tombstones.details.test.ts',
     mutation(
       'a tombstone is removed while another replica has an older record of its key',
       'src/storage-node/broker/cleanup/compactor.ts',
@@ -268,7 +268,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   // Shows only if the power fails in the moment before the journal is flushed: the simulator has caught it, but not within 300 seeds.
   foundByTest(
-    'test/unit/storage-node/records/journal-recovery.test.ts',
+    'test/unit/storage-node/records/journal-recovery.details.test.ts',
     mutation(
       'what the process before this one has failed to sync counts as durable',
       'src/storage-node/records/journal/journal-recovery.ts',

@@ -93,7 +93,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   ),
   // Shows only if the request is held up until its transaction has ended in that partition, and its client has asked nothing since.
   foundByTest(
-    'test/kafka/transactions.long.test.ts',
+    'test/kafka/transactions.outside.test.ts',
     mutation(
       'a write that comes late begins a transaction that nobody ends',
       'src/storage-node/coordinators/transactions/write-check.ts',
@@ -109,7 +109,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   ),
   // Shows only if a partition goes to another member while the silent one before it can still commit: 40 seeds had no such case.
   foundByTest(
-    'test/kafka/transactions.long.test.ts',
+    'test/kafka/transactions.outside.test.ts',
     mutation(
       'offsets are told that a transaction may still change',
       'src/storage-node/kafka-api/groups/offset-fetch.ts',

@@ -1,6 +1,6 @@
 import { foundByTest, type Mutation } from './mutation.ts'
 
-const TEST = 'test/queues/flows.test.ts'
+const TEST = 'test/queues/flows.details.test.ts'
 
 function mutation(id: string, file: string, find: string, replace: string): Mutation {
   const edits = [{ file: `src/storage-node/${file}`, find, replace }]

@@ -61,8 +61,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a retry gets another run id',
     'storage-node/delivery/runs/run-record.ts',
-    'SCHEDULE_HEADERS.runId, value: runId ?? ',
-    'SCHEDULE_HEADERS.runId, value: ',
+    'value: runIdOfJob(status)',
+    'value: runIdOfJob({ ...status, runId: undefined })',
   ),
   mutation(
     'a repeating job waits only for the first record of its last run',

@@ -1,4 +1,4 @@
-// What the backend does beyond BullMQ's own behaviour. `beside-redis.long.ts` compares that.
+// What the backend does beyond BullMQ's own behaviour. `beside-redis.bullmq.test.ts` compares that.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// Flows, `lifo`, metrics and lists of clients through BullMQ. `beside-redis.long.ts` compares them with Redis.
+// Flows, `lifo`, metrics and lists of clients through BullMQ. `beside-redis.bullmq.test.ts` compares them with Redis.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

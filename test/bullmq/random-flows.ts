@@ -1,4 +1,4 @@
-// Random calls on flows over two queues, for `beside-redis.long.ts`. Jobs are fetched by hand.
+// Random calls on flows over two queues, for `beside-redis.bullmq.test.ts`. Jobs are fetched by hand.
 
 import { Chance } from '../../harness/chance.ts'
 import { HOUR_MS } from '../queue-client/scene.ts'

@@ -24,7 +24,7 @@ export const PATIENTLY = { withinMs: 150_000 }
 /** `plain-requests.long.test.ts` runs the tests of the library once more without streams. */
 const stream = process.env.DMQ_TEST_STREAM !== 'off'
 
-/** `other-node.long.test.ts` runs them with a client that knows only a node which does not lead its queues. */
+/** `other-node.limits.test.ts` runs them with a client that knows only a node which does not lead its queues. */
 const isFarAway = process.env.DMQ_TEST_NODE === 'other'
 
 export type NewQueue = QueueOptions & { readonly kind?: Kind }

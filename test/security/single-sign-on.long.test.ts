@@ -1,4 +1,4 @@
-// Who may log in at an issuer, and what the node tells of it. The flows themselves: test/console/single-sign-on.long.test.ts.
+// Who may log in at an issuer, and what the node tells of it. The flows themselves: test/console/single-sign-on.console.test.ts.
 
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'

@@ -455,7 +455,7 @@ describe('a newer recovery epoch', () => {
  * back, and every image that it has must be one that the controller had. In the end it must agree with the controller. Replay one
  * run:
  *
- *     SEED=17 node --test test/unit/storage-node/node/copy/metadata-copy.test.ts
+ *     SEED=17 node --test test/unit/storage-node/node/copy/metadata-copy.details.test.ts
  */
 test('a node that hears of a history in disorder holds only images that were, never goes back, and agrees in the end', () => {
   const outcomes = new Map<string, number>()

@@ -1,4 +1,4 @@
-// FUZZ_SEED=7 FUZZ_ROUNDS=200 npm test -- test/kafka/hostile.long.test.ts
+// FUZZ_SEED=7 FUZZ_ROUNDS=200 npm test -- test/kafka/hostile.storms.test.ts
 // A seed gives the same requests, but for the ids that the nodes give out. Their order across connections differs from run to run.
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'

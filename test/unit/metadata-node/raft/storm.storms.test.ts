@@ -9,9 +9,9 @@ import { Safety } from './safety.ts'
 /**
  * Random walks that do not try to be realistic. At each step a message of the pool arrives, a disk writes, or a node
  * campaigns, crashes or gets a proposal. Leaders fail so often that half-replicated terms pile up, as in figure 8. Only
- * safety is checked; `chaos.long.test.ts` covers time and liveness. Replay one walk:
+ * safety is checked; `chaos.storms.test.ts` covers time and liveness. Replay one walk:
  *
- *     SEED=17 node --test test/unit/metadata-node/raft/storm.long.test.ts
+ *     SEED=17 node --test test/unit/metadata-node/raft/storm.storms.test.ts
  */
 const SEED = process.env.SEED === undefined ? null : Number(process.env.SEED)
 const RUNS = Number(process.env.RUNS ?? 25)
@@ -35,7 +35,7 @@ function walk(seed: number): Safety['counts'] {
   try {
     for (let step = 0; step < STEPS; step++) storm.step()
   } catch (error) {
-    throw new Error(`replay with: SEED=${seed} node --test test/unit/metadata-node/raft/storm.long.test.ts`, {
+    throw new Error(`replay with: SEED=${seed} node --test test/unit/metadata-node/raft/storm.storms.test.ts`, {
       cause: error,
     })
   }

@@ -1,4 +1,4 @@
-// The chart on a real Kubernetes. One part alone: npm run test-deploy -- --test-name-pattern=^growth test/deploy/kubernetes.long.ts
+// The chart on a real Kubernetes. One part alone: npm run test-deploy -- --test-name-pattern=^growth test/deploy/kubernetes.kubernetes.test.ts
 // Half of the parts use Helm 3. DMQ_TEST_HELM=3 or 4 chooses one for all.
 
 import assert from 'node:assert/strict'

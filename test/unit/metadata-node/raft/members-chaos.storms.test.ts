@@ -12,7 +12,7 @@ import { diskOf, type Node } from './node.ts'
  * to seven and shrinks again, or members are replaced at random. Removed nodes come back, on their old disk or on an empty
  * one. Replay one run:
  *
- *     SEED=17 node --test test/unit/metadata-node/raft/members-chaos.long.test.ts
+ *     SEED=17 node --test test/unit/metadata-node/raft/members-chaos.storms.test.ts
  */
 const RUNS = Number(process.env.RUNS ?? 20)
 /** Time after the last fault in which the last delayed message arrives, including messages of nodes that still know a replaced disk. */
@@ -62,7 +62,7 @@ for (const [digit, [name, shape]] of Object.entries(SHAPES)) {
   const seeds = Array.from({ length: RUNS }, (_, i) => i * 10 + Number(digit))
   if (SEED !== null && SEED % 10 !== Number(digit)) continue
   test(`members that are ${name} stay safe under all faults, and serve when they end (I9, I16)`, () => {
-    const seen = runSeeds('members-chaos.long.test.ts', SEED === null ? seeds : [SEED], (seed, print) => {
+    const seen = runSeeds('members-chaos.storms.test.ts', SEED === null ? seeds : [SEED], (seed, print) => {
       const { size, next } = shape(new Chance(seed))
       const run = new MembersRun(seed, size, next)
       return traced(run, print, () => run.live())

@@ -21,7 +21,7 @@ import {
 /**
  * Random requests from the OpenAPI documents of both kinds of nodes. Replay a run, or make a longer one:
  *
- *     SEED=17 RUNS=5000 node --test test/api/fuzz.long.test.ts
+ *     SEED=17 RUNS=5000 node --test test/api/fuzz.limits.test.ts
  */
 const SEED = Number(process.env.SEED ?? 1)
 const RUNS = Number(process.env.RUNS ?? 700)

@@ -1,4 +1,4 @@
-// As `other-node.long.test.ts`, with plain jobs: their calls and tickets go to the leaders of partitions, and not to that of the schedule.
+// As `other-node.limits.test.ts`, with plain jobs: their calls and tickets go to the leaders of partitions, and not to that of the schedule.
 
 import { describe } from 'node:test'
 

@@ -12,7 +12,7 @@ import { overTheWire, viewOf } from './machine.ts'
  * The same commands in the same order give the same image on every node, in whatever way the node got them. Replay one
  * run:
  *
- *     SEED=17 node --test test/unit/shared/metadata/determinism.long.test.ts
+ *     SEED=17 node --test test/unit/shared/metadata/determinism.storms.test.ts
  */
 const SEED = process.env.SEED === undefined ? null : Number(process.env.SEED)
 const RUNS = Number(process.env.RUNS ?? 90)
@@ -226,7 +226,7 @@ function eachSeed(run: (seed: number) => void): void {
       run(seed)
     } catch (error) {
       throw new Error(
-        `replay with: SEED=${seed} node --test test/unit/shared/metadata/determinism.long.test.ts`,
+        `replay with: SEED=${seed} node --test test/unit/shared/metadata/determinism.storms.test.ts`,
         {
           cause: error,
         },

@@ -20,7 +20,7 @@ import { Script } from './disk-script.ts'
  * `restore.ts` allow it, and then with nothing changed. Otherwise it names the damaged file. To test every bit instead of
  * a few of each sector:
  *
- *     EXPLORE=1 node --test test/unit/metadata-node/consensus/disk-damage.test.ts
+ *     EXPLORE=1 node --test test/unit/metadata-node/consensus/disk-damage.details.test.ts
  */
 const SECTOR = 512
 

@@ -24,7 +24,7 @@ import { Script } from './disk-script.ts'
  * state that a power failure could leave, the node must come back with everything that was acknowledged, and with
  * nothing that was never written.
  *
- *     EXPLORE=2 OUTAGES=40 node --test test/unit/metadata-node/consensus/disk-crash.long.test.ts
+ *     EXPLORE=2 OUTAGES=40 node --test test/unit/metadata-node/consensus/disk-crash.storms.test.ts
  *
  * explores all lives with two acts after the first snapshot, instead of one. Longer lives are sampled by seed.
  */

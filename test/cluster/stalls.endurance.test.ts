@@ -349,7 +349,7 @@ const AMONG_NODES = [
   ),
 ]
 
-/** Requests that this node passes on to storage nodes. `queue-stalls.test.ts` has the heaviest of queues. */
+/** Requests that this node passes on to storage nodes. `test/cluster/queue-stalls.long.test.ts` has the heaviest of queues. */
 const OF_STORAGE_NODES = [
   ...REGISTRY.map(({ method, prefix, path }) => `${method} ${prefix}${path.replace(/:(\w+)/g, '{$1}')}`),
   ...['GET', 'POST', 'DELETE'].map(method => `${method} ${M}/records/{topic}`),
