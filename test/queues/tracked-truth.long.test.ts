@@ -142,6 +142,20 @@ describe('a retry is the same job', () => {
   })
 })
 
+test('a record that has got its status beside a job with its id keeps that status when the id is free again', async () => {
+  await using it = await start()
+  const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+  await queue.send('first', { id: 'a' })
+  const [first] = await it.scene.take('mails', 1)
+  await it.scene.send('mails', [{ value: '"second"', headers: [{ name: 'dmq-job-id', value: 'a' }] }])
+  const [second] = await it.scene.take('mails', 1)
+  await it.scene.accept('mails', [first!])
+  await it.scene.acknowledge('mails', { release: [{ receipt: second!.receipt, counts: false }] })
+  const [again] = await it.scene.take('mails', 1)
+  assert.deepEqual([second!.status!.id, again!.status!.id], ['a~0-1', 'a~0-1'])
+  assert.equal((await queue.job('a'))!.value, 'first')
+})
+
 describe('a backup that has the record of a job, and an older schedule', () => {
   /** Writes the newest record of one queue to another, whose schedule has not made it. */
   async function copyRecord(

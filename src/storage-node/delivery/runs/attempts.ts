@@ -109,9 +109,10 @@ async function adopt(
 ): Promise<Begun> {
   const { record } = job
   if (record === undefined) return 'needsRecord'
-  // Another job has its id, and keeps it.
-  if (known !== undefined && !isFinished(known))
-    return begin(transaction, { ...job, id: idBeside(job.id, job) }, beginner)
+  // Another job has its id, and keeps it. Or it had when this record came first, and the status of then must not get a twin.
+  const beside = idBeside(job.id, job)
+  if ((known !== undefined && !isFinished(known)) || (await transaction.status(beside))?.origin === run)
+    return begin(transaction, { ...job, id: beside }, beginner)
   if (job.id.length > TRACKED_LIMITS.idLength || job.id === '' || !beginner.hasRoom()) return 'untracked'
   if (known?.isLetterDue) await keepForLetter(transaction, known)
   if (known !== undefined) await forget(transaction, known)
