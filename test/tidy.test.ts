@@ -81,6 +81,8 @@ const TOOLS: Readonly<Record<string, readonly string[]>> = {
   soak: ['test/soak/', 'test/unit/soak/'],
   referee: ['test/referee/'],
   simulator: ['test/simulation/', 'test/unit/simulator/'],
+  // The simulator's judge uses the laws too.
+  laws: ['test/laws/', 'simulator/'],
 }
 
 test('tests, benchmarks, soak, referee and simulator import the harness and not each other, except that a test imports its subject', () => {

@@ -1,0 +1,68 @@
+// Dead jobs can be retried, until their time is over or an operator drops them. What the alert counts is what a redrive would run.
+
+import type { Job } from '../history.ts'
+import type { Facts } from './facts.ts'
+import { type Breach, breach, type Law } from './law.ts'
+
+export const DEAD: Law = {
+  name: 'Dead jobs can be retried',
+  clauses: { deadJobStays, redriveRunsAll },
+}
+
+/** `historyMax`, `keepFailed` and `removeOnFail` still apply. So does an id that another job has taken. */
+function mayBeDropped({ world }: Facts, job: Job): boolean {
+  return job.keepsNothing || job.isIdShared || world.settings.historyMax !== undefined
+}
+
+function* deadJobStays(facts: Facts): Iterable<true | Breach> {
+  for (const [i, after] of facts.standstills.entries()) {
+    const before = facts.standstills[i - 1]
+    if (before === undefined) continue
+    for (const job of facts.listableJobs.filter(one => facts.listedAt(before, one)?.state === 'dead')) {
+      const isTouched =
+        facts.mayBeRemoved(job, after.at, job.parent === null ? before.at : 0) ||
+        facts.mayBeRetried(job, before.at, after.at)
+      if (!isTouched && !mayBeDropped(facts, job))
+        yield facts.listedAt(after, job)?.state === 'dead' ||
+          breach(`${job.name} is dead no more, and nobody has asked for that`, [job], before, after)
+    }
+  }
+}
+
+function* redriveRunsAll(facts: Facts): Iterable<true | Breach> {
+  for (const act of facts.acts) {
+    const around = facts.around(act)
+    const { states, key, lot, id } = act.scope
+    if (
+      around === null ||
+      act.effect !== 'retry' ||
+      !states?.includes('dead') ||
+      id !== undefined ||
+      act.refusal ||
+      act.isPartial
+    )
+      continue
+    const [before, after] = around
+    const left = facts.listableJobs.filter(
+      job =>
+        facts.isInScope(job, act.queue, act.scope) &&
+        [before, after].every(standstill => facts.listedAt(standstill, job)?.state === 'dead') &&
+        !mayBeDropped(facts, job) &&
+        facts.cancelOf(job, act.asked) === undefined,
+    )
+    const isWhole = (key ?? lot) === undefined && facts.world.settings.historyMax === undefined
+    const runsOfCron = isWhole
+      ? after.views[act.queue]!.jobs.filter(
+          ({ name, state }) => state === 'dead' && facts.job(name) === undefined,
+        )
+      : []
+    yield left.length + runsOfCron.length === 0 ||
+      breach(
+        `${act.call} has left ${left.length} dead jobs, and ${runsOfCron.length} dead runs of cron`,
+        left,
+        before,
+        act,
+        after,
+      )
+  }
+}

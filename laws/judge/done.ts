@@ -1,0 +1,63 @@
+// A success that reaches the cluster within its lock is confirmed, and the job then neither runs again nor dies. For a result that
+// cannot be stored, only a child or a job of BullMQ may fail, once.
+
+import type { Job, Run } from '../history.ts'
+import { type Facts, NEVER } from './facts.ts'
+import { type Breach, breach, type Law } from './law.ts'
+
+export const DONE: Law = {
+  name: 'Done stays done',
+  clauses: { successIsConfirmed, unstorableResultFailsOnce },
+}
+
+function* successIsConfirmed(facts: Facts): Iterable<true | Breach> {
+  for (const job of facts.jobs) {
+    const run = facts.runsOf(job).find(one => isSuccess(job, one) && isWithinLock(facts, job, one))
+    if (run === undefined) continue
+    // A child that is added again brings those of its own children with it that are no longer kept.
+    const mayBeForgotten = !facts.keepsStatus(job) || facts.mayBeRemoved(job, NEVER)
+    if (job.parent !== null && mayBeForgotten && facts.mayBeRetried(job, run.begun, NEVER)) continue
+    const again = facts.runsOf(job).find(({ begun }) => begun > run.begun)
+    const shown = facts.standstills.find(
+      one => one.at > run.begun && (facts.listedAt(one, job)?.state ?? 'completed') !== 'completed',
+    )
+    yield (again ?? shown) === undefined || breach(`${job.name} has succeeded, and is not done`, [job], shown)
+  }
+}
+
+function* unstorableResultFailsOnce(facts: Facts): Iterable<true | Breach> {
+  for (const job of facts.jobs) {
+    const runs = facts.runsOf(job)
+    for (const [i, run] of runs.entries()) {
+      if (run.end?.outcome !== 'unstorable' || isSuccess(job, run) || !isWithinLock(facts, job, run)) continue
+      const next = runs[i + 1]
+      yield next === undefined ||
+        facts.mayBeRetried(job, run.begun, next.begun) ||
+        breach(`${job.name} has done its work again, for a result that cannot be stored`, [job])
+    }
+  }
+}
+
+function isSuccess({ parent }: Job, { end, library }: Run): boolean {
+  return (
+    end?.outcome === 'succeeded' || (end?.outcome === 'unstorable' && parent === null && library !== 'bullmq')
+  )
+}
+
+function isWithinLock(facts: Facts, job: Job, { begun, end }: Run): boolean {
+  const from = facts.standstillBefore(begun)?.at ?? 0
+  const to = facts.standstillAfter(begun)?.at ?? NEVER
+  // A parent that runs beside its children may be failed by one, and in BullMQ cannot complete before all.
+  const mayRunEarly = facts
+    .childrenOf(job)
+    .some(({ ifFailed, isAddedLater }) => ifFailed === 'runParent' || isAddedLater)
+  const mayBeFailed =
+    mayRunEarly &&
+    facts.childrenOf(job).some(child => facts.mayHaveDied(child, to) || facts.mayBeRemoved(child, to))
+  return (
+    end?.isAborted === false &&
+    !facts.haveLocksEnded(from, to) &&
+    !facts.removalsOf(job).some(({ asked, heard }) => asked < to && heard > from) &&
+    !mayBeFailed
+  )
+}

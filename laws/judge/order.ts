@@ -1,0 +1,93 @@
+// Under order by key, a job begins before each job of its key that was sent after its acknowledgement, or behind it on the same
+// connection. A job that is given back keeps its place.
+
+import type { Job, Sent } from '../history.ts'
+import { staysDirect } from '../world.ts'
+import { type Facts, NEVER } from './facts.ts'
+import { type Breach, breach, type Law } from './law.ts'
+
+export const ORDER: Law = {
+  name: 'Order holds',
+  clauses: { keyRunsInOrder, refusalEndsItsKey, waitingJobsKeepTheirPlaces },
+}
+
+/** Returns the jobs of the queue `main` whose places follow from their sends alone, in that order. */
+function inOrder(facts: Facts): Job[] {
+  const { world, acts } = facts
+  const isMoved = (job: Job): boolean =>
+    acts.some(act => (act.effect === 'retry' || act.effect === 'move') && facts.mayMatch(act, job))
+  return facts.jobs.filter(job => {
+    const { queue, way, isDelayed, isIdChosen, isIdShared, asksForStatus, parent } = job
+    const passesSchedule = world.kind !== 'direct' && isIdChosen && !asksForStatus
+    const isInFlow = parent !== null || facts.childrenOf(job).length > 0
+    return (
+      queue === 'main' &&
+      way !== 'cron' &&
+      way !== 'replay' &&
+      !isDelayed &&
+      !isIdShared &&
+      !passesSchedule &&
+      !isInFlow &&
+      !isMoved(job)
+    )
+  })
+}
+
+function* keyRunsInOrder(facts: Facts): Iterable<true | Breach> {
+  const { settings, kind } = facts.world
+  if (settings.order === undefined || facts.haveLocksEnded(0, NEVER)) return
+  const keyed = inOrder(facts).filter(({ key }) => key !== null)
+  for (const jobs of Map.groupBy(keyed, ({ key }) => key).values()) {
+    /** Of the jobs so far, the one with the latest begin: among all, and among those without a status. */
+    let latest: { readonly job: Job; readonly begun: number } | undefined
+    let latestPlain: typeof latest
+    for (const job of jobs) {
+      const runs = facts.runsOf(job)
+      if (runs.length === 0) continue
+      // On a topic, a job with a status is acknowledged before its record is written.
+      const isPlain = kind !== 'direct' && !job.asksForStatus
+      const earlier = isPlain ? latestPlain : latest
+      if (earlier !== undefined)
+        yield earlier.begun < runs[0]!.begun ||
+          breach(`${job.name} has overtaken ${earlier.job.name}`, [job, earlier.job])
+      const own = { job, begun: runs.at(-1)!.begun }
+      if (own.begun > (latest?.begun ?? 0)) latest = own
+      if (isPlain && own.begun > (latestPlain?.begun ?? 0)) latestPlain = own
+    }
+  }
+}
+
+/** No repeat could restore the order if a later job of its key were stored. */
+function* refusalEndsItsKey({ world, sends }: Facts): Iterable<true | Breach> {
+  if (world.settings.order === undefined) return
+  const roots = sends.filter(({ job }) => job.queue === 'main' && job.key !== null && job.parent === null)
+  for (const all of Map.groupBy(roots, ({ asked, job }) => `${asked} ${job.key}`).values()) {
+    const first = all.findIndex(({ outcome }) => outcome === 'refused')
+    if (first < 0) continue
+    const stored: Sent | undefined = all.slice(first).find(({ outcome }) => outcome === 'stored')
+    yield stored === undefined ||
+      breach(`${stored.job.name} is stored behind a refused job of its key`, [stored.job, all[first]!.job])
+  }
+}
+
+function* waitingJobsKeepTheirPlaces(facts: Facts): Iterable<true | Breach> {
+  if (!staysDirect(facts.world)) return
+  const jobs = inOrder(facts).filter(({ way }) => way !== 'record')
+  const placeOf = new Map(jobs.map((job, i) => [job.name, i]))
+  for (const standstill of facts.standstills) {
+    const isFresh = (job: Job): boolean => !facts.runsOf(job).some(({ begun }) => begun < standstill.at)
+    const waiting = standstill.views.main!.jobs.filter(
+      ({ name, state }) =>
+        (state === 'available' || state === 'blocked') && placeOf.has(name) && isFresh(facts.job(name)!),
+    )
+    for (const line of Map.groupBy(
+      waiting,
+      ({ state, key, priority }) => `${state} ${priority} ${key}`,
+    ).values()) {
+      const at = line.findIndex((one, i) => i > 0 && placeOf.get(one.name)! < placeOf.get(line[i - 1]!.name)!)
+      const pair = at < 0 ? [] : [line[at - 1]!, line[at]!].map(({ name }) => facts.job(name)!)
+      if (line.length > 1)
+        yield at < 0 || breach(`${pair[0]!.name} waits ahead of ${pair[1]!.name}`, pair, standstill)
+    }
+  }
+}

@@ -1,0 +1,183 @@
+// The faults that the laws find, and that are not fixed yet. Each excuses only its own situation. Whoever fixes one deletes it here.
+
+import type { Act, Job } from './history.ts'
+import type { Excuse } from './judge/excuses.ts'
+import { type Facts, NEVER } from './judge/facts.ts'
+import type { Found } from './judge/judge.ts'
+
+function actIn({ events }: Found): Act | undefined {
+  return events.find(event => event.type === 'act')
+}
+
+function isOddKey(key: string | null | undefined): boolean {
+  return key === '' || (key?.length ?? 0) > 1_000
+}
+
+function isInFlow(facts: Facts, job: Job): boolean {
+  return job.parent !== null || facts.childrenOf(job).length > 0
+}
+
+/** A purge of one key, or a removal or retry by a filter. Its client goes through the states, one after the other. */
+function isWalk(act: Act | undefined): boolean {
+  return act !== undefined && (act.scope.key !== undefined || /job (remove|retry)$/.test(act.call))
+}
+
+const PURGES_AND_LISTS: Record<string, Excuse> = {
+  'a purge by a filter misses jobs that change their state': {
+    clauses: ['purgeTakesAll', 'bulkTakesItsStates', 'countOfRemovalIsTrue'],
+    applies: (breach, { world }) =>
+      isWalk(actIn(breach)) && (!actIn(breach)!.isStill || world.settings.ratePerKey !== undefined),
+  },
+  'a list misses or repeats jobs that change their state': {
+    clauses: ['listHasEachJobOnce'],
+    applies: ({ events: [listing] }) => listing?.type === 'listing',
+  },
+  'a purge counts before it works': {
+    clauses: ['countOfRemovalIsTrue'],
+    applies: (breach, { world }) =>
+      /purge$/.test(actIn(breach)!.call) && (!actIn(breach)!.isStill || world.has.flows),
+  },
+  'a purge goes by the clocks of senders': {
+    clauses: ['purgeTakesAll', 'bulkTakesItsStates', 'countOfRemovalIsTrue'],
+    applies: (breach, { world, sends }) =>
+      world.has.clocksOff &&
+      /purge$/.test(actIn(breach)!.call) &&
+      sends.some(({ job }) => job.way === 'record' || job.way === 'bullmq'),
+  },
+  'a purge of an undefined key takes all jobs': {
+    clauses: ['refusalHasItsCause'],
+    applies: breach => actIn(breach)?.mustFail === true,
+  },
+  'an empty or long key cannot be managed': {
+    clauses: ['refusalHasItsCause', 'settingsStay', 'everyKeyIsListed'],
+    applies: (breach, { world }) =>
+      breach.clause !== 'refusalHasItsCause'
+        ? isOddKey(breach.jobs[0]!.key)
+        : world.keys.some(isOddKey) && /\bkey\b/.test(actIn(breach)?.refusal?.message ?? ''),
+  },
+  'a job whose id is taken while it dies gets two dead letters, and is counted twice': {
+    clauses: ['countsAgree'],
+    applies: ({ text }, facts) =>
+      /has \d+ dead jobs, and the list \d+$/.test(text) &&
+      facts.jobs.some(job => (job.isIdShared || job.way === 'cron') && facts.mayHaveDied(job, NEVER)),
+  },
+  'a refused removal has dropped the dead letter': {
+    clauses: ['refusalChangesNothing', 'noJobIsLost', 'deadJobStays', 'vanishedJobStaysAway'],
+    harmsJobs: true,
+    applies: ({ jobs }, facts) =>
+      facts.acts.some(
+        act =>
+          /AUTHORIZATION/.test(act.refusal?.code ?? '') &&
+          act.effect === 'remove' &&
+          jobs.includes(facts.targetOf(act)!),
+      ),
+  },
+}
+
+const FLOWS: Record<string, Excuse> = {
+  'a redrive runs cancelled flows': {
+    clauses: ['cancelledFlowStaysDead', 'vanishedJobStaysAway'],
+    harmsJobs: true,
+    applies: ({ jobs: [job] }, facts) =>
+      facts
+        .retriesOf(job!)
+        .some(act => act.scope.id === undefined && facts.cancelOf(job!, act.asked) !== undefined),
+  },
+  "a parent of BullMQ runs without the children that DMQ's commands have taken": {
+    clauses: ['parentBeginsAfterChildren'],
+    harmsJobs: true,
+    applies: ({ jobs: [parent, child] }, facts) =>
+      parent!.way === 'bullmq' && facts.removalsOf(child!).length > 0,
+  },
+  'a worker of dmq-queue runs a parent of BullMQ that a child has failed': {
+    clauses: ['parentBeginsAfterChildren'],
+    harmsJobs: true,
+    applies: ({ jobs: [parent] }, facts) =>
+      parent!.way === 'bullmq' && facts.runsOf(parent!).some(({ library }) => library === 'dmq-queue'),
+  },
+  'a child that is added again gets another runId': {
+    clauses: ['runIdStays'],
+    applies: ({ jobs: [job] }, facts) => job!.parent !== null && facts.mayBeRetried(job!, 0, NEVER),
+  },
+  'the next run of cron strands a dead flow': {
+    clauses: ['redriveRunsAll'],
+    applies: ({ jobs }, { world }) => jobs.length === 0 && world.has.flows,
+  },
+  'history that gives way takes dead flows': {
+    clauses: ['redriveRunsAll', 'deadJobStays', 'singleJobIsChanged'],
+    harmsJobs: true,
+    applies: ({ jobs }, facts) => facts.world.room !== null && jobs.every(job => isInFlow(facts, job)),
+  },
+  'children pass the limit of memory': {
+    clauses: ['shareHolds', 'neighbourHasRoom'],
+    applies: (_, facts) => facts.jobs.some(({ parent }) => parent !== null),
+  },
+  'an import on a full node never ends': {
+    clauses: ['handlerIsNotRepeatedForEver', 'allWorkEnds'],
+    harmsJobs: true,
+    applies: ({ jobs }, facts) =>
+      jobs.every(job => facts.runsOf(job).some(({ end }) => end?.refusal?.code === 'SCHEDULE_FULL')),
+  },
+  'a send overtakes the records of its key': {
+    clauses: ['keyRunsInOrder'],
+    applies: ({ jobs: [later, earlier] }, { world }) =>
+      world.kind === 'direct' && earlier!.way === 'record' && later!.way !== 'record',
+  },
+  'a dead letter that is written back never runs': {
+    clauses: ['noJobIsLost'],
+    applies: ({ jobs: [job] }) => job!.way === 'replay',
+  },
+  'children do not pass the channel of sends': {
+    clauses: ['traceIsPassedOn'],
+    applies: ({ jobs: [job] }) => job!.parent !== null,
+  },
+}
+
+const KEYS: Record<string, Excuse> = {
+  'a full key refuses the end of a job of BullMQ': {
+    clauses: ['successIsConfirmed', 'nothingRunsWithoutAWorker'],
+    harmsJobs: true,
+    applies: ({ jobs: [job] }, { sends }) =>
+      job?.way === 'bullmq' && job.isIdShared && sends.some(({ refusal }) => refusal?.code === 'KEY_IS_FULL'),
+  },
+  'a refused bulk of BullMQ is partly stored': {
+    clauses: ['refusedSendIsNotStored'],
+    harmsJobs: true,
+    applies: ({ jobs: [job] }, facts) => /addBulk$/.test(facts.sendOf(job!).call),
+  },
+  'a rate for each key hides the age of jobs': {
+    clauses: ['ageIsTrue', 'explanationHasTheCause'],
+    applies: ({ text }, { world }) =>
+      world.settings.ratePerKey !== undefined && /^(a job has waited|jobs are late)/.test(text),
+  },
+  'a weight gives one slot at most': {
+    clauses: ['weightsShareSlots'],
+    applies: (_, { world }) => world.weight > 1,
+  },
+  'a child of BullMQ cannot hold the group that it has inherited': {
+    clauses: ['refusalHasItsCause'],
+    applies: ({ jobs: [job], events: [run] }) =>
+      job?.parent != null && run?.type === 'run' && /rateLimitGroup/.test(run.end?.refusal?.message ?? ''),
+  },
+  'a full key refuses a job, and takes later ones of the same call': {
+    clauses: ['refusalEndsItsKey'],
+    applies: ({ jobs: [, refused] }, facts) => facts.sendOf(refused!).refusal?.code === 'KEY_IS_FULL',
+  },
+  'a key without available jobs is in no list': {
+    clauses: ['everyKeyIsListed'],
+    applies: ({ jobs: [job], events: [standstill] }, facts) =>
+      standstill?.type === 'standstill' &&
+      (facts.listedAt(standstill, job!)!.state === 'retrying' ||
+        facts.listedAt(standstill, job!)!.waitsForChildren),
+  },
+  'a full key is in no explanation': {
+    clauses: ['explanationHasTheCause'],
+    applies: ({ text }) => text.startsWith('a key is full'),
+  },
+  'an attempt that does not count leaves no reason': {
+    clauses: ['postponedJobHasAReason'],
+    applies: () => true,
+  },
+}
+
+export const KNOWN: Readonly<Record<string, Excuse>> = { ...PURGES_AND_LISTS, ...FLOWS, ...KEYS }
