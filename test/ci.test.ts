@@ -37,7 +37,7 @@ test("CI: the gate's share is of the part with the most changed files: its chang
   const changed = ['src/clients/bullmq-backend/index.ts', 'src/shared/schemas/avro/parse.ts', ...ofConsole]
   assert.deepEqual(
     touchedBy(changed).map(({ name }) => name),
-    ['console', 'schemas', 'bullmq'],
+    ['console', 'schemas', 'laws', 'bullmq'],
   )
   const [slow, quick, ...others] = filesOf('console') as [string, string, ...string[]]
   const kept = { [slow]: 390, [quick]: 5, ...Object.fromEntries(others.map(file => [file, 399])) }

@@ -185,6 +185,19 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
       .map(([flags, minutes]) => `npm run --silent simulate -- --minutes ${minutes} --seed $SEED ${flags}`)
       .join(' && '),
   },
+  {
+    name: 'laws',
+    about: 'fresh seeds in which an operator acts while workers run, judged by the laws of a queue',
+    watches: [
+      'laws/',
+      'src/storage-node/jobs/',
+      'src/storage-node/delivery/',
+      'src/storage-node/queues/',
+      'src/clients/queue-library/',
+      'src/clients/bullmq-backend/',
+    ],
+    command: 'npm run --silent laws -- --minutes 30 --seed $SEED --shrink',
+  },
   ...Array.from({ length: BUG_PARTS }, (_, i) => ({
     name: `bugs-${i + 1}`,
     about: 'planted bugs, which the simulator or a named test must find',
