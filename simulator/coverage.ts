@@ -1,4 +1,5 @@
 import { BROKER_COUNTERS } from './brokers/counters.ts'
+import type { Excuse } from './excuses.ts'
 import { FEATURES, type FeatureChoice, type FeatureCounter } from './features.ts'
 import { JOIN_COUNTERS } from './joins/counters.ts'
 
@@ -94,6 +95,7 @@ export type Counter =
   | keyof typeof BROKER_COUNTERS
   | keyof typeof JOIN_COUNTERS
   | FeatureCounter
+  | Excuse
 export type Counts = Partial<Record<Counter, number>>
 
 export class Coverage {

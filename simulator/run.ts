@@ -3,6 +3,7 @@ import { membersOf } from '../src/metadata-node/raft/voters.ts'
 import { Cluster } from './cluster/cluster.ts'
 import type { MetadataProcess } from './cluster/metadata-process.ts'
 import { type Counts, Coverage } from './coverage.ts'
+import { listenToExcuses } from './excuses.ts'
 import type { Feature } from './features.ts'
 import { Safety } from './invariants/safety.ts'
 import { Violation } from './invariants/violation.ts'
@@ -81,8 +82,12 @@ export class Run {
     const { seed, write } = options
     const chance = new Chance(seed)
     this.chance = chance
-    this.plan = this.drawPlan(chance.fork(), options)
     this.trace = new Trace(this.timeline, write)
+    listenToExcuses((excuse, thing) => {
+      this.coverage.add(excuse)
+      this.trace.remark(0, 'excuses', () => `${excuse} ${thing}`)
+    })
+    this.plan = this.drawPlan(chance.fork(), options)
 
     this.witness = this.newWitness({
       trace: this.trace,

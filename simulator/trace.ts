@@ -22,6 +22,11 @@ export class Trace {
   /** Notes an event at a node (0: in the world). The text is made only for readers. */
   note(node: number, kind: string, text: () => string): void {
     this.#mix(`${this.#timeline.now} ${node} ${kind}`)
+    this.remark(node, kind, text)
+  }
+
+  /** Writes a line that is no part of the digest. */
+  remark(node: number, kind: string, text: () => string): void {
     if (this.#write === null) return
     const source = node === 0 ? 'world ' : `node ${node}`
     this.#write(`${this.#timeline.now.toFixed(3).padStart(11)} ${source} ${kind.padEnd(9)} ${text()}`)

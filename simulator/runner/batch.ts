@@ -83,5 +83,5 @@ function printTotals(totals: Totals, { seeds, minutes }: Options): void {
 
 function report(totals: Totals, { seed }: Options): string {
   const lacks = totals.missing.length === 0 ? '' : `never happened: ${totals.missing.join(', ')}\n`
-  return `${totals.coverageTable()}\nfrom seed ${seed}: ${totals.summary()}${lacks}${totals.ok ? 'sound' : 'NOT SOUND'}\n`
+  return `${totals.coverageTable()}\n${totals.excuseTable()}\nfrom seed ${seed}: ${totals.summary()}${lacks}${totals.ok ? 'sound' : 'NOT SOUND'}\n`
 }

@@ -1,4 +1,5 @@
 import { addCounts, type Counter, type Counts, countersOf, missing, type Parts } from '../coverage.ts'
+import { ALL_EXCUSES, type Excuse } from '../excuses.ts'
 import { ALL_FEATURES, flagsOf, pairsOf } from '../features.ts'
 import type { RunResult } from '../run.ts'
 import type { Task } from './task.ts'
@@ -12,6 +13,8 @@ export class Totals {
   readonly counts: Counts = {}
   /** In how many runs each pair of features has met. */
   readonly pairs: Record<string, number>
+  /** The seeds that have used each excuse. Its uses are in {@link counts}. */
+  readonly excused: Partial<Record<Excuse, { seeds: number; firstSeed: number }>> = {}
   seeds = 0
   steps = 0
   virtualMs = 0
@@ -29,6 +32,10 @@ export class Totals {
     this.steps += result.steps
     this.virtualMs += result.virtualMs
     addCounts(this.counts, result.counts)
+    for (const excuse of ALL_EXCUSES.filter(name => name in result.counts)) {
+      const { seeds = 0, firstSeed = result.seed } = this.excused[excuse] ?? {}
+      this.excused[excuse] = { seeds: seeds + 1, firstSeed: Math.min(firstSeed, result.seed) }
+    }
     for (const pair of pairsOf(result.features ?? [])) if (pair in this.pairs) this.pairs[pair]! += 1
     if (result.failure !== null) this.failures.push(result)
   }
@@ -66,9 +73,35 @@ export class Totals {
       : `${counts}\nruns in which two features have met:\n${columnsOf(pairs)}`
   }
 
+  /** The excuses that the most seeds have used come first. */
+  excuseTable(): string {
+    const row = (name: string, ...figures: (string | number)[]): string =>
+      `${name.padEnd(28)}${figures.map(figure => `${figure}`.padStart(12)).join('')}\n`
+    const used = ALL_EXCUSES.flatMap(name => {
+      const use = this.excused[name]
+      return use === undefined ? [] : { name, ...use }
+    })
+    const rows = used
+      .toSorted((a, b) => b.seeds - a.seeds)
+      .map(({ name, seeds, firstSeed }) => row(name, this.counts[name]!, seeds, firstSeed))
+    const unused = ALL_EXCUSES.filter(name => !(name in this.excused)).join(', ') || 'none'
+    return `${row('excuse', 'uses', 'seeds', 'first seed')}${rows.join('')}excuses not used: ${unused}\n`
+  }
+
   toJSON() {
-    const { seeds, steps, virtualMs, wallMs, counts, pairs, failures } = this
-    return { ok: this.ok, seeds, steps, virtualMs, wallMs, counts, pairs, missing: this.missing, failures }
+    const { seeds, steps, virtualMs, wallMs, counts, pairs, excused, failures } = this
+    return {
+      ok: this.ok,
+      seeds,
+      steps,
+      virtualMs,
+      wallMs,
+      counts,
+      pairs,
+      excused,
+      missing: this.missing,
+      failures,
+    }
   }
 }
 
