@@ -2,6 +2,7 @@ import type { Chance } from '../../harness/chance.ts'
 import type { ControllerOptions } from '../../src/metadata-node/controller/controller.ts'
 import { FEATURES } from '../../src/shared/metadata/features.ts'
 import type { TierLimits } from '../../src/storage-node/tiers/limits.ts'
+import { excused } from '../excuses.ts'
 import type { FaultKind } from '../nemesis/faults.ts'
 import type { Plan } from '../plan.ts'
 import { FIRST_BROKER } from './addresses.ts'
@@ -111,6 +112,12 @@ export function drawBrokerPlan(chance: Chance, count: number): BrokerPlan {
 
   const ofDisks = chance.happens(careful ? 0.6 : 0.2) ? DISK_FAULT_KINDS : []
   return { ...plan, faults: [...drawn, ...ofDisks] }
+}
+
+/** For runs whose clients must get all that was written. */
+export function withoutLoss(plan: BrokerPlan): BrokerPlan {
+  excused('run-without-loss', !plan.careful)
+  return { ...plan, allowsLoss: false, careful: true, minIsr: 2 }
 }
 
 /** Plan for the metadata nodes of such a run. It is calmer, because their faults are only half of the test. */

@@ -5,6 +5,7 @@ import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { anyStateOf } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import type { ReadAnswer } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
 import type { ChangeOf, Descendant } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { excused } from '../excuses.ts'
 import { FlowInvariants, type FlowJob, jobsIn } from '../invariants/flows.ts'
 import { violated } from '../invariants/violation.ts'
 import { DirectLayer, LOCK_MS } from '../queues/direct-layer.ts'
@@ -153,16 +154,20 @@ export class Flowing extends DirectLayer {
   /** A retry sends links again, and would hide that a parent was stuck. So the flows have to come to rest by themselves first. */
   protected async drain(): Promise<void> {
     await this.#untilAtRest()
-    for (const { root } of this.#judge.flows.filter(flow => !flow.isBroken)) {
+    for (const { root, isBroken } of this.#judge.flows) {
+      if (isBroken) {
+        excused('broken-flow-unfinished', !this.#judge.isCompleted(root.id), root.id)
+        continue
+      }
       const stateOfRoot = async () => {
         const [status] = (await this.calls.ask<ReadAnswer>(root.queue, 'tracked/read', { ids: [root.id] }))
           .jobs
         return status && anyStateOf(status)
       }
-      // A command that had no response may take effect after the first retry.
       for (let retries = 0; (await stateOfRoot()) !== 'completed'; retries++) {
         if (retries === 3 || (await stateOfRoot()) === null)
           violated('Q24', `${root.id} is ${await stateOfRoot()} after ${retries} retries without a fault`)
+        excused('flow-needs-more-retries', retries > 0, root.id)
         await this.calls.ask(root.queue, 'retry', { id: root.id })
         await this.#untilAtRest(root)
       }

@@ -2,6 +2,7 @@ import type { Chance } from '../../harness/chance.ts'
 import type { BrokerMachine } from '../brokers/broker-machine.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { Command, type CommandLine, newUserMachine } from '../copies/command.ts'
+import { excused } from '../excuses.ts'
 import { violated } from '../invariants/violation.ts'
 import type { Pace } from '../queues/queue-calls.ts'
 
@@ -36,7 +37,7 @@ export class QueueBackup {
       const { isAtPeace } = this.#pace
       const failure = await this.#copy({ kind: 'once', to: 'folder' })
       if (failure === null && timeline.now >= moment) return
-      if (failure !== null && isAtPeace && --triesLeft === 0)
+      if (failure !== null && isAtPeace && !excused('backup-fails-in-peace', --triesLeft > 0))
         violated('C4', `in peace, the backup of ${this.#queue} fails: ${failure}`)
     }
   }

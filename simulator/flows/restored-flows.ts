@@ -2,6 +2,7 @@
 
 import type { ChildrenPage } from '../../src/shared/protocol/rest/flow-schemas.ts'
 import type { Taken } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { excused } from '../excuses.ts'
 import { type FlowInvariants, jobsIn } from '../invariants/flows.ts'
 import { violated } from '../invariants/violation.ts'
 import type { QueueCalls } from '../queues/queue-calls.ts'
@@ -31,9 +32,10 @@ export async function finishRestoredFlows(
     })
     for (const { status } of results[0]!.taken.jobs) {
       const { id, lock, children } = status
-      // A cancel from before the restore may remove it now.
+      excused('restored-job-runs-again', judge.isCompleted(id), id)
       const page =
         children && (await cluster.askOnce<ChildrenPage>('POST', `queues/${queue}/tracked/children`, { id }))
+      excused('restored-parent-is-gone', page === null, id)
       if (page) {
         judge.toldOf(id, page.children)
         parentHasRun()

@@ -1,3 +1,4 @@
+import { excused } from '../excuses.ts'
 import { violated } from './violation.ts'
 
 /** One attempt as its worker has seen it. All times are epoch milliseconds of the world. */
@@ -18,6 +19,9 @@ export type Attempt = {
   /** When its acceptance was first sent. */
   acceptedAt: number
 }
+
+/** `slowDuplicate`: the response was so slow that it may be that of a repeat between two nodes. */
+type Sent = 'stored' | 'duplicate' | 'slowDuplicate'
 
 export type ControlRules = {
   readonly perSecond: number
@@ -43,7 +47,7 @@ export class ControlInvariants {
   /** The due times that the schedule has named for the repeating job whose runs may overlap. */
   readonly #promised = new Set<number>()
   /** By values: what their senders were told. */
-  readonly #sent = new Map<string, 'stored' | 'duplicate'>()
+  readonly #sent = new Map<string, Sent>()
 
   constructor(rules: ControlRules) {
     this.#rules = rules
@@ -59,8 +63,7 @@ export class ControlInvariants {
         'Q11',
         `offset ${offset} begins an attempt at ${gotAt}, and was removed at ${this.#removed.get(offset)}`,
       )
-    if (this.#sent.get(value) === 'duplicate')
-      violated('Q10', `"${value}" was called a duplicate, and has come`)
+    if (this.#mustNotCome(value)) violated('Q10', `"${value}" was called a duplicate, and has come`)
     if (value.startsWith('repeat') && (dueAt % everyMs !== 0 || gotAt < dueAt - skewMs))
       violated('Q9', `a run that is due at ${dueAt} comes at ${gotAt}`)
 
@@ -71,7 +74,7 @@ export class ControlInvariants {
         'Q12',
         `the offsets ${running.map(one => `${one.offset} (${one.key})`)} run together at ${gotAt}`,
       )
-    if (skewMs <= STEADY_SKEW_MS) this.#checkRate(gotAt)
+    this.#checkRate(gotAt)
     return running.length === runningMax || ofKey.length === runningPerKey
   }
 
@@ -82,9 +85,9 @@ export class ControlInvariants {
       .slice(-200)
       .map(({ askedAt }) => askedAt)
       .sort((a, b) => b - a)
-    for (const [i, since] of times.entries())
-      if (i + 1 > burst + (perSecond * (now - since + 2 * skewMs)) / 1_000)
-        violated('Q12', `${i + 1} jobs have begun within ${now - since} ms`)
+    const i = times.findIndex((since, i) => i + 1 > burst + (perSecond * (now - since + 2 * skewMs)) / 1_000)
+    if (i >= 0 && !excused('rate-by-jumping-clock', skewMs > STEADY_SKEW_MS))
+      violated('Q12', `${i + 1} jobs have begun within ${now - times[i]!} ms`)
   }
 
   removed(offset: number, now: number): void {
@@ -98,10 +101,16 @@ export class ControlInvariants {
     this.#promised.add(dueAt)
   }
 
-  sent(value: string, result: 'stored' | 'duplicate'): void {
+  sent(value: string, result: Sent): void {
     this.#sent.set(value, result)
-    if (result === 'duplicate' && this.attempts.some(one => one.value === value))
+    if (this.attempts.some(one => one.value === value) && this.#mustNotCome(value))
       violated('Q10', `"${value}" has come, and is called a duplicate`)
+  }
+
+  /** For a job that has come. */
+  #mustNotCome(value: string): boolean {
+    const result = this.#sent.get(value) ?? 'stored'
+    return result !== 'stored' && !excused('slow-duplicate-comes', result === 'slowDuplicate', value)
   }
 
   /** Names a job that has still to come, of those that were due before a time. Null: there is none. */
@@ -144,6 +153,8 @@ export class ControlInvariants {
             id === 'alone' ? 'Q9' : 'Q10',
             `offset ${next!.offset} has the id ${id} at ${next!.writtenAt}, which offset ${before[0]!.offset} takes until ${freeAt}`,
           )
+        if (id.startsWith('window'))
+          excused('window-by-slow-clock', next!.writtenAt < before[0]!.writtenAt + windowMs - 2 * skewMs)
         if (id !== 'alone') again += 1
       }
     }

@@ -1,6 +1,7 @@
 import { NO_PARTITION } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { JobStatus } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import type { Status } from '../../src/storage-node/queues/tracked/status.ts'
+import { excused } from '../excuses.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'
 import { violated } from './violation.ts'
 
@@ -102,13 +103,15 @@ export class DirectInvariants {
   recordBegan(value: string, status: JobStatus | undefined, askedAt: number): void {
     const record = this.#records.get(value)!
     record.hasRun = true
-    if (this.#wasReset) return
-    if (askedAt > record.completedAt)
+    if (askedAt > record.completedAt && !excused('reset-repeats-record', this.#wasReset, value))
       violated('Q21', `${value} begins at ${askedAt}, and was completed by ${record.completedAt}`)
-    // A redrive adds a purged job again.
-    if (status === undefined || this.#wasPurged) return
+    if (status === undefined) return
     const { starts, lock } = status
-    if ((record.locks.get(starts) ?? lock) !== lock)
+    if (
+      (record.locks.get(starts) ?? lock) !== lock &&
+      !excused('purged-record-added-again', this.#wasPurged, value) &&
+      !excused('reset-repeats-record', this.#wasReset, value)
+    )
       violated(
         'Q21',
         `${value} has become two jobs: attempt ${starts} had the lock ${record.locks.get(starts)}, and has ${lock}`,
@@ -142,17 +145,33 @@ export class DirectInvariants {
 
   /** Names a rule and what it still waits for; null: nothing. `valueOfJob`: undefined for a job whose value others share. */
   missing(valueOfJob: (id: string) => string | undefined): [invariant: string, text: string] | null {
-    if (this.#wasPurged) return null
-    for (const [value, { isAcknowledged, hasRun }] of this.#wasReset ? [] : this.#records)
-      if (isAcknowledged && !hasRun) return ['Q21', `the record ${value} has not become a job`]
+    const records = [...this.#records].flatMap(([value, { isAcknowledged, hasRun }]) =>
+      isAcknowledged && !hasRun ? value : [],
+    )
+    if (records.length > 0 && !this.#wasPurged && !this.#wasReset)
+      return ['Q21', `the record ${records[0]} has not become a job`]
+    const jobs = this.#lackingLetters(valueOfJob)
+    const owed = jobs.find(({ isSpared }) => !isSpared)
+    if (owed !== undefined && !this.#wasPurged)
+      return ['Q22', `${owed.id} has died ${owed.deaths} times, and has ${owed.count} dead letters`]
+
+    // The wait ends here, so only now is it known what never came.
+    for (const value of records)
+      excused(this.#wasReset ? 'reset-skips-record' : 'purge-takes-record', true, value)
+    for (const { id, isSpared } of jobs)
+      excused(isSpared ? 'change-spares-letter' : 'purge-spares-letter', true, id)
+    return null
+  }
+
+  #lackingLetters(valueOfJob: (id: string) => string | undefined) {
     this.#readSchedule()
     const letters = Map.groupBy(this.#parts.letters(), ({ record }) => record.value)
-    for (const [id, { size }] of this.#deaths) {
+    return [...this.#deaths].flatMap(([id, { size: deaths }]) => {
       const value = valueOfJob(id)
-      const count = value === undefined ? size : (letters.get(value)?.length ?? 0)
-      if (count < size - (this.#spared.get(id) ?? 0))
-        return ['Q22', `${id} has died ${size} times, and has ${count} dead letters`]
-    }
-    return null
+      const count = value === undefined ? deaths : (letters.get(value)?.length ?? 0)
+      return count < deaths
+        ? { id, deaths, count, isSpared: count >= deaths - (this.#spared.get(id) ?? 0) }
+        : []
+    })
   }
 }

@@ -1,4 +1,5 @@
 import type { Child } from '../../src/shared/protocol/rest/flow-schemas.ts'
+import { excused } from '../excuses.ts'
 import { violated } from './violation.ts'
 
 export type Flow = {
@@ -69,9 +70,13 @@ export class FlowInvariants {
     seen.completedAt = Math.min(seen.completedAt, this.#now())
   }
 
+  isCompleted(id: string): boolean {
+    return this.#jobs.get(id)!.completedAt < Number.POSITIVE_INFINITY
+  }
+
   began(id: string, askedAt: number): void {
     const { job, flow, completedAt } = this.#jobs.get(id)!
-    if (askedAt > completedAt && !flow.isPruned)
+    if (askedAt > completedAt && !excused('pruned-job-runs-again', flow.isPruned, id))
       violated('Q25', `${id} begins at ${askedAt}, and was completed by ${completedAt}`)
     for (const child of job.children)
       if (isNeeded(child) && this.#jobs.get(child.id)!.successes.size === 0)
@@ -90,7 +95,7 @@ export class FlowInvariants {
         child.state === 'completed'
           ? this.#jobs.get(child.id)!.successes.has(child.result ?? '')
           : // A child that has failed, and was ignored, may have been retried since.
-            !isNeeded(child) || flow.isPruned
+            !isNeeded(child) || excused('pruned-child-is-open', flow.isPruned, child.id)
       if (!isTrue) violated('Q23', `${id} runs, and is told ${JSON.stringify(child)}`)
     }
   }

@@ -2,6 +2,7 @@ import { HELD_MS } from '../../src/storage-node/delivery/tracked/keys/expected-c
 import { keyHashOf } from '../../src/storage-node/delivery/tracked/steps.ts'
 import type { Status } from '../../src/storage-node/queues/tracked/status.ts'
 import type { StoredRecord } from '../brokers/stored-log.ts'
+import { excused } from '../excuses.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'
 import { violated } from './violation.ts'
 
@@ -27,7 +28,7 @@ export class KeyInvariants {
   /** When the children of other queues were sent, and under which leader of this one. */
   readonly #sent = new Map<string, { readonly at: number; readonly epoch: number }>()
   /** Those of them for which no room was held all the way. */
-  readonly #excused = new Set<string>()
+  readonly #withoutRoom = new Set<string>()
   #now = 0
   #heldUntil = 0
   #lastRated = { at: 0, epoch: -1 }
@@ -71,9 +72,11 @@ export class KeyInvariants {
   #added({ id }: Status, key: string): void {
     const sent = this.#sent.get(id)
     if (sent !== undefined && (sent.epoch !== this.#epoch || this.#now >= sent.at + HELD_MS))
-      this.#excused.add(id)
-    const { length } = this.#of(key).filter(job => !this.#excused.has(job.id))
-    if (length > this.#plan.jobsMax)
+      this.#withoutRoom.add(id)
+    const { jobsMax } = this.#plan
+    const jobs = this.#of(key)
+    const { length } = jobs.filter(job => !this.#withoutRoom.has(job.id))
+    if (jobs.length > jobsMax && !excused('room-not-held', length <= jobsMax, id))
       violated('Q26', `with ${id} the key ${key} has ${length} unfinished jobs`)
   }
 
@@ -90,9 +93,9 @@ export class KeyInvariants {
     if (key === held && at < this.#heldUntil)
       violated('Q26', `${id} begins at ${at}, and its key is held until ${this.#heldUntil}`)
     if (key === rated) {
-      // The clock of another leader differs a little, and any clock may be set back.
       const gapMs = at - this.#lastRated.at
-      if (gapMs >= 0 && gapMs < (this.#epoch === this.#lastRated.epoch ? intervalMs - 1 : intervalMs / 4))
+      const isByOtherClock = gapMs < 0 || (this.#epoch !== this.#lastRated.epoch && gapMs >= intervalMs / 4)
+      if (gapMs < intervalMs - 1 && !excused('key-rate-by-other-clock', isByOtherClock, id))
         violated('Q26', `${id} begins ${gapMs} ms after the last job of its key`)
       this.#lastRated = { at, epoch: this.#epoch }
     }
@@ -101,16 +104,16 @@ export class KeyInvariants {
     for (const other of keys.filter(one => ![key, rated, held].includes(one))) {
       const waiting = this.#of(other, 'ready', 'prioritized')
       const others = this.#of(other, 'active').length
-      // A worker may have no room for a job whose lock has expired.
-      if (waiting.length === 0 || others >= runningMax || waiting.some(({ claim }) => claim !== undefined))
-        continue
+      if (waiting.length === 0 || others >= runningMax) continue
+      const hasExpiredLock = waiting.some(({ claim }) => claim !== undefined)
       const urgent = Math.min(...waiting.map(job => job.priority))
-      if (urgent < priority || (urgent === priority && others < running))
+      const isPassedOver = urgent < priority || (urgent === priority && others < running)
+      if (isPassedOver && !excused('expired-lock-passed-over', hasExpiredLock, id))
         violated(
           'Q27',
           `${id} begins beside ${running} of its key, while ${other} runs ${others} and waits with priority ${urgent}`,
         )
-      if (urgent > priority || others > running) continue
+      if (hasExpiredLock || urgent > priority || others > running) continue
       this.choices += 1
       const times = (this.#passedOver.get(other) ?? 0) + 1
       this.#passedOver.set(other, times)

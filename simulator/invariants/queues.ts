@@ -1,3 +1,4 @@
+import { excused } from '../excuses.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'
 import { outcomeOf } from './brokers-outcomes.ts'
 import { violated } from './violation.ts'
@@ -67,8 +68,12 @@ export class QueueInvariants {
     return this.#jobs.get(offset)!
   }
 
+  #nameOf(offset: number): string {
+    return `${this.#name}, offset ${offset}`
+  }
+
   #wrong(invariant: string, offset: number, text: string): never {
-    return violated(invariant, `${this.#name}, offset ${offset}: ${text}`)
+    return violated(invariant, `${this.#nameOf(offset)}: ${text}`)
   }
 
   /** Returns whether the job has waited for a backoff. */
@@ -91,16 +96,18 @@ export class QueueInvariants {
     const job = this.#of(offset)
     this.#checkLocks(delivery, record.key)
     job.deliveries.push(delivery)
-    if (job.isRedriven) return false
-    if (askedAt > job.finishedAt)
-      this.#wrong('Q1', offset, `it comes again after it was finished at ${job.finishedAt}`)
+    const returns = (invariant: string, text: string): void => {
+      if (!excused('redriven-job-returns', job.isRedriven, this.#nameOf(offset)))
+        this.#wrong(invariant, offset, text)
+    }
+    if (askedAt > job.finishedAt) returns('Q1', `it comes again after it was finished at ${job.finishedAt}`)
     const { released } = job
     if (released === null || askedAt <= released.at) return false
     if (gotAt < released.due)
-      this.#wrong('Q4', offset, `it comes at ${gotAt}, and its backoff lasts until ${released.due}`)
+      returns('Q4', `it comes at ${gotAt}, and its backoff lasts until ${released.due}`)
     if (count <= released.count)
-      this.#wrong('Q5', offset, `it comes as delivery ${count} after delivery ${released.count} has failed`)
-    return released.due > released.at
+      returns('Q5', `it comes as delivery ${count} after delivery ${released.count} has failed`)
+    return !job.isRedriven && released.due > released.at
   }
 
   #checkLocks(delivery: Delivery, key: string): void {
@@ -119,7 +126,11 @@ export class QueueInvariants {
             offset,
             `it is delivered at ${gotAt}, while offset ${other} is locked until ${earlier.heldUntil}`,
           )
-        if (other > offset && askedAt > earlier.gotAt && !this.#of(offset).isRedriven)
+        if (
+          other > offset &&
+          askedAt > earlier.gotAt &&
+          !excused('redriven-out-of-order', this.#of(offset).isRedriven, this.#nameOf(offset))
+        )
           this.#wrong('Q2', offset, `it is delivered after offset ${other}, which has the same key`)
       }
   }
@@ -153,11 +164,17 @@ export class QueueInvariants {
     job.isAccepted ||= isAccept
   }
 
-  /** `isDead` must know the job by its value, and no reset may have let it run twice. */
-  checkAcceptedAreNotDead(isDead: (value: string) => boolean): void {
-    for (const [offset, { isAccepted, isRedriven }] of this.#jobs)
-      if (isAccepted && !isRedriven && isDead(this.#committed()[offset]!.record.value))
+  /** Both functions know a job by its value. `isExcused` is asked only of an accepted job that has a letter. */
+  checkAcceptedAreNotDead(
+    hasLetter: (value: string) => boolean,
+    isExcused: (value: string) => boolean,
+  ): void {
+    for (const [offset, { isAccepted, isRedriven }] of this.#jobs) {
+      if (!isAccepted) continue
+      const { value } = this.#committed()[offset]!.record
+      if (hasLetter(value) && !excused('accepted-after-redrive', isRedriven, value) && !isExcused(value))
         this.#wrong('Q8', offset, 'its acceptance was confirmed, and it has a dead letter')
+    }
   }
 
   /** A release was confirmed, and is known to have come before the end of its lock. */
@@ -167,10 +184,15 @@ export class QueueInvariants {
   }
 
   /** A worker that holds a lock was told that it has lost it. A late acceptance of another attempt ends it, unless it holds a key. */
-  lost({ offset, askedAt, lock }: Delivery, heldUntil: number, now: number): void {
+  lost({ offset, askedAt, lock }: Delivery, heldUntil: number, now: number, isRelease = false): void {
+    if (now >= heldUntil) return
     const holdsKey = this.#rules.isOrdered && this.#committed()[offset]!.record.key !== ''
     const isOvertaken = !holdsKey && [...this.#of(offset).acceptingLocks].some(other => other !== lock)
-    if (askedAt >= this.#since && now < heldUntil && !isOvertaken)
+    const isExcused =
+      excused('reset-voids-lock', askedAt < this.#since, lock) ||
+      excused('late-accept-ends-lock', isOvertaken, lock) ||
+      excused('repeated-release-lost', isRelease, lock)
+    if (!isExcused)
       this.#wrong('Q2', offset, `its receipt is lost at ${now}, and its lock lasts until ${heldUntil}`)
   }
 
@@ -178,14 +200,20 @@ export class QueueInvariants {
     return this.#since < Number.POSITIVE_INFINITY && !this.#of(offset).isRedriven
   }
 
+  /** The job may come again, whatever was confirmed before. */
   redriving(offset: number): void {
-    this.#of(offset).isRedriven = true
+    const job = this.#of(offset)
+    job.isRedriven = true
+    job.finishedAt = Number.POSITIVE_INFINITY
+    job.released = null
   }
 
-  /** A late accept of an attempt from before that time counts too: it ends a job that waits. */
   hasRunSince(offset: number, time: number): boolean {
     const { mayBeAccepted, deliveries } = this.#of(offset)
-    return mayBeAccepted || deliveries.some(({ gotAt }) => gotAt > time)
+    return (
+      deliveries.some(({ gotAt }) => gotAt > time) ||
+      excused('redriven-job-accepted', mayBeAccepted, this.#nameOf(offset))
+    )
   }
 
   resetting(): void {
@@ -205,7 +233,11 @@ export class QueueInvariants {
     return committed.flatMap(({ record }, offset) => {
       const isJob =
         offset >= this.#from && record.ends === undefined && outcomeOf(committed, offset) === 'committed'
-      return isJob && this.#jobs.get(offset)?.mayBeAccepted !== true && !hasLetter(record.value) ? offset : []
+      if (!isJob || hasLetter(record.value)) return []
+      const { mayBeAccepted = false, finishedAt } = this.#jobs.get(offset) ?? {}
+      if (!mayBeAccepted) return offset
+      excused('accept-in-doubt', finishedAt === Number.POSITIVE_INFINITY, this.#nameOf(offset))
+      return []
     })
   }
 }

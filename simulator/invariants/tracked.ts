@@ -1,5 +1,6 @@
 import type { JobEvent } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
 import type { JobStatus } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { excused } from '../excuses.ts'
 import { violated } from './violation.ts'
 
 const ENDS: readonly string[] = ['completed', 'failed', 'removed']
@@ -13,13 +14,17 @@ type Job = {
   addedAt: number
   /** When its completion, or its removal, was confirmed. */
   endedAt: number
+  /** True if a removal or a purge may have met it. */
   mayBeRemoved: boolean
+  removal: 'none' | 'asked' | 'confirmed'
   /** True if a purge of dead jobs may have met it. */
   mayBePurged: boolean
   /** The results with which workers have tried to complete it. */
   readonly successes: Set<string>
   /** That of the attempt whose completion was confirmed. */
   result: string | null
+  /** The first completion that was confirmed when the job may have been removed. */
+  doubtful: { readonly result: string; readonly at: number } | null
   readonly events: JobEvent[]
 }
 
@@ -53,7 +58,9 @@ export class TrackedInvariants {
       mayBeRemoved: this.#purges.size > 0,
       mayBePurged: this.#purges.values().some(({ takesDead }) => takesDead),
       successes: new Set(),
+      removal: 'none',
       result: null,
+      doubtful: null,
       events: [],
     })
   }
@@ -63,7 +70,9 @@ export class TrackedInvariants {
   }
 
   removing(id: string): void {
-    this.jobs.get(id)!.mayBeRemoved = true
+    const job = this.jobs.get(id)!
+    job.mayBeRemoved = true
+    if (job.removal === 'none') job.removal = 'asked'
   }
 
   /** Returns a function for when the purge is known to be over. */
@@ -100,7 +109,7 @@ export class TrackedInvariants {
   /** For an attempt at a run of the repeating job, which skips while its last run is unfinished. */
   runBegan(dueAt: number, askedAt: number): void {
     const later = this.#runs.entries().find(([due, beganAt]) => due > dueAt && beganAt < askedAt)
-    if (later !== undefined && !this.#isDisturbed)
+    if (later !== undefined && !excused('runs-overlap-after-purge', this.#isDisturbed, dueAt))
       violated('Q19', `the run due at ${dueAt} has an attempt after the one due at ${later[0]} has begun`)
     if (!this.#runs.has(dueAt)) this.#runs.set(dueAt, this.#now())
   }
@@ -116,37 +125,48 @@ export class TrackedInvariants {
 
   removed(id: string): void {
     const job = this.jobs.get(id)!
+    job.removal = 'confirmed'
     job.endedAt = Math.min(job.endedAt, this.#now())
   }
 
   began({ id, attempts }: JobStatus, askedAt: number): void {
-    const { endedAt, attemptsMax } = this.jobs.get(id)!
+    const { endedAt, attemptsMax, doubtful } = this.jobs.get(id)!
     if (askedAt > endedAt)
       violated('Q15', `${id} begins at ${askedAt}, and was completed or removed by ${endedAt}`)
+    if (doubtful !== null && askedAt > doubtful.at) excused('completed-after-removal', true, id)
     if (attempts >= attemptsMax)
       violated('Q15', `${id} begins after ${attempts} of its ${attemptsMax} attempts`)
   }
 
   completed(id: string, result: string): void {
     const job = this.jobs.get(id)!
-    // A worker is not told that its job was removed.
-    if (job.mayBeRemoved) return
-    if (job.result !== null && job.result !== result)
-      violated('Q15', `two attempts have completed ${id}: "${job.result}" and "${result}"`)
-    job.result = result
-    job.endedAt = Math.min(job.endedAt, this.#now())
+    const first = job.result ?? job.doubtful?.result ?? result
+    if (first !== result && !excused('completed-after-removal', job.mayBeRemoved, id))
+      violated('Q15', `two attempts have completed ${id}: "${first}" and "${result}"`)
+    if (job.mayBeRemoved) job.doubtful ??= { result, at: this.#now() }
+    else {
+      job.result = result
+      job.endedAt = Math.min(job.endedAt, this.#now())
+    }
   }
 
   read(id: string, status: JobStatus | null, askedAt: number): void {
-    const { addedAt, endedAt, mayBeRemoved, result } = this.jobs.get(id)!
+    const { addedAt, endedAt, mayBeRemoved, removal, result, doubtful } = this.jobs.get(id)!
     if (status?.state === 'completed') this.#checkSuccess(id, status.result)
     if (status === null) {
-      if (askedAt > addedAt && !mayBeRemoved) violated('Q15', `${id} was added, and has no status`)
+      if (askedAt <= addedAt || removal === 'confirmed') return
+      if (
+        !excused('removal-in-doubt', removal === 'asked', id) &&
+        !excused('purge-takes-status', mayBeRemoved, id)
+      )
+        violated('Q15', `${id} was added, and has no status`)
     } else if (askedAt > endedAt && (result === null || status.result !== result))
       violated(
         'Q15',
         `${id} has ended with ${result ?? 'its removal'}, and is ${status.state} with ${status.result}`,
       )
+    else if (doubtful !== null && askedAt > doubtful.at && status.result !== doubtful.result)
+      excused('completed-after-removal', true, id)
   }
 
   heard(event: JobEvent): void {
@@ -155,28 +175,29 @@ export class TrackedInvariants {
     if (event.event === 'completed') this.#checkSuccess(event.id!, event.result)
     const before = events.at(-1)?.event
     if (event.event === 'failed') this.lastFailed = event.id
-    // A purge takes the status before the dead letter. A retry in between adds a direct job again, or reopens a record, whose worker
-    // begins a new status.
-    const beginsAnew = before === 'failed' && mayBePurged && ['added', 'active'].includes(event.event)
+    // After a purge, a retry adds a direct job again, or reopens a record, whose worker begins a new status.
+    const beginsAnew = before === 'failed' && ['added', 'active'].includes(event.event)
     const isRetried = before === 'failed' && event.event === 'waiting'
     const fits =
       before === undefined
         ? event.event === 'added'
-        : beginsAnew ||
-          (event.event !== 'added' &&
-            (!ENDS.includes(before) || isRetried || (event.event === 'removed' && before !== 'removed')))
-    if (!fits)
+        : event.event !== 'added' &&
+          (!ENDS.includes(before) || isRetried || (event.event === 'removed' && before !== 'removed'))
+    if (!fits && !excused('purged-job-begins-anew', beginsAnew && mayBePurged === true, event.id))
       violated('Q17', `${event.id} has the event ${event.event} after [${events.map(one => one.event)}]`)
     events.push(event)
   }
 
   /** For a job that will change no more, when all events are read. */
   checkEnd(id: string, status: JobStatus | null): void {
-    if (status !== null && !ENDS.includes(status.state) && this.#mayGoOn.has(id)) return
-    // A purge emits no events.
-    if (status === null && this.#isDisturbed) return
     const last = this.jobs.get(id)!.events.at(-1)
-    if (last?.event !== (status?.state ?? 'removed') || (last.result ?? null) !== (status?.result ?? null))
+    if (last?.event === (status?.state ?? 'removed') && (last.result ?? null) === (status?.result ?? null))
+      return
+    const isExcused =
+      status === null
+        ? excused('gone-without-event', this.#isDisturbed, id)
+        : excused('retry-in-doubt', !ENDS.includes(status.state) && this.#mayGoOn.has(id), id)
+    if (!isExcused)
       violated(
         'Q17',
         `${id} is ${status?.state ?? 'removed'} with ${status?.result}, and its last event is ${JSON.stringify(last)}`,
@@ -184,12 +205,16 @@ export class TrackedInvariants {
   }
 
   /** `ids`: of the records of the queue, in their order. */
-  checkOrder(ids: readonly string[]): void {
+  checkOrder(ids: readonly string[], wasLockedDirectly: (id: string) => boolean): void {
     const firsts = [...new Set(ids)].flatMap(id => (this.jobs.has(id) ? [{ id, ...this.jobs.get(id)! }] : []))
     for (const [i, passing] of firsts.entries()) {
       const passed = firsts
         .slice(i + 1)
-        .find(job => !job.isDelayed && job.priority <= passing.priority && job.addedAt < passing.sentAt)
+        .filter(job => !job.isDelayed && job.priority <= passing.priority && job.addedAt < passing.sentAt)
+        .find(({ id }) => {
+          const direct = [id, passing.id].find(wasLockedDirectly)
+          return !excused('order-of-later-attempt', direct !== undefined, direct)
+        })
       if (passed !== undefined)
         violated(
           'Q16',

@@ -98,9 +98,11 @@ export class Controls {
       { jobs },
     )
     for (const [i, result] of answer?.results.entries() ?? []) {
-      if ('error' in result || (result.isDuplicate && this.#now - askedAt > PROMPT_MS)) continue
-      this.#judge.sent(jobs[i]!.value, result.isDuplicate ? 'duplicate' : 'stored')
-      if (result.isDuplicate) this.#run.coverage.add('duplicatesDropped')
+      if ('error' in result) continue
+      const isPrompt = this.#now - askedAt <= PROMPT_MS
+      const duplicate = isPrompt ? 'duplicate' : 'slowDuplicate'
+      this.#judge.sent(jobs[i]!.value, result.isDuplicate ? duplicate : 'stored')
+      if (result.isDuplicate && isPrompt) this.#run.coverage.add('duplicatesDropped')
     }
   }
 

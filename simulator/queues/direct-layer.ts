@@ -7,8 +7,9 @@ import { DIRECT } from '../../src/shared/metadata/share-config.ts'
 import { BROKER_LIMITS } from '../../src/storage-node/broker/limits.ts'
 import type { Layer } from '../brokers/layer.ts'
 import { COMPACTED } from '../brokers/operator.ts'
-import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
+import { type BrokerPlan, NEWEST, withoutLoss } from '../brokers/plan.ts'
 import type { BrokerRun } from '../brokers/run.ts'
+import { excused } from '../excuses.ts'
 import { type Client, inProcess, QueueCalls } from './queue-calls.ts'
 
 export const LOCK_MS = 2_000
@@ -52,14 +53,14 @@ export abstract class DirectLayer implements Layer {
     // A schedule grows by megabytes, which a new replica could not copy in time with the smallest fetches.
     const { fetchBytes, fetchPartitionBytes } = BROKER_LIMITS
     const broker = { ...plan.limits.broker, fetchBytes, fetchPartitionBytes }
-    return {
-      ...plan,
-      controller,
-      limits: { ...plan.limits, broker },
-      allowsLoss: false,
-      careful: true,
-      minIsr: 2,
-    }
+    const drawn = plan.limits.broker
+    excused('limit-raised', plan.controller.movesMax < movesMax, 'movesMax')
+    excused(
+      'limit-raised',
+      drawn.fetchBytes < fetchBytes || drawn.fetchPartitionBytes < fetchPartitionBytes,
+      'fetchBytes',
+    )
+    return withoutLoss({ ...plan, controller, limits: { ...plan.limits, broker } })
   }
 
   attach(run: BrokerRun): void {
@@ -122,7 +123,8 @@ export abstract class DirectLayer implements Layer {
       this.phase !== 'drained' && (kind === 'working' || this.phase !== 'draining')
     const repeat = async (): Promise<void> => {
       for (; goesOn(); await this.sleep(this.chance.exponential(thinkMs)))
-        if (kind === 'working' || this.phase !== 'mending') await step(client)
+        if (kind === 'working' || !excused('senders-pause', this.phase === 'mending', client.id))
+          await step(client)
     }
     this.#loops[kind].push(this.#guard(repeat()))
   }

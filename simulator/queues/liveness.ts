@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { KeptShare } from '../../src/storage-node/coordinators/groups/share/share-groups.ts'
+import { excused } from '../excuses.ts'
 import { violated } from '../invariants/violation.ts'
 import { LIMITED } from './controls.ts'
 import { JOBS, TRACKED } from './plan.ts'
@@ -73,16 +74,19 @@ function leftIn(run: QueuesRun, queue: Queue, partition: number): string | null 
 function checkAllFinished(run: QueuesRun, queue: Queue, partition: number): void {
   const { letters, queuePlan } = run
   const unfinished = queue.judges[partition]!.unfinished(value => letters.has(value))
-  if (queue.group === JOBS && !queuePlan.resets)
+  if (queue.group === JOBS)
     queue.judges[partition]!.checkAcceptedAreNotDead(
-      value => letters.has(value) && run.senders.isSingle(value),
+      value => letters.has(value),
+      value =>
+        excused('copies-share-letters', !run.senders.isSingle(value), value) ||
+        excused('accepted-after-reset', queuePlan.resets, value),
     )
   const { deleted } = storedOf(run, queue, partition)!.state.progress
-  // The letter of a record that was deleted has no value.
-  const excused = queue.group === JOBS && queuePlan.losesJobs ? deleted + (letters.get('') ?? 0) : 0
+  const losesJobs = queue.group === JOBS && queuePlan.losesJobs
+  const lost = unfinished.length - (losesJobs ? deleted : 0)
   if (deleted > 0) run.coverage.add('jobsDeleted')
   if (letters.size > 0) run.coverage.add('lettersWritten')
-  if (unfinished.length > excused)
+  if (lost > 0 && !excused('letter-without-value', losesJobs && lost <= (letters.get('') ?? 0)))
     violated(
       'Q6',
       `${queue.group} in ${queue.topic}/${partition} has lost the offsets ${unfinished.slice(0, 10)}; ${deleted} are counted as deleted`,
@@ -90,12 +94,14 @@ function checkAllFinished(run: QueuesRun, queue: Queue, partition: number): void
 }
 
 function checkRedriven(run: QueuesRun): void {
-  if (run.queuePlan.losesJobs) return
   const { letters, truth, queues } = run
   for (const { partition, offset, at, letters: before } of run.queueOperator.redriven) {
     const { value } = truth.committed({ topic: JOBS, partition })[offset]!.record
-    if (!run.senders.isSingle(value)) continue
-    if (!queues[0]!.judges[partition]!.hasRunSince(offset, at) && letters.get(value)! <= before)
+    if (letters.get(value)! > before || queues[0]!.judges[partition]!.hasRunSince(offset, at)) continue
+    const isExcused =
+      excused('redriven-job-deleted', run.queuePlan.losesJobs, value) ||
+      excused('copies-share-letters', !run.senders.isSingle(value), value)
+    if (!isExcused)
       violated(
         'Q6',
         `offset ${offset} of ${JOBS}/${partition} was redriven, and neither came again nor got a letter`,

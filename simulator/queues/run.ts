@@ -12,6 +12,7 @@ import type { ClientPlan } from '../clients/plan.ts'
 import { ClientsRun } from '../clients/run.ts'
 import { OUTPUT } from '../clients/workload.ts'
 import { Truth } from '../copies/truth.ts'
+import { excused } from '../excuses.ts'
 import { type Delivery, QueueInvariants } from '../invariants/queues.ts'
 import { type Plan, withSteadyClocks } from '../plan.ts'
 import type { RunOptions } from '../run.ts'
@@ -76,7 +77,8 @@ export class QueuesRun extends ClientsRun {
   mayBeCopies(records: readonly StoredRecord[]): boolean {
     const foundedAt =
       this.brokerPlan.controller.foundingLevels?.['metadata.version'] ?? SCHEDULES_DELIVER_ONCE
-    return foundedAt < SCHEDULES_DELIVER_ONCE && records.some(({ numbered }) => numbered === undefined)
+    const isOld = foundedAt < SCHEDULES_DELIVER_ONCE && records.some(({ numbered }) => numbered === undefined)
+    return excused('copy-below-level-19', isOld)
   }
 
   sleep(ms: number): Promise<void> {
@@ -206,7 +208,10 @@ export class QueuesRun extends ClientsRun {
         ?.process?.broker?.clusterView.image.brokers() ?? []
     const drained = brokers.filter(({ drain }) => drain !== null)
     if (countHosts(brokers.filter(broker => !drained.includes(broker))) >= hosts) return
-    for (const { brokerId } of drained) await this.operator.ask('DELETE', `/brokers/${brokerId}/drain`)
+    for (const { brokerId } of drained) {
+      excused('drain-taken-back', true, brokerId)
+      await this.operator.ask('DELETE', `/brokers/${brokerId}/drain`)
+    }
   }
 
   #lookLater(): void {

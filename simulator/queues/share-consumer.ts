@@ -2,6 +2,7 @@ import type { Chance } from '../../harness/chance.ts'
 import { shareFetch } from '../../src/shared/protocol/kafka/apis/share-groups.ts'
 import { wholeBatches } from '../../src/shared/protocol/kafka/fetched-batches.ts'
 import { recordsIn } from '../../src/shared/protocol/kafka/records.ts'
+import { excused } from '../excuses.ts'
 import type { Delivery } from '../invariants/queues.ts'
 import { violated } from '../invariants/violation.ts'
 import type { Queue, QueuesRun } from './run.ts'
@@ -62,7 +63,10 @@ async function session(run: QueuesRun, queue: Queue, partition: number, chance: 
       Array.from({ length: lastOffset - firstOffset + 1 }, (_, i): Delivery => {
         const offset = firstOffset + i
         const record = records.find(one => one.offset === offset)
-        if (record === undefined && !run.queuePlan.losesJobs)
+        if (
+          record === undefined &&
+          !excused('acquired-without-record', run.queuePlan.losesJobs, `${topic}/${partition} ${offset}`)
+        )
           violated('Q3', `${topic}/${partition}: offset ${offset} is acquired without its record`)
         const times = { askedAt, gotAt: client.now, heldUntil: Number.NEGATIVE_INFINITY }
         const delivery = {

@@ -4,6 +4,7 @@ import { NO_PARTITION } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { EventsAnswer, ReadAnswer } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
 import type { Change, ChangeResult, JobStatus } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { excused } from '../excuses.ts'
 import { TrackedInvariants } from '../invariants/tracked.ts'
 import { violated } from '../invariants/violation.ts'
 import { Direct } from './direct.ts'
@@ -149,16 +150,16 @@ export class Tracked {
       requestId: this.#chance.uuid(),
     })
     const direct = this.#direct?.judge
-    for (const { status, headers, value, partition } of records) {
+    for (const { status, headers, value, partition, offset } of records) {
       if (status !== undefined) direct?.locked(status, askedAt)
       if (partition === NO_PARTITION) this.#run.coverage.add('directLocks')
+      excused('attempt-without-status', status === undefined, `${value} ${partition}/${offset}`)
       if (direct?.isRecord(value)) {
         direct.recordBegan(value, status, askedAt)
         continue
       }
       const header = (name: string): string => `${headers.findLast(one => one.name === name)?.value}`
       const [runId, dueAt] = [header(SCHEDULE_HEADERS.runId), header(SCHEDULE_HEADERS.dueAt)]
-      // A run goes without a status while the disk of its schedule is full.
       if (status === undefined) continue
       this.#judge.keyed(`${status.id} added at ${status.addedAt}`, runId, dueAt)
       if (!isRun(status)) this.#judge.began(status, askedAt)
@@ -267,8 +268,7 @@ export class Tracked {
     }
     if (!isOrdered) return
     const ids = truth.committed({ topic: TRACKED, partition: 0 }).map(({ record }) => record.value)
-    // The first record of such a job may be that of a later attempt.
-    this.#judge.checkOrder(ids.filter(id => direct?.judge.wasLockedDirectly(id) !== true))
+    this.#judge.checkOrder(ids, id => direct?.judge.wasLockedDirectly(id) === true)
   }
 
   async #runByPriority(): Promise<void> {

@@ -5,6 +5,7 @@ import type {
   AcknowledgeBody,
   ReceivedJob,
 } from '../../src/shared/protocol/rest/job-schemas.ts'
+import { excused } from '../excuses.ts'
 import type { Delivery, QueueInvariants } from '../invariants/queues.ts'
 import { violated } from '../invariants/violation.ts'
 import type { Queue, QueuesRun } from './run.ts'
@@ -91,7 +92,7 @@ export class Worker {
           return { receipt, delivery, judge }
         },
       )
-      if (held.length > asked.max && tries === 0)
+      if (held.length > asked.max && !excused('repeat-gives-more-jobs', tries > 0))
         violated('Q5', `${held.length} jobs come where ${asked.max} were asked for`)
       if (held.some(({ receipt }) => dropped.some(one => one.receipt === receipt)))
         run.coverage.add('jobsRecalled')
@@ -132,8 +133,7 @@ export class Worker {
         if (undecided.includes(receipt)) run.coverage.add('receiptsUndecided')
         else if (lost.includes(receipt)) {
           run.coverage.add('receiptsLost')
-          // A release that is repeated finds its job with the next worker.
-          if (type === 'accept') judge.lost(delivery, heldUntil, now)
+          judge.lost(delivery, heldUntil, now, type !== 'accept')
         } else if (type === 'accept' || type === 'reject') {
           judge.finished(delivery, now, type === 'accept')
           run.coverage.add('jobsAccepted')
