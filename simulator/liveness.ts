@@ -1,5 +1,6 @@
 import { membersOf } from '../src/metadata-node/raft/voters.ts'
 import type { Machine } from './cluster/machine.ts'
+import { excused } from './excuses.ts'
 import { isQuorum } from './invariants/quorums.ts'
 import { violated } from './invariants/violation.ts'
 import type { Run } from './run.ts'
@@ -137,9 +138,8 @@ export class Liveness {
     await this.#run.advance(this.#run.timeline.now + ms)
     const after = this.#leadership(this.#sound)
 
-    // A leader whose disk takes long over a write hands over, faults or not.
-    if ((counts.slowDisksNoticed ?? 0) > slowBefore) return
-    if (before !== after) violated('I22', `without any fault, ${before} became ${after}`)
+    if (before !== after && !this.#excusesSlowDisk(slowBefore))
+      violated('I22', `without any fault, ${before} became ${after}`)
   }
 
   async #isolatedChangesNothing(): Promise<void> {
@@ -170,10 +170,14 @@ export class Liveness {
     await this.#run.advance(this.#run.timeline.now + RECONNECT_MS + 1.3 * plan.network.stuckMs + ms)
 
     const after = this.#leadership(rest)
-    if (before !== after && (this.#run.coverage.counts.slowDisksNoticed ?? 0) === slowBefore)
+    if (before !== after && !this.#excusesSlowDisk(slowBefore))
       violated('I22', `node ${one.id} was cut off and came back, and ${before} became ${after}`)
     await this.#run.until(() => this.#agree(), WRITE_MS, 'the node that came back has caught up')
     coverage.add('isolatedKeptQuiet')
+  }
+
+  #excusesSlowDisk(noticedBefore: number): boolean {
+    return excused('slow-disk-hands-over', (this.#run.coverage.counts.slowDisksNoticed ?? 0) > noticedBefore)
   }
 
   #isLed(): boolean {

@@ -1,6 +1,7 @@
 import type { Chance } from '../harness/chance.ts'
 import type { SnapshotOptions } from '../src/metadata-node/consensus/snapshots.ts'
 import type { RaftOptions } from '../src/metadata-node/raft/options.ts'
+import { excused } from './excuses.ts'
 import { FAULT_KINDS, type FaultKind } from './nemesis/faults.ts'
 import type { DriveSpeed } from './world/drive.ts'
 import type { Latency } from './world/links.ts'
@@ -176,6 +177,10 @@ function drawWorkload(chance: Chance, electionTimeoutMs: number, chaosMs: number
 
 /** Scheduled and retrying jobs wait for the controller's clock too. One that is an hour behind would outlast the run. */
 export function withSteadyClocks(plan: Plan): Plan {
+  excused(
+    'steady-clocks',
+    plan.faults.includes('clockJump') || plan.clocks.some(({ skewMs }) => skewMs !== 0),
+  )
   const clocks = plan.clocks.map(clock => ({ ...clock, skewMs: 0 }))
   return { ...plan, clocks, faults: plan.faults.filter(kind => kind !== 'clockJump') }
 }

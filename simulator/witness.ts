@@ -11,6 +11,7 @@ import type { ClusterObserver } from './cluster/cluster.ts'
 import type { MetadataProcess } from './cluster/metadata-process.ts'
 import type { Coverage } from './coverage.ts'
 import { changesBetween } from './coverage-of-members.ts'
+import { excused } from './excuses.ts'
 import type { CommitObserver } from './invariants/commits.ts'
 import { show as showConfiguration } from './invariants/configurations.ts'
 import type { DurableLog, StoredEntry } from './invariants/durable-log.ts'
@@ -185,10 +186,10 @@ export class Witness implements ClusterObserver, CommitObserver {
     const { trace } = this.#parts
     trace.note(process.nodeId, 'refuses', () => `${reason} of node ${from}: ${text}`)
 
-    // Voters may disagree if members change: a newcomer and a wiped founder are both empty, but have different configuration files.
     const bad =
       ['contradiction', 'rewoundReceiver', 'rewoundQuorum'].includes(reason) ||
-      (reason === 'votersDisagree' && !this.#parts.membersChange)
+      (reason === 'votersDisagree' &&
+        !excused('voters-disagree', this.#parts.membersChange, `${from} and ${process.nodeId}`))
     if (bad)
       this.fail(new Violation('I5', `node ${process.nodeId} refuses a message of node ${from}: ${text}`))
 
@@ -203,7 +204,8 @@ export class Witness implements ClusterObserver, CommitObserver {
     if (process.membership !== 'member') return coverage.add('wipedRefused')
     const { log } = process.machine.drive
     log.refresh()
-    if (log.hardState.clusterId === null) return coverage.add('newcomersTurnedAway')
+    if (excused('empty-node-turned-away', log.hardState.clusterId === null))
+      return coverage.add('newcomersTurnedAway')
     this.fail(
       new Violation('T17', `node ${process.nodeId} is refused on the very drive that is recorded: ${text}`),
     )

@@ -23,6 +23,7 @@ import type { PartitionLog } from '../../src/storage-node/records/partition-log.
 import { Records } from '../../src/storage-node/records/records.ts'
 import type { StorageContext } from '../../src/storage-node/rest-api/context.ts'
 import { STORAGE } from '../../src/storage-node/rest-api/storage-api.ts'
+import { excused } from '../excuses.ts'
 import type { StartedProcess } from '../invariants/brokers-trust.ts'
 import { Violation } from '../invariants/violation.ts'
 import { FORMATS } from '../schemas/formats.ts'
@@ -151,7 +152,7 @@ export class BrokerProcess implements Site {
     const { machine } = this
     const recovered = await this.#recover()
     const isKnown = typeof this.#registration.find()?.brokerEpoch === 'number'
-    if (isKnown !== machine.hasServed && !machine.isJournalDamaged)
+    if (isKnown !== machine.hasServed && !excused('registration-lost', machine.isJournalDamaged))
       onBug(
         new Violation('B8', `broker ${machine.id} finds ${isKnown ? 'a' : 'no'} registration on its disk`),
       )

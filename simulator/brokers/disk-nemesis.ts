@@ -1,4 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
+import { excused } from '../excuses.ts'
 import type { Trace } from '../trace.ts'
 import { FREE_BYTES_MIN } from './assembly-options.ts'
 import { type BrokerMachine, RECORDS_FOLDER } from './broker-machine.ts'
@@ -25,7 +26,7 @@ export type DiskNemesisParts = {
   /** Tells whether other brokers have all committed records that this one has. */
   readonly isCopied: (machine: BrokerMachine) => boolean
   /** Tries a strike again until it returns true, or gives up after a while. */
-  readonly when: (struck: () => boolean) => void
+  readonly when: (struck: () => boolean, gaveUp: () => void) => void
   /** Cuts the power of a machine, for `ms`. */
   readonly losePower: (machine: BrokerMachine, ms: number) => void
 }
@@ -44,7 +45,7 @@ export class DiskNemesis {
   }
 
   strike(kind: DiskFaultKind, machine: BrokerMachine, ms: number): void {
-    const { world, chance, when } = this.#parts
+    const { world, chance, when, isCopied } = this.#parts
     switch (kind) {
       case 'failedCall':
         machine.diskFault = failedCall(chance)
@@ -56,9 +57,16 @@ export class DiskNemesis {
       case 'badReads':
         return this.#spoilReads(machine, ms)
       case 'damagedRecords':
-        return when(() => !world.plan.careful || (this.isSpared(machine) && this.#damageRecords(machine)))
+        if (excused('damage-held-back', !world.plan.careful)) return
+        return when(
+          () => this.isSpared(machine) && this.#damageRecords(machine),
+          () => excused('damage-held-back', !this.isSpared(machine) || !isCopied(machine)),
+        )
       case 'damagedJournal':
-        return when(() => this.#damageJournal(machine, ms))
+        return when(
+          () => this.#damageJournal(machine, ms),
+          () => excused('damage-held-back'),
+        )
       case 'damagedCheckpoint':
         return this.#damageCheckpoint(machine, ms)
       case 'stuckDisk':

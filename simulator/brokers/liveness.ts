@@ -5,6 +5,7 @@ import { awaitsReplicas } from '../../src/shared/metadata/recovery.ts'
 import { countOf } from '../../src/shared/metadata/replication.ts'
 import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import type { PartitionLog } from '../../src/storage-node/records/partition-log.ts'
+import { excused } from '../excuses.ts'
 import { keyOf, show } from '../invariants/brokers-names.ts'
 import { violated } from '../invariants/violation.ts'
 import { RECORDS_FOLDER } from './broker-machine.ts'
@@ -156,7 +157,8 @@ export class BrokerLiveness {
       if (missing === null || timeline.now <= end) continue
       // Queues go on writing in peace, and with the smallest fetches a new replica is hardly faster. It gets another period
       // for each that has halved its lag.
-      if (lag === 0 || lag > mostLag / 2) violated('B7', `not within ${PEACE_MS} ms of peace: ${missing}`)
+      if (!excused('follower-halves-lag', lag > 0 && lag <= mostLag / 2))
+        violated('B7', `not within ${PEACE_MS} ms of peace: ${missing}`)
       mostLag = lag
       end += PEACE_MS
     }
@@ -235,6 +237,7 @@ export class BrokerLiveness {
     const key = keyOf(partition)
     const mayLose = (allowsLoss || !careful) && trust.mayNeedOperator(key)
     if ((mayLose || trust.hasEndedWait(key)) && !this.#gaveUp) {
+      excused(mayLose ? 'election-after-lost-disks' : 'election-below-level-19', true, key)
       if (!mayLose) trust.demandAllRecords(key)
       this.#gaveUp = true
       const partitions = [{ topic: image.topicById(partition.topicId)!.name, partition: partition.id }]
@@ -302,11 +305,14 @@ export class BrokerLiveness {
   }
 }
 
-/** A log without other replicas cannot be repaired. */
 function canBeRepaired(log: PartitionLog, all: readonly PartitionLog[]): boolean {
   if (!log.damage.isDamaged) return false
   const others = all.filter(
     other => other !== log && other.topicId === log.topicId && other.partition === log.partition,
   )
-  return others.length > 0
+  return !excused(
+    'only-replica-damaged',
+    others.length === 0,
+    keyOf({ topicId: log.topicId, id: log.partition }),
+  )
 }

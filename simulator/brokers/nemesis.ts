@@ -1,6 +1,7 @@
 import type { TopicPartition } from '../../src/shared/metadata/image.ts'
 import { originalReplicas } from '../../src/shared/metadata/reassignment.ts'
 import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
+import { excused } from '../excuses.ts'
 import { Cuts, type Way } from '../nemesis/cuts.ts'
 import { ProcessLife } from '../world/process-life.ts'
 import type { BrokerMachine } from './broker-machine.ts'
@@ -38,7 +39,7 @@ export class BrokerNemesis {
     this.#parts = parts
     this.disks = new DiskNemesis({
       ...parts,
-      when: struck => this.#when(struck),
+      when: (struck, gaveUp) => this.#when(struck, gaveUp),
       losePower: (machine, ms) => this.#losePower([machine], ms),
     })
   }
@@ -250,7 +251,7 @@ export class BrokerNemesis {
   /** Only a lost disk loses records. A careful run has none while a replica is out of sync. */
   #mayLoseDisk(machine: BrokerMachine): boolean {
     const { world, allInSync } = this.#parts
-    return !world.plan.careful || (this.disks.isSpared(machine) && allInSync())
+    return !excused('last-copy-spared', world.plan.careful && !(this.disks.isSpared(machine) && allInSync()))
   }
 
   /** Loses the disk. Every other time an old copy of it is put back, if there is one. */
@@ -382,12 +383,12 @@ export class BrokerNemesis {
   }
 
   /** Tries again until it has struck, or gives up after a while. */
-  #when(struck: () => boolean): void {
+  #when(struck: () => boolean, gaveUp?: () => void): void {
     const { timeline } = this.#parts.world.cluster
     const patience = timeline.now + MOMENT_WAIT_MS
     const look = (): void => {
-      if (this.#stopped || timeline.now > patience || struck()) return
-      timeline.after(MOMENT_LOOK_MS, look)
+      if (this.#stopped || timeline.now > patience) gaveUp?.()
+      else if (!struck()) timeline.after(MOMENT_LOOK_MS, look)
     }
     look()
   }

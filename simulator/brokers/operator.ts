@@ -1,5 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
+import { excused } from '../excuses.ts'
 import { metadataUrl, nodeAt } from './addresses.ts'
 import type { BrokerCoverage } from './coverage.ts'
 import type { Answer } from './wire.ts'
@@ -185,7 +186,7 @@ export class Operator {
 
   async #throttle(): Promise<void> {
     // Internal topics have so many partitions that their moves must not be held up.
-    if (this.#parts.workload.spared.size > 0) return
+    if (excused('limit-raised', this.#parts.workload.spared.size > 0, 'throttle')) return
     const { chance } = this.#parts
     await this.throttle(chance.pick([0, 1, 2, null]))
     const moveBytesPerSecond = chance.pick([200, 5_000, null, null])

@@ -9,6 +9,7 @@ import type { RecordEvents, ReplicationEvents } from '../../src/storage-node/bro
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import type { BrokerEvents } from '../../src/storage-node/node/events.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
+import { excused } from '../excuses.ts'
 import { BrokerInvariants, type VersionObserver } from '../invariants/brokers.ts'
 import { EndInvariants } from '../invariants/brokers-ends.ts'
 import { checkFencing } from '../invariants/brokers-fencing.ts'
@@ -108,9 +109,9 @@ export class BrokerRun extends Run {
       copied: (brokerId, version, hash) =>
         this.#guarded(() => this.invariants.copied(brokerId, version, hash)),
       diskFailed: (machine, error) => {
-        // A process that cannot write down what its journal has lost must not go on.
         const cannotNoteLoss = machine.isJournalDamaged && (error as NodeJS.ErrnoException).code === 'ENOSPC'
-        if (hasStruck(error) || cannotNoteLoss) this.brokerNemesis.diskFailed(machine)
+        if (hasStruck(error) || excused('loss-not-noted', cannotNoteLoss))
+          this.brokerNemesis.diskFailed(machine)
         else this.#bug(error)
       },
       bug: error => this.#bug(error),
@@ -154,6 +155,7 @@ export class BrokerRun extends Run {
   ): Plan {
     const plan = calmer(drawPlan(chance, nodes), chance, nodes)
     if (!layers?.some(layer => layer.createsQueues)) return plan
+    excused('limit-raised', plan.segmentBytes < SEGMENT_BYTES_OF_QUEUES, 'segmentBytes')
     return { ...withSteadyClocks(plan), segmentBytes: Math.max(plan.segmentBytes, SEGMENT_BYTES_OF_QUEUES) }
   }
 
@@ -400,8 +402,12 @@ export class BrokerRun extends Run {
       this.trace.note(brokerId, what, () => JSON.stringify(event))
     const wrong = (event: object): void =>
       this.witness.fail(new Violation('B1', `broker ${brokerId}: ${JSON.stringify(event)}`))
-    const ofDamage = (event: object): void =>
-      this.world.machines.some(({ isDamaged }) => isDamaged) ? note('damage')(event) : wrong(event)
+    const ofDamage = (event: object): void => {
+      const damaged = this.world.machines.filter(({ isDamaged }) => isDamaged).map(({ id }) => id)
+      if (damaged.includes(brokerId) || excused('damage-on-other-broker', damaged.length > 0, brokerId))
+        note('damage')(event)
+      else wrong(event)
+    }
     return {
       damaged: ofDamage,
       repaired: event => {
@@ -429,7 +435,10 @@ export class BrokerRun extends Run {
         this.coverage.add('logsCopiedAnew')
         note('copies anew')(event)
       },
-      notCopied: event => (WAITS_FOR_BUCKET.test(event.reason) ? note('copies not')(event) : ofDamage(event)),
+      notCopied: event =>
+        excused('follower-waits-for-bucket', WAITS_FOR_BUCKET.test(event.reason), brokerId)
+          ? note('copies not')(event)
+          : ofDamage(event),
     }
   }
 

@@ -93,7 +93,7 @@ export class BrokerWorkload implements Caller {
 
   /** Sends requests one behind the other, and waits only for the last record. */
   async #burst(target: Target, connection: KafkaConnection, chance: Chance): Promise<void> {
-    const { world, order, coverage } = this.#parts
+    const { world, records, order, coverage } = this.#parts
     for (let left = chance.happens(BURSTS) ? chance.between(1, world.plan.burstMax) : 0; left > 0; left--) {
       coverage.add('requestsPipelined')
       void this.#write(target, connection, chance.pick(ACKS))
@@ -104,9 +104,11 @@ export class BrokerWorkload implements Caller {
     const read = chance.happens(READS_BEHIND) ? connection.ask(behind, TIMEOUT_MS) : null
     const [offset, answer] = [await written, await read]
     const end = answer === null ? null : offsetAnswer(answer)
-    const isKept = this.#parts.records.committedOf(keyOf(target.partition)) !== null
-    if (offset !== null && end?.errorCode === KAFKA_ERRORS.NONE && isKept)
-      order.readBehind(offset, end.offset)
+    const key = keyOf(target.partition)
+    const isKept = records.committedOf(key) !== null
+    if (offset === null || end?.errorCode !== KAFKA_ERRORS.NONE) return
+    if (isKept) order.readBehind(offset, end.offset)
+    else if (end.offset <= offset) records.excusesLog('P21', key)
   }
 
   /** Reads the newest records of the leader, or any. */

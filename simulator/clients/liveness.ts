@@ -1,3 +1,4 @@
+import { excused } from '../excuses.ts'
 import { violated } from '../invariants/violation.ts'
 import { type PartitionReader, readersOf } from './partition-reader.ts'
 import type { ClientsRun } from './run.ts'
@@ -33,6 +34,7 @@ export class ClientLiveness {
       if (missing !== null && timeline.now > began + limitMs)
         violated('G5', `not within ${limitMs} ms of peace: ${missing}`)
     }
+    excused('slow-bucket', timeline.now > began + PEACE_MS + LOOK_EVERY_MS)
     coverage.add('clientsSettled')
   }
 

@@ -6,7 +6,7 @@ import {
 } from '../../src/shared/metadata/internal-topics.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { BrokerLiveness } from '../brokers/liveness.ts'
-import { type BrokerPlan, drawBrokerPlan, NEWEST } from '../brokers/plan.ts'
+import { type BrokerPlan, drawBrokerPlan, NEWEST, withoutLoss } from '../brokers/plan.ts'
 import { BrokerRun, type BrokerRunOptions } from '../brokers/run.ts'
 import type { StoredLog } from '../brokers/stored-log.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
@@ -60,7 +60,7 @@ export class ClientsRun extends BrokerRun {
     // Only controllers of newer levels give ids to producers.
     const foundingLevels = { 'metadata.version': NEWEST }
     const controller = { ...plan.controller, foundingLevels, movesMax: MOVES_MAX }
-    return { ...plan, controller, allowsLoss: false, careful: true, minIsr: 2 }
+    return withoutLoss({ ...plan, controller })
   }
 
   protected override async work(): Promise<void> {

@@ -7,6 +7,7 @@ import type { BrokerRun } from '../brokers/run.ts'
 import { CHANGELOG } from '../clients/changelog.ts'
 import { ClientsRun } from '../clients/run.ts'
 import { OUTPUT } from '../clients/workload.ts'
+import { excused } from '../excuses.ts'
 import { violated } from '../invariants/violation.ts'
 import { BusySource, LEDGER, LEDGER_PARTITIONS, TABLE } from './busy-source.ts'
 import { Job, type JobPlan } from './job.ts'
@@ -104,13 +105,15 @@ export class Copying implements Layer {
 
   /** A copy waits for drained brokers before it creates a topic, so that maintenance does not cost the topic a replica. */
   async #endDrains(): Promise<void> {
-    for (const { id } of this.run.world.machines)
+    for (const { id } of this.run.world.machines) {
+      excused('drain-taken-back', this.run.operator.image?.broker(id)?.drain != null, id)
       await this.run.askUntil(
         'DELETE',
         `/brokers/${id}/drain`,
         undefined,
         image => image.broker(id)?.drain == null,
       )
+    }
   }
 
   async calm(): Promise<void> {

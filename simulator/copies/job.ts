@@ -5,6 +5,7 @@ import type { BrokerMachine } from '../brokers/broker-machine.ts'
 import { flipBit } from '../brokers/disk-faults.ts'
 import type { KafkaClient } from '../clients/kafka-client.ts'
 import type { ClientsRun } from '../clients/run.ts'
+import { excused } from '../excuses.ts'
 import { checkCopy, checkMessage, groupFault } from '../invariants/copies.ts'
 import { violated } from '../invariants/violation.ts'
 import { GROUPS, LEDGER, TABLE } from './busy-source.ts'
@@ -228,7 +229,7 @@ export class Job {
       const found = await held.offset(groupId, place)
       if (found === undefined) continue
       const fault = faultOf(found)
-      if (fault === null) return
+      if (fault === null) return void excused('group-offset-read-late', wrongSince < Number.POSITIVE_INFINITY)
       wrongSince = Math.min(wrongSince, this.#user.now)
       if (this.#plan.to === 'folder' || this.#user.now - wrongSince > GROUP_READ_MS)
         violated('C3', `in ${nameOf(place)}, group ${groupId} ${fault}`)

@@ -38,8 +38,14 @@ export class EndInvariants {
   /** Checks that a leader which answers consumers shows all that earlier leaders have shown (KIP-207). */
   #checkShown(held: HeldPartition): void {
     const { isLeader, knowsCommitted, epoch, highWatermark } = held.replica
-    const next = this.#records.committedOf(keyOf(held))?.[highWatermark]
-    if (isLeader && knowsCommitted && next !== undefined && next.by < epoch)
+    const next = this.#records.lastKnownOf(keyOf(held))[highWatermark]
+    if (
+      isLeader &&
+      knowsCommitted &&
+      next !== undefined &&
+      next.by < epoch &&
+      !this.#records.excusesLog('P4', keyOf(held))
+    )
       wrong(
         'P4',
         held,

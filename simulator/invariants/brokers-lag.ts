@@ -1,5 +1,6 @@
 import { membersOf } from '../../src/shared/metadata/replication.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
+import { excused } from '../excuses.ts'
 import { keyOf } from './brokers-names.ts'
 import { violated } from './violation.ts'
 
@@ -64,17 +65,22 @@ export class LagInvariants {
 
       const stays = (id: number): boolean => proposal.members.some(({ brokerId }) => brokerId === id)
       for (const id of membersOf(replica.partition.replicas, replica.partition.isr))
-        if (!stays(id) && clusterView.image.broker(id)?.fault?.copies !== false)
-          this.#parts.guarded(() => this.#checkRemoval(held, id))
+        if (!stays(id))
+          this.#parts.guarded(() =>
+            this.#checkRemoval(held, id, clusterView.image.broker(id)?.fault?.copies === false),
+          )
       return proposal
     }
   }
 
-  #checkRemoval(held: HeldPartition, followerId: number): void {
+  #checkRemoval(held: HeldPartition, followerId: number, cannotCopy: boolean): void {
     const caughtUp = this.#caughtUp.get(held)
     if (caughtUp?.epoch !== held.replica.epoch) return
     const behindMs = this.#parts.now() - caughtUp.at
-    if (behindMs + TICK_MS < this.#parts.lagMs)
+    if (
+      behindMs + TICK_MS < this.#parts.lagMs &&
+      !excused('follower-cannot-copy', cannotCopy, `${followerId} of ${keyOf(held)}`)
+    )
       violated(
         'B14',
         `broker ${held.replica.brokerId} puts ${followerId} out of the ISR of ${keyOf(held)}, which was caught up ${behindMs.toFixed(0)} ms ago`,

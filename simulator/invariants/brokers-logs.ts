@@ -8,6 +8,7 @@ import type { Gap } from '../../src/storage-node/records/gaps.ts'
 import type { Aborted } from '../../src/storage-node/records/producers/transactions.ts'
 import type { BrokerCounter } from '../brokers/coverage.ts'
 import { DELETED, type StoredLog, type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
+import { excused } from '../excuses.ts'
 import type { OrderInvariants } from './brokers-order.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'
 import { outcomeOf } from './brokers-outcomes.ts'
@@ -77,16 +78,16 @@ export class LogInvariants {
 
   /** Checks that a follower misses no tombstone while it has an older record of the key. */
   #checkDeleted(log: NamedLog, offset: number): void {
-    const committed = this.#records.committedOf(log.key)
-    const key = committed?.[offset]?.record.key ?? ''
+    const committed = this.#records.lastKnownOf(log.key)
+    const key = committed[offset]?.record.key ?? ''
     if (key === '') return
-    if (outcomeOf(committed!, offset) === 'aborted' || isReplaced(committed!, offset)) return
+    if (outcomeOf(committed, offset) === 'aborted' || isReplaced(committed, offset)) return
 
     const { records, real } = log.stored
     const older = records.findLast(
-      (record, at) => at >= real!.start && record.key === key && outcomeOf(committed!, at) === 'committed',
+      (record, at) => at >= real!.start && record.key === key && outcomeOf(committed, at) === 'committed',
     )
-    if (older !== undefined && older.value !== '')
+    if (older !== undefined && older.value !== '' && !this.#records.excusesLog('P13', log.key))
       wrong('P13', log, `keeps ${show(older)} for key ${key}, and never gets its tombstone at ${offset}`)
   }
 
@@ -120,13 +121,12 @@ export class LogInvariants {
     if (this.#holes.has(`${log.key} ${offset}`)) return
     this.#compacted.add(log.key)
     this.#count('compactedRecordsRead')
-    const committed = this.#records.committedOf(log.key)
-    if (committed === null) return
-
+    const committed = this.#records.lastKnownOf(log.key)
     const { key, value, ends } = committed[offset]?.record ?? {}
     if (ends !== undefined) return this.#count('markersRemoved')
     if (outcomeOf(committed, offset) === 'aborted' || isReplaced(committed, offset)) return
-    if (value !== '') wrong('P13', log, `lacks offset ${offset}, the newest record of key ${key}`)
+    if (value !== '' && !this.#records.excusesLog('P13', log.key))
+      wrong('P13', log, `lacks offset ${offset}, the newest record of key ${key}`)
   }
 
   /** Checks that a reader of the whole log ends with the same values when these batches have replaced others. So no deleted key comes back. */
@@ -183,15 +183,18 @@ export class LogInvariants {
   /** A follower that is far behind may begin anew, or go back to where a compacted batch of its leader begins. So may one that has lost records. */
   cuts(log: NamedLog, offset: number): void {
     const { start, committed, compaction, gaps } = log.stored.real!
-    const mayGoBack =
-      offset <= start || offset === gaps.ownFrom || compaction.end > 0 || this.#compacted.has(log.key)
-    if (offset < committed && !mayGoBack && this.#records.committedOf(log.key) !== null)
+    if (offset >= committed || offset <= start || offset === gaps.ownFrom) return
+    const isCompacted = compaction.end > 0 || this.#compacted.has(log.key)
+    if (
+      !this.#records.excusesLog('P8', log.key) &&
+      !excused('cut-in-compacted-log', isCompacted, `${log.key} at ${offset}`)
+    )
       wrong('P8', log, `cuts at ${offset}, and knows that ${committed} records are committed`)
   }
 
   startsAt(log: NamedLog, offset: number): void {
-    const committed = this.#records.committedOf(log.key)?.length ?? offset
-    if (offset > committed)
+    const committed = this.#records.lastKnownOf(log.key).length
+    if (offset > committed && !this.#records.excusesLog('P12', log.key))
       wrong('P12', log, `deletes ${offset} records, of which ${committed} are committed`)
     this.#records.dropsDiverged(log.key, log.stored, offset)
   }
@@ -248,10 +251,10 @@ function checkSequence(log: NamedLog, { numbered }: StoredRecord, committed: Com
   const { records, real } = log.stored
   const written = (at: number) => (records[at] === DELETED ? committed[at]?.record : records[at])?.numbered
   const isOwn = (_: unknown, at: number): boolean => written(at)?.producer === producer
-  // A log may have begun behind all records of the producer, and then does not know it.
+  const last = written(records.findLastIndex(isOwn))
+  if (last === undefined || sequence === last.sequence + 1) return
   const isKnown = records.some((record, at) => (record !== DELETED || at >= real!.start) && isOwn(record, at))
-  const last = isKnown ? written(records.findLastIndex(isOwn)) : undefined
-  if (last !== undefined && sequence !== last.sequence + 1)
+  if (!excused('producer-before-log-start', !isKnown, `${producer} in ${log.key}`))
     wrong('P10', log, `takes sequence ${sequence} of producer ${producer} after ${last.sequence}`)
 }
 

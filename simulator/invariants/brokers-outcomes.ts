@@ -1,6 +1,7 @@
 import type { EndMarker } from '../../src/shared/protocol/kafka/end-marker.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { DELETED, LOST, type StoredLog, type StoredRecord } from '../brokers/stored-log.ts'
+import { excused } from '../excuses.ts'
 import { keyOf } from './brokers-names.ts'
 import { violated } from './violation.ts'
 
@@ -43,18 +44,18 @@ export function checkOutcomes(
     if (shown !== outcome) wrong(held, `takes record ${offset} for ${shown}, and it is ${outcome}`)
   }
 
-  if (held.isDamaged) return
   const end = Math.min(held.highWatermark, committed.length)
   for (const { first } of transactions.open.values())
     if (first < end && outcomeOf(committed, first, end) !== 'open')
-      wrong(held, `takes the transaction of record ${first} for open, and has passed its marker`)
+      wrongUnlessDamaged(held, `takes the transaction of record ${first} for open, and has passed its marker`)
 }
 
 /** Checks a replica that has had time to be repaired: it has no doubts, and knows where each producer goes on. */
 export function checkAtRest(held: HeldPartition, committed: CommittedRecords): void {
-  if (held.isDamaged || held.end > committed.length) return
+  if (held.end > committed.length) return
   const [doubt] = held.transactionsInDoubt
-  if (doubt !== undefined) wrong(held, `does not know how the transaction of record ${doubt.first} has ended`)
+  if (doubt !== undefined)
+    wrongUnlessDamaged(held, `does not know how the transaction of record ${doubt.first} has ended`)
 
   const lastOf = new Map<number, StoredRecord>()
   for (const { record } of committed.slice(held.start, held.end)) {
@@ -70,14 +71,25 @@ export function checkAtRest(held: HeldPartition, committed: CommittedRecords): v
         ? known.batches.at(-1)?.lastSequence === numbered!.sequence
         : (known?.epoch ?? -1) > epoch
     if (!isRight)
-      wrong(held, `knows ${JSON.stringify(known)} of a producer that is at ${JSON.stringify(numbered)}`)
+      wrongUnlessDamaged(
+        held,
+        `knows ${JSON.stringify(known)} of a producer that is at ${JSON.stringify(numbered)}`,
+      )
   }
 }
 
 function checkMarker(held: HeldPartition, { producerId, producerEpoch }: EndMarker): void {
   const epoch = held.log.producers.of(producerId)?.epoch ?? -1
   if (epoch < producerEpoch)
-    wrong(held, `has epoch ${epoch} for producer ${producerId}, and a marker has ${producerEpoch}`)
+    wrongUnlessDamaged(
+      held,
+      `has epoch ${epoch} for producer ${producerId}, and a marker has ${producerEpoch}`,
+    )
+}
+
+function wrongUnlessDamaged(held: HeldPartition, text: string): void {
+  if (!excused('damaged-replica-in-doubt', held.isDamaged, `${keyOf(held)} on ${held.replica.brokerId}`))
+    wrong(held, text)
 }
 
 function wrong(held: HeldPartition, text: string): never {

@@ -1,4 +1,5 @@
 import { DELETED, type StoredLog, type StoredRecord, same, show } from '../brokers/stored-log.ts'
+import { excused } from '../excuses.ts'
 import type { Trust } from './brokers-trust.ts'
 import { violated } from './violation.ts'
 
@@ -39,21 +40,32 @@ export class RecordInvariants {
   leads(key: string, brokerId: number, epoch: number, log: StoredLog): void {
     const acting = this.#acting.get(key) ?? new Map<number, Acting>()
     this.#acting.set(key, acting.set(brokerId, { epoch, log, checked: 0 }))
-    // A later unclean election has replaced this leader already: it need not have the committed records.
-    if (epoch < this.#trust.lossyEpoch(key)) return
-
-    this.#settle(key, log)
+    if (!this.#isOutdated(key, epoch)) this.#settle(key, log)
     // A leader may begin late, when there is a newer one already. It must have only the records that were committed before its own epoch.
-    const committed = this.#of(key)
+    const committed = this.lastKnownOf(key)
     const wrong = committed.findIndex(
       ({ record, by }, offset) => by < epoch && !same(record, log.records[offset]),
     )
-    if (wrong >= 0)
+    if (wrong >= 0 && !this.#excusesEpoch(key, epoch))
       violated(
         'B1',
         `broker ${brokerId} leads ${key} from epoch ${epoch} on without record ${wrong}, which was committed: ` +
           `${show(committed[wrong]?.record)} there, ${show(log.records[wrong])} here`,
       )
+  }
+
+  /** True if a later unclean election has replaced the leader of this epoch. */
+  #isOutdated(key: string, epoch: number): boolean {
+    return epoch < this.#trust.lossyEpoch(key)
+  }
+
+  #excusesEpoch(key: string, epoch: number): boolean {
+    return excused('leader-before-unclean', this.#isOutdated(key, epoch), `${key} in epoch ${epoch}`)
+  }
+
+  /** For a check of a log that has failed by {@link lastKnownOf}. */
+  excusesLog(invariant: string, key: string): boolean {
+    return excused('log-after-unclean', this.#trust.lossyEpoch(key) >= 0, `${invariant} in ${key}`)
   }
 
   leadsNoMore(key: string, brokerId: number): void {
@@ -73,6 +85,7 @@ export class RecordInvariants {
     // A record that is compacted away may have been another one. Only an equal record behind it tells.
     while (kept > 0 && log.records[kept - 1] === DELETED && committed[kept - 1]!.record !== DELETED) kept -= 1
     if (kept === committed.length) return
+    excused('unclean-election-loses', true, `${key} in epoch ${lossy}`)
     committed.length = kept
     this.#lost()
   }
@@ -81,16 +94,18 @@ export class RecordInvariants {
   dropsDiverged(key: string, { records, real }: StoredLog, start: number): void {
     const committed = this.#of(key)
     for (let at = real!.committed; at < Math.min(start, records.length, committed.length); at++)
-      if (!same(committed[at]!.record, records[at])) records[at] = DELETED
+      if (!same(committed[at]!.record, records[at])) {
+        excused('diverged-records-deleted', true, `${key} before ${start}`)
+        records[at] = DELETED
+      }
   }
 
   /** Checks a broker that comes into the ISR of a leader. */
   enters(key: string, brokerId: number, epoch: number, log: StoredLog): void {
-    if (epoch < this.#trust.lossyEpoch(key)) return
-    const wrong = this.#of(key).findIndex(
+    const wrong = this.lastKnownOf(key).findIndex(
       ({ record, by }, offset) => by <= epoch && !same(record, log.records[offset]),
     )
-    if (wrong >= 0)
+    if (wrong >= 0 && !this.#excusesEpoch(key, epoch))
       violated(
         'B1',
         `broker ${brokerId} comes into the ISR of ${key} without record ${wrong}, which was committed`,
@@ -100,7 +115,12 @@ export class RecordInvariants {
   /** Checks a leader that has moved its high watermark. `inSync`: the other members of its ISR. */
   commits(key: string, brokerId: number, epoch: number, log: StoredLog, inSync: BrokerLogs): void {
     // A leader that an unclean election has replaced may go on for a while. Its records need not be kept.
-    if (epoch < this.#trust.lossyEpoch(key)) return
+    if (this.#isOutdated(key, epoch)) {
+      const last = log.highWatermark - 1
+      if (last >= 0 && !same(log.records[last] ?? DELETED, this.lastKnownOf(key)[last]?.record))
+        this.#excusesEpoch(key, epoch)
+      return
+    }
     const committed = this.#of(key)
     const acting = this.#acting.get(key)!.get(brokerId)!
     const logs = [[brokerId, log] as const, ...inSync]
@@ -134,7 +154,11 @@ export class RecordInvariants {
    */
   #promisedEnd(key: string, { highWatermark, records }: StoredLog, logs: BrokerLogs): number {
     const isFromBefore = (records[highWatermark - 1]?.epoch ?? -1) < this.#trust.lossyEpoch(key)
-    return isFromBefore ? Math.min(highWatermark, ...logs.map(([, log]) => log.durableEnd)) : highWatermark
+    const synced = Math.min(...logs.map(([, log]) => log.durableEnd))
+    return synced < highWatermark &&
+      excused('unsynced-before-unclean', isFromBefore, `${key} up to ${highWatermark}`)
+      ? synced
+      : highWatermark
   }
 
   #heldByLater(key: string, brokerId: number, epoch: number, offset: number, record: StoredRecord): void {
@@ -148,17 +172,15 @@ export class RecordInvariants {
 
   /** Checks the offset that a producer is told for its record. */
   acknowledged(key: string, offset: number, record: StoredRecord): void {
-    if (record.epoch < this.#trust.lossyEpoch(key)) return
-    const known = this.#of(key)[offset]?.record
-    if (!same(record, known))
+    const known = this.lastKnownOf(key)[offset]?.record
+    if (!same(record, known) && !this.#excusesEpoch(key, record.epoch))
       violated('B1', `record ${offset} of ${key} is acknowledged, but ${show(known)} is committed`)
   }
 
   /** Checks a record that a consumer is given. */
   shown(key: string, offset: number, record: StoredRecord): void {
-    const committed = this.committedOf(key)
-    const known = committed?.[offset]?.record
-    if (committed !== null && !same(record, known))
+    const known = this.lastKnownOf(key)[offset]?.record
+    if (!same(record, known) && !this.excusesLog('P4', key))
       violated(
         'P4',
         `a consumer sees ${show(record)} as record ${offset} of ${key}, ${show(known)} is committed`,
@@ -177,6 +199,11 @@ export class RecordInvariants {
   /** Returns the committed records of a partition; null: an unclean election may have taken some back. */
   committedOf(key: string): readonly Committed[] | null {
     return this.#trust.lossyEpoch(key) < 0 ? this.#of(key) : null
+  }
+
+  /** Returns them also after an unclean election, of which a replica or a consumer may not have heard yet. */
+  lastKnownOf(key: string): readonly Committed[] {
+    return this.committedOf(key) ?? this.#committed.get(key) ?? []
   }
 }
 

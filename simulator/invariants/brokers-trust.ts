@@ -10,6 +10,7 @@ import { awaitsReplicas } from '../../src/shared/metadata/recovery.ts'
 import { membersOf } from '../../src/shared/metadata/replication.ts'
 import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import { uncleanElectionAllowed } from '../../src/shared/metadata/topic-config.ts'
+import { excused } from '../excuses.ts'
 import { keyOf, nameOf, show } from './brokers-names.ts'
 import { violated } from './violation.ts'
 
@@ -143,7 +144,11 @@ export class Trust {
     // A broker that was removed has no replicas. A late registration may bring it back, and cost its next process the proof.
     const hasReplicas = [...this.#trusted.values()].some(trusted => trusted.includes(brokerId))
     const isLate = isExcused || this.#registeredLate.has(brokerId)
-    if (this.#foundAll.has(incarnationId!) && !isLate && (hasReplicas || !this.#removed.has(brokerId)))
+    if (
+      this.#foundAll.has(incarnationId!) &&
+      !excused('late-registration', isLate) &&
+      !excused('removed-broker-distrusted', !hasReplicas && this.#removed.has(brokerId))
+    )
       violated('B8', `broker ${brokerId} counts as one that may have lost records, though it stopped cleanly`)
 
     for (const [key, trusted] of remembers ? this.#trusted : [])

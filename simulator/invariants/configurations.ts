@@ -1,6 +1,7 @@
 import { type Configuration, electorsOf } from '../../src/metadata-node/raft/voters.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
+import { excused } from '../excuses.ts'
 import type { DurableLog } from './durable-log.ts'
 import type { Ledger } from './ledger.ts'
 import type { Look } from './look.ts'
@@ -38,8 +39,9 @@ export class ConfigurationInvariants {
   #mayLead({ index, voters, outgoing, learners }: Configuration, { status }: Look): void {
     const { id, uuid, commit, term } = status
     if (outgoing !== null || index > commit || voters.some(voter => voter.uuid === uuid)) return
-    if (learners.some(learner => learner.uuid === uuid) && this.#ledger.at(commit)?.entry.term !== term)
-      return
+    const isNeeded =
+      learners.some(learner => learner.uuid === uuid) && this.#ledger.at(commit)?.entry.term !== term
+    if (excused('learner-leads', isNeeded, `term ${term}`)) return
     violated('T14', `node ${id} leads, and configuration ${index}, which is committed, is without it`)
   }
 

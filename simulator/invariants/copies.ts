@@ -1,4 +1,5 @@
 import { DELETED, type StoredRecord, show } from '../brokers/stored-log.ts'
+import { excused } from '../excuses.ts'
 import { type CommittedRecords, outcomeOf } from './brokers-outcomes.ts'
 import { violated } from './violation.ts'
 
@@ -46,14 +47,15 @@ export function checkCopy({
         violated('C2', `${name} has ${show(copied)} at ${offset}, which its source has not committed there`)
     } else if (counts && offset < goal) {
       const isTrimmed = offset < sourceStart && (skipsLost || first < 0 || offset < first)
-      // A tombstone may be removed before it is read. The copy can only warn of that.
-      const isWarnedOf = original.value === '' && mayLackTombstones
+      const isTombstone = isCompacted && original.value === ''
       // A copy that began after compaction has removed both has nothing that the tombstone would delete.
       const deletesNothing =
-        original.value === '' &&
-        !copy.some((one, at) => at < offset && one !== DELETED && one.key === original.key)
-      const isSuperseded = isCompacted && (newerKeys.has(original.key) || isWarnedOf || deletesNothing)
-      if (!isTrimmed && !isSuperseded)
+        isTombstone && !copy.some((one, at) => at < offset && one !== DELETED && one.key === original.key)
+      const isSuperseded = isCompacted && newerKeys.has(original.key)
+      const isExcused = (): boolean =>
+        excused('tombstone-deletes-nothing', deletesNothing, `${name} at ${offset}`) ||
+        excused('tombstone-warned-of', isTombstone && mayLackTombstones, `${name} at ${offset}`)
+      if (!isTrimmed && !isSuperseded && !isExcused())
         violated('C1', `${name} lacks ${show(original)} at ${offset}, and has no newer record of its key`)
     }
     if (counts) newerKeys.add(original.key)

@@ -2,6 +2,7 @@ import { decodeEntry } from '../../src/metadata-node/consensus/entry-codec.ts'
 import { sizeOf } from '../../src/metadata-node/raft/entry.ts'
 import type { VoterStatus } from '../../src/metadata-node/raft/status.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { excused } from '../excuses.ts'
 import type { StoredEntry } from './durable-log.ts'
 import { same } from './ledger.ts'
 import type { Look } from './look.ts'
@@ -44,18 +45,20 @@ export class ProgressInvariants {
     if (theirs === undefined) violated('I16', `leader ${status.id} counts on drive ${uuid}, which is nowhere`)
     theirs.refresh()
 
-    // A follower that has gone on to a later term may have cut what this leader once counted.
-    if (match === 0 || theirs.hardState.term > status.term) return
+    if (match === 0) return
     const entry = theirs.at(match)
+    const own = log.at(match)
+    if (entry !== undefined && (own === undefined || same(own, entry))) return
+    if (
+      excused('follower-in-later-term', theirs.hardState.term > status.term, `${uuid} in term ${status.term}`)
+    )
+      return
     if (entry === undefined)
       violated(
         'I14',
         `leader ${status.id} counts node ${id} up to ${match}, its device ends at ${theirs.lastIndex}`,
       )
-
-    const own = log.at(match)
-    if (own !== undefined && !same(own, entry))
-      violated('I14', `leader ${status.id} counts entry ${match} of node ${id}, where another one is`)
+    violated('I14', `leader ${status.id} counts entry ${match} of node ${id}, where another one is`)
   }
 
   /** I18: the commit rule was called everywhere it must be. */
@@ -72,11 +75,14 @@ export class ProgressInvariants {
     const { electionTimeoutMs, heartbeatIntervalMs } = this.#cluster.plan.raft
     const limitMs = electionTimeoutMs + 2 * heartbeatIntervalMs + LATE_MS
     const disturbedAt = Math.max(process.life.resumedAt, process.machine.clock.driftedAt)
-    if (this.#cluster.timeline.now - disturbedAt < 4 * limitMs) return
+    const isDisturbed = this.#cluster.timeline.now - disturbedAt < 4 * limitMs
     const live = status.voters
       .filter(({ contactAgeMs }) => contactAgeMs !== null && contactAgeMs <= limitMs)
       .map(({ uuid }) => uuid)
-    if (!isQuorum(process.node!.consensus.configuration!, ({ uuid }) => live.includes(uuid)))
+    if (
+      !isQuorum(process.node!.consensus.configuration!, ({ uuid }) => live.includes(uuid)) &&
+      !excused('stalled-leader-leads-on', isDisturbed, `term ${status.term}`)
+    )
       violated('T32', `leader ${status.id} hears ${live.join(', ')} only, and leads on`)
   }
 

@@ -1,6 +1,7 @@
 import { atLeastAsUpToDate } from '../../src/metadata-node/raft/entry.ts'
 import type { Envelope } from '../../src/metadata-node/raft/message.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
+import { excused } from '../excuses.ts'
 import { violated } from './violation.ts'
 
 /**
@@ -19,22 +20,24 @@ export function checkPromise(process: MetadataProcess, { to, message }: Envelope
   const { log } = process.machine.drive
   log.refresh()
   const { hardState, last } = log
-  const broken = (why: string): never =>
-    violated(
-      'I17',
-      `node ${process.nodeId} sends a ${message.type} of term ${message.term} to ${to}, but ${why}`,
-    )
+  // The node may have said this before it cut its log. Nothing rests on a message of an older term any more.
+  const broken = (why: string, isMoot = hardState.term > message.term): void => {
+    if (!excused('message-of-lost-term', isMoot, `node ${process.nodeId} in term ${message.term}`))
+      violated(
+        'I17',
+        `node ${process.nodeId} sends a ${message.type} of term ${message.term} to ${to}, but ${why}`,
+      )
+  }
 
   if (hardState.term < message.term) broken(`its device has term ${hardState.term}`)
-  // The node may have said this before it cut its log. Nothing rests on a message of an older term any more.
-  if (hardState.term > message.term) return
   if (message.type === 'voteReply' && message.granted && hardState.votedFor !== to)
     broken(`its device has a vote for ${hardState.votedFor}`)
   if (message.type === 'voteRequest' && hardState.votedFor !== process.nodeId)
     broken(`its device has a vote for ${hardState.votedFor}`)
-  if (message.type === 'voteRequest' && isCandidate(process) && !atLeastAsUpToDate(last, message.last))
+  if (message.type === 'voteRequest' && !atLeastAsUpToDate(last, message.last))
     broken(
       `its device ends with entry ${last.index} of term ${last.term}, not ${message.last.index} of ${message.last.term}`,
+      hardState.term > message.term || !isCandidate(process),
     )
   if (message.type === 'appendReply' && message.success && message.matched > log.lastIndex)
     broken(`acknowledges entry ${message.matched}, its device ends at ${log.lastIndex}`)

@@ -8,6 +8,7 @@ import type { HeldPartition } from '../../src/storage-node/broker/held-partition
 import { decodeFooter, type Footer, footerBytesBy } from '../../src/storage-node/tiers/footer.ts'
 import { clusterFolderIn } from '../../src/storage-node/tiers/keys.ts'
 import { same, show, storedIn } from '../brokers/stored-log.ts'
+import { excused } from '../excuses.ts'
 import type { Snapshots } from '../restores/snapshot.ts'
 import { keyOf } from './brokers-names.ts'
 import { violated } from './violation.ts'
@@ -79,31 +80,36 @@ export class RestoreInvariants {
 
     const row = isTiered(topic.config) ? this.#image.tierOf(held.topicId, held.id) : null
     this.#checkBounds(held, name, row)
-    // Below that level such a topic takes the first replica that starts, as its config allows.
+    const fault = has === wanted.length ? null : this.#faultOfLack(key, has, row !== null)
+    if (fault === null) return
     const isCareless =
       uncleanElectionAllowed(topic.config) && !supports(this.#image.cluster, CLONES_ELECT_NOBODY_UNCLEANLY)
-    if (has === wanted.length || isCareless) return
+    if (!excused('restore-elects-uncleanly', isCareless, name) && !this.#excusesLack(key, has, name))
+      violated('R6', `the restored ${name} ${fault}`)
+  }
 
-    const isKnown = (id: number): boolean => this.#image.broker(id) !== undefined
-    const onDisks = this.#onDisks(key, 'promised', isKnown)
-    if (has < onDisks)
-      violated('R6', `the restored ${name} has ${has} promised records, and a snapshot has ${onDisks}`)
-    // Nobody waits for a broker that the metadata does not know. If it comes late, its log is kept.
-    const isUntold =
-      this.#snapshots.hasLostDisk || this.#onDisks(key, 'promised') > has || this.#hasUnknownBrokers
-    if (isUntold || this.#named.get(key) === null) return
-    const inBucket = row === null ? 0 : Math.min(wanted.length, this.#bucketEnd(key))
-    if (has < inBucket)
-      violated('R6', `the restored ${name} has ${has} promised records, and the bucket has ${inBucket}`)
+  /** For a partition that has only so many of its promised records. Null: nothing has the others, and they are named. */
+  #faultOfLack(key: string, has: number, hasTier: boolean): string | null {
+    const wanted = this.#snapshots.promised.get(key)!.length
+    const onDisks = this.#onDisks(key, 'promised')
+    if (has < onDisks) return `has ${has} promised records, and a snapshot has ${onDisks}`
+    const inBucket = hasTier ? Math.min(wanted, this.#bucketEnd(key)) : 0
+    if (has < inBucket) return `has ${has} promised records, and the bucket has ${inBucket}`
     const deleted = this.#snapshots.deletedBefore.get(key) ?? 0
-    if (
-      wanted.length > deleted &&
-      (this.#named.get(key) ?? Number.POSITIVE_INFINITY) > Math.max(has, deleted)
+    const isNamed = (this.#named.get(key) ?? Number.POSITIVE_INFINITY) <= Math.max(has, deleted)
+    return wanted <= deleted || isNamed
+      ? null
+      : `lacks offsets ${has} to ${wanted - 1}, and dmq explain has not named them`
+  }
+
+  #excusesLack(key: string, has: number, name: string): boolean {
+    if (has < this.#onDisks(key, 'promised', id => this.#image.broker(id) !== undefined)) return false
+    // A broker that the metadata does not know keeps its log if it comes late.
+    return (
+      excused('restore-of-unknown-broker', this.#hasUnknownBrokers, name) ||
+      excused('restore-after-lost-disk', this.#snapshots.hasLostDisk, name) ||
+      excused('restore-without-volume', this.#named.get(key) === null, name)
     )
-      violated(
-        'R6',
-        `the restored ${name} lacks offsets ${has} to ${wanted.length - 1}, and dmq explain has not named them`,
-      )
   }
 
   get #hasUnknownBrokers(): boolean {
@@ -118,8 +124,13 @@ export class RestoreInvariants {
         `the restored ${name} ends at ${held.end}, and its metadata names ${row.end} records in the bucket`,
       )
     const most = Math.max(this.#onDisks(key, 'end'), row?.end ?? 0)
-    const isKnown = this.#snapshots.brokers.values().every(({ isUnread }) => !isUnread)
-    if (isKnown && held.end > most && (held.tier?.search.state ?? null) === null)
+    if (held.end <= most) return
+    const hasSearched = (held.tier?.search.state ?? null) !== null
+    const hasUnread = this.#snapshots.brokers.values().some(({ isUnread }) => isUnread)
+    if (
+      !excused('restore-from-bucket', hasSearched, name) &&
+      !excused('restore-of-unread-disk', hasUnread, name)
+    )
       violated('R6', `a clone has ${held.end} records of ${name}, and its snapshots had ${most}`)
   }
 

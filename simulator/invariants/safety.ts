@@ -1,6 +1,7 @@
 import type { HardState } from '../../src/metadata-node/raft/entry.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
+import { excused } from '../excuses.ts'
 import { AcknowledgementInvariants } from './acknowledgements.ts'
 import { CommitInvariants, type CommitObserver } from './commits.ts'
 import { ConfigurationInvariants } from './configurations.ts'
@@ -61,21 +62,20 @@ export class Safety implements DurableLogObserver {
     if (process.machine.drive.isBusy || process.clock.idleWaiting > 0 || process.life.paused) return
     const { id, term, last, clusterId, snapshot } = status
 
-    // A snapshot that has just come is on the device, and the node is about to hear of it.
-    if (log.snapshotIndex > (snapshot?.index ?? 0)) return
+    const hasNewSnapshot = log.snapshotIndex > (snapshot?.index ?? 0)
     const { hardState } = log
     const same =
       hardState.term === term &&
       hardState.clusterId === clusterId &&
       log.last.index === last.index &&
       log.last.term === last.term
-    if (!same)
+    if (!same && !excused('snapshot-just-stored', hasNewSnapshot, `${log.snapshotIndex} at node ${id}`))
       violated(
         'I17',
         `node ${id} at rest has ${JSON.stringify({ term, clusterId, last })}, its device ${JSON.stringify({ ...hardState, last: log.last })}`,
       )
 
-    this.#configurations.rests(look)
+    if (!hasNewSnapshot) this.#configurations.rests(look)
   }
 
   added(log: DurableLog, index: number): void {

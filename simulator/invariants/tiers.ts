@@ -15,6 +15,7 @@ import { decodeFooter, type Footer } from '../../src/storage-node/tiers/footer.t
 import { folderIn, nameIn, replacementIn } from '../../src/storage-node/tiers/keys.ts'
 import { rangesWithout } from '../../src/storage-node/tiers/offset-ranges.ts'
 import { type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
+import { excused } from '../excuses.ts'
 import type { TIER_COUNTERS } from '../tiers/counters.ts'
 import type { VirtualBucket } from '../tiers/virtual-bucket.ts'
 import { keyOf } from './brokers-names.ts'
@@ -150,7 +151,11 @@ export class TierInvariants {
           violated('R2', `${name} has ${show(record)} at ${offset}, and ${show(records[offset])} was tiered`)
         records[offset] = record
         epochs[offset] = headerOf(batch).leaderEpoch
-        if (committed === null) continue
+        if (committed === null) {
+          if (!same(record, this.#records.lastKnownOf(key)[offset]?.record))
+            this.#records.excusesLog('R2', key)
+          continue
+        }
         if (!same(record, committed[offset]?.record))
           violated('R2', `${name} has ${show(record)} at ${offset}, which is not committed`)
         const isTold = aborted.some(
@@ -245,6 +250,7 @@ export class TierInvariants {
   /** Reads all that a leader has evicted, from a bucket that is well. */
   async readAll(held: HeldPartition): Promise<void> {
     const first = (): number => Math.max(held.start, this.#of(keyOf(held)).expiredBefore)
+    excused('expiry-forgotten', held.start < Math.min(first(), held.localStart), keyOf(held))
     for (let offset = first(); offset < held.localStart && held.isLeader; ) {
       const found = await this.read(held, offset)
       if (offset < first()) offset = first()

@@ -1,6 +1,7 @@
 import { encodeEnvelope } from '../../src/metadata-node/consensus/message-codec.ts'
 import type { Configuration } from '../../src/metadata-node/raft/voters.ts'
 import type { Machine } from '../cluster/machine.ts'
+import { excused } from '../excuses.ts'
 import type { FaultParts, MachineFaults } from '../nemesis/machine-faults.ts'
 import type { Drive } from '../world/drive.ts'
 
@@ -24,7 +25,8 @@ export class VolumeFaults {
   /** Returns whether these machines can be spared, whichever learners a controller makes voters, in these configurations too. */
   canSpare(without: readonly Machine[], also: readonly Configuration[] = []): boolean {
     const { cluster } = this.#parts
-    return cluster.canSpare(without, [...cluster.members.possible(), ...also].flatMap(withPromotions))
+    const configurations = [...cluster.members.possible(), ...also].flatMap(withPromotions)
+    return !excused('majority-spared', !cluster.canSpare(without, configurations))
   }
 
   /** The old disk may return at any step of its replacement, or never. */

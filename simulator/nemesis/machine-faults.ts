@@ -2,6 +2,7 @@ import type { Chance } from '../../harness/chance.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Machine } from '../cluster/machine.ts'
 import type { Coverage } from '../coverage.ts'
+import { excused } from '../excuses.ts'
 import type { Trace } from '../trace.ts'
 import type { FaultKind } from './faults.ts'
 
@@ -258,8 +259,11 @@ export class MachineFaults {
   #canSpare(machine: Machine): boolean {
     const { cluster } = this.#parts
     if (machine.drive.rotten || !this.#isRight(machine)) return false
-    if (cluster.recorded === null) return cluster.inService.length >= 3
-    return cluster.isFounded && cluster.canSpare([machine])
+    const isSpare =
+      cluster.recorded === null
+        ? cluster.inService.length >= 3
+        : cluster.isFounded && cluster.canSpare([machine])
+    return !excused('majority-spared', !isSpare)
   }
 
   #isRight(machine: Machine): boolean {

@@ -4,6 +4,7 @@ import { DmqError } from '../../src/shared/base/errors.ts'
 import { addressOf } from '../cluster/cluster.ts'
 import type { Machine } from '../cluster/machine.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
+import { excused } from '../excuses.ts'
 import type { FaultParts, MachineFaults } from './machine-faults.ts'
 import { drawWish, isFulfilled, type Wish } from './wish.ts'
 
@@ -152,7 +153,11 @@ export class Operator {
     const asked = { configuration: outcomeOf(change, now) }
     const after = { ...asked.configuration, outgoing: null }
     if (after.voters.length === 0) return
-    if (change.kind === 'voters' && !cluster.canSpare([], [asked.configuration, after])) return
+    if (
+      change.kind === 'voters' &&
+      excused('majority-spared', !cluster.canSpare([], [asked.configuration, after]), JSON.stringify(change))
+    )
+      return
 
     trace.note(process.nodeId, 'operator', () => `asks for ${JSON.stringify(change)}`)
     members.ask(asked)

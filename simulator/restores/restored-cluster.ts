@@ -14,6 +14,7 @@ import { BrokerWorld, type WorldObserver } from '../brokers/world.ts'
 import { CLIENT, KafkaClient } from '../clients/kafka-client.ts'
 import { hearing } from '../clones/hearing.ts'
 import { Cluster, type ClusterObserver } from '../cluster/cluster.ts'
+import { excused } from '../excuses.ts'
 import { violated } from '../invariants/violation.ts'
 import { ProcessLife } from '../world/process-life.ts'
 import { Steps } from '../world/steps.ts'
@@ -101,7 +102,10 @@ export class RestoredCluster {
   #resolveLostTransactions(): void {
     for (const { process } of this.world.machines) {
       const lost = process?.assembled?.coordinators.lostTransactions
-      for (const transaction of lost?.all ?? []) void lost!.decide(transaction, true)
+      for (const transaction of lost?.all ?? []) {
+        excused('restore-loses-outcome')
+        void lost!.decide(transaction, true)
+      }
     }
     this.timeline.after(RESOLVE_MS, () => this.#resolveLostTransactions())
   }

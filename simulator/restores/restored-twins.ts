@@ -1,5 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
 import { countOf } from '../../src/shared/metadata/replication.ts'
+import { excused } from '../excuses.ts'
 import type { RestoreInvariants } from '../invariants/restores.ts'
 import { violated } from '../invariants/violation.ts'
 import type { RestoredCluster } from './restored-cluster.ts'
@@ -39,6 +40,7 @@ export async function checkTwins({
     )
   }
   await write(chance.pick([1, 20]))
+  excused('last-copy-spared', !areInSync(cluster, [...TWINS, ...kept]))
   await cluster.until(() => areInSync(cluster, [...TWINS, ...kept]), 'the replicas of the twins are in sync')
   cluster.restart(chance.pick(cluster.world.machines), { losesDisk: chance.happens(0.5) })
   await write(5)
@@ -48,7 +50,7 @@ export async function checkTwins({
   const read = (topic: string): Promise<string[]> =>
     cluster.finish(readTwin(cluster.newClient(), topic, writer.committed.at(-1)!), `${topic} is read`)
   const twins = [await read(TIERED_TWIN), await read(PLAIN_TWIN)] as const
-  if (isOneInstant && !invariants.hasMoreThanDisks) checkEqual(...twins)
+  if (isOneInstant) checkEqual(...twins, invariants)
   for (const values of twins) checkTwin(values, snapshots, invariants, { name, committed: writer.committed })
 }
 
@@ -67,9 +69,13 @@ function areInSync({ image, world }: RestoredCluster, topics: readonly string[])
 }
 
 /** Snapshots of one instant tear no transaction. */
-function checkEqual(tiered: readonly string[], plain: readonly string[]): void {
+function checkEqual(
+  tiered: readonly string[],
+  plain: readonly string[],
+  { hasMoreThanDisks }: RestoreInvariants,
+): void {
   const at = (tiered.length > plain.length ? tiered : plain).findIndex((_, i) => tiered[i] !== plain[i])
-  if (at >= 0)
+  if (at >= 0 && !excused('twin-has-later-values', hasMoreThanDisks, at))
     violated(
       'R6',
       `record ${at} of a restored tiered topic is ${tiered[at]}, and that of its twin ${plain[at]}`,
@@ -82,13 +88,16 @@ function checkTwin(
   { isWhole, hasMoreThanDisks }: RestoreInvariants,
   own: { readonly name: string; readonly committed: readonly string[] },
 ): void {
-  const lost = [...(isWhole ? snapshots.committed : []), ...own.committed].find(
-    value => !values.includes(value),
-  )
+  const isLacking = (value: string): boolean => !values.includes(value)
+  const lost =
+    snapshots.committed.find(value => isLacking(value) && !excused('twin-lacks-value', !isWhole, own.name)) ??
+    own.committed.find(isLacking)
   if (lost !== undefined) violated('R6', `a restored twin lacks ${lost}`)
   for (const value of values) {
     const [writer, number] = value.split(' ')
-    const isOfSnapshot = writer === ORIGINAL && (Number(number) < snapshots.nextNumber || hasMoreThanDisks)
+    const isOfSnapshot =
+      writer === ORIGINAL &&
+      (Number(number) < snapshots.nextNumber || excused('twin-has-later-values', hasMoreThanDisks, own.name))
     if (writer !== own.name && !isOfSnapshot)
       violated('R6', `a restored twin has ${value}, which is from after the snapshots`)
   }

@@ -4,6 +4,7 @@ import { isTiered } from '../../src/shared/metadata/tier-config.ts'
 import { TIERED } from '../../src/shared/metadata/topic-config.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { KafkaClient } from '../clients/kafka-client.ts'
+import { excused } from '../excuses.ts'
 import { RestoreInvariants } from '../invariants/restores.ts'
 import { violated } from '../invariants/violation.ts'
 import { tierSiteOf } from '../tiers/tier-site.ts'
@@ -126,8 +127,9 @@ export class Restores {
     const cloned = await cluster.clone(snapshots)
     const invariants = new RestoreInvariants(snapshots, cloned, objects)
     await startBrokers(cluster, chance.fork(), run)
-    // A search of the bucket takes so many requests that one of them would always fail.
-    cluster.timeline.after(BUCKET_FAULTS_MS, () => (bucket.faultShare = 0))
+    cluster.timeline.after(BUCKET_FAULTS_MS, () => {
+      if (excused('bucket-calms-in-restore', bucket.faultShare > 0)) bucket.faultShare = 0
+    })
     await giveUpMissing(cluster, invariants, run)
     if (hasTakenLogBack(cloned, cluster.image!)) run.coverage.add('keptLogsTakenBack')
 
@@ -174,11 +176,15 @@ async function readPromised(cluster: RestoredCluster, invariants: RestoreInvaria
         const held = replicas.find(one => one.topicId === topicId && one.id === id && one.isLeader)
         if (
           held &&
-          ((await cluster.finish(invariants.read(held), `${name}-${id} is read`)) || held.isDamaged)
+          ((await cluster.finish(invariants.read(held), `${name}-${id} is read`)) ||
+            excused('only-replica-damaged', held.isDamaged, `restored ${name}-${id}`))
         )
           break
-        // The metadata is from before tiering was switched on. This is what `dmq explain` then says to do.
-        if (held?.tier?.remote.hasUnlisted && !isTiered(cluster.image!.topic(name)!.config))
+        // This is what `dmq explain` says to do.
+        if (
+          held?.tier?.remote.hasUnlisted &&
+          excused('restore-before-tiering', !isTiered(cluster.image!.topic(name)!.config), name)
+        )
           await cluster.ask('PATCH', `/topics/${name}`, { config: { [TIERED]: 'true' } })
         if (attempt === READ_ATTEMPTS)
           violated('R6', `the restored ${name}-${id} cannot be read from its start`)

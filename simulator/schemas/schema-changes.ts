@@ -6,7 +6,7 @@ import type { Registry } from '../../src/storage-node/registry/registry.ts'
 import type { BrokerMachine } from '../brokers/broker-machine.ts'
 import type { Layer } from '../brokers/layer.ts'
 import { COMPACTED } from '../brokers/operator.ts'
-import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
+import { type BrokerPlan, NEWEST, withoutLoss } from '../brokers/plan.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { SchemaInvariants } from '../invariants/schemas.ts'
 import { violated } from '../invariants/violation.ts'
@@ -25,7 +25,7 @@ export class SchemaChanges implements Layer {
 
   plan(plan: BrokerPlan): BrokerPlan {
     const controller = { ...plan.controller, foundingLevels: { 'metadata.version': NEWEST } }
-    return { ...plan, controller, allowsLoss: false, careful: true, minIsr: 2 }
+    return withoutLoss({ ...plan, controller })
   }
 
   attach(run: BrokerRun): void {

@@ -11,6 +11,7 @@ import { UnreadableRecords } from '../../src/storage-node/records/unreadable-rec
 import type { Layer } from '../brokers/layer.ts'
 import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
 import type { BrokerRun } from '../brokers/run.ts'
+import { excused } from '../excuses.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { TierInvariants } from '../invariants/tiers.ts'
 import { violated } from '../invariants/violation.ts'
@@ -157,8 +158,8 @@ export class Tiering implements Layer {
       if (this.#isCalm) return
       bucket.faultShare = chance.pick([0, 0, 0.05, 0.3])
       bucket.memory.isDown = chance.happens(0.1)
-      // An object that is gone, and that recovered metadata does not name, has left no trace.
-      if (this.#has('damage')) bucket.damage({ mayDelete: !this.#has('recoveries') })
+      if (this.#has('damage'))
+        bucket.damage({ mayDelete: !excused('object-not-lost', this.#has('recoveries')) })
       if (this.#has('recoveries') && this.#switchesUnderWay === 0 && chance.happens(0.4))
         this.#recoveries!.recover(world)
       else if (this.#has('recoveries')) void operator.ask('POST', '/tiers/claim')
@@ -211,6 +212,7 @@ export class Tiering implements Layer {
     const key = this.#bucket.damagedKeys().find(one => reason.includes(one))
     const row = operator.image?.tierOf(held.topicId, held.id)
     if (key === undefined || row === undefined) return
+    excused('last-object-answered', true, key)
     if (row.last?.key !== key || !agrees(held, row)) {
       trace.note(0, 'puts back', () => key)
       coverage.add('lastObjectsPutBack')
@@ -276,8 +278,11 @@ export class Tiering implements Layer {
       void operator.ask('POST', '/tiers/claim')
       return 'the bucket is not claimed'
     }
-    // Nobody can repair the only replica. The workers of queues go on writing.
-    const lagging = this.#replicas().find(({ tier, isDamaged }) => tier!.lag.ms > LATE_MS_MAX && !isDamaged)
+    // The workers of queues go on writing.
+    const lagging = this.#replicas().find(
+      held =>
+        held.tier!.lag.ms > LATE_MS_MAX && !excused('only-replica-damaged', held.isDamaged, keyOf(held)),
+    )
     if (lagging !== undefined)
       return `${keyOf(lagging)} has records to upload: ${lagging.tier!.fault?.reason}`
     return this.#invariants.leftover()

@@ -1,5 +1,6 @@
 import { checkLinearizability, type Operation } from '../../harness/linearizability.ts'
 import { decodeEntry } from '../../src/metadata-node/consensus/entry-codec.ts'
+import { excused } from '../excuses.ts'
 import type { StoredEntry } from '../invariants/durable-log.ts'
 import { violated } from '../invariants/violation.ts'
 import { operationOf } from './commands.ts'
@@ -153,7 +154,7 @@ export class History {
     for (const [topic, operations] of topics) {
       const verdict = checkLinearizability(TOPIC_MODEL, operations)
       if (verdict === 'violated') violated('I20', `the history of ${topic} is not linearizable`)
-      if (verdict === 'undecided') undecided += 1
+      if (excused('history-undecided', verdict === 'undecided', topic)) undecided += 1
     }
     return { keys: topics.size, undecided }
   }

@@ -1,7 +1,11 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { Clock, Timer } from '../../src/shared/io/clock.ts'
+import { excused } from '../excuses.ts'
 import type { ProcessLife } from './process-life.ts'
 import type { Timeline } from './timeline.ts'
+
+/** Nodes refuse requests from one whose clock is further off. */
+const SKEW_MS_MAX = 300_000
 
 /** The clock of one machine: it starts anywhere, may run fast or slow, tick coarsely, and be set to another date. */
 export class MachineClock {
@@ -54,6 +58,7 @@ export class MachineClock {
 
   /** Takes back all jumps, as an operator does who sets the clock. */
   correct(): void {
+    excused('clock-set-by-operator', Math.abs(this.#jumpedMs) > SKEW_MS_MAX)
     this.#jumpedMs = 0
   }
 
