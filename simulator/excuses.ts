@@ -46,13 +46,13 @@ export const EXCUSES = {
     'A worker gets a job without a status, because a run goes without one while the disk of its schedule is full.',
   'removal-in-doubt':
     'A job has lost its status, because a removal without a confirmation may have taken effect.',
-  'purge-takes-status': 'A job has lost its status, because a purge may have met it.',
+  'purge-takes-status': 'A job has lost its status, because a purge may have met it before its completion.',
   'completed-after-removal':
     'A confirmed completion is not the last word on a job, because a removal or a purge may have come first, and its worker is not told.',
   'purged-job-begins-anew':
     'A dead job is added or active without the event waiting, because a retry has come between the purge of its status and that of its dead letter.',
   'gone-without-event':
-    'A job is gone without the event removed, because a purge or a reset emits no events.',
+    'A job is gone without the event removed, because a purge may have met it, and emits no events for single jobs.',
   'retry-in-doubt':
     'A job is unfinished in the end, because a retry or a redrive without a response may take effect after the workers have stopped.',
   'runs-overlap-after-purge':

@@ -20,11 +20,11 @@ export type Delivery = {
 
 type History = {
   readonly deliveries: Delivery[]
-  /** Set once a worker has said that the job is done, whether that was heard or not. */
-  mayBeAccepted: boolean
   isAccepted: boolean
-  /** The locks of the attempts that have said so. */
+  /** The locks of the attempts that have said that the job is done, whether that was heard or not. */
   readonly acceptingLocks: Set<string>
+  /** Those of them that were told that their receipt is lost. */
+  readonly refusedLocks: Set<string>
   /** From these times on: the job never comes again; it comes no earlier than `due`; it comes with a higher count. */
   finishedAt: number
   released: { readonly at: number; readonly due: number; readonly count: number } | null
@@ -57,14 +57,13 @@ export class QueueInvariants {
 
   #of(offset: number): History {
     const none = {
-      mayBeAccepted: false,
       isAccepted: false,
       finishedAt: Number.POSITIVE_INFINITY,
       released: null,
       isRedriven: false,
     }
     if (!this.#jobs.has(offset))
-      this.#jobs.set(offset, { ...none, deliveries: [], acceptingLocks: new Set() })
+      this.#jobs.set(offset, { ...none, deliveries: [], acceptingLocks: new Set(), refusedLocks: new Set() })
     return this.#jobs.get(offset)!
   }
 
@@ -145,8 +144,17 @@ export class QueueInvariants {
     const job = this.#of(delivery.offset)
     for (const same of [delivery, ...job.deliveries.filter(({ lock }) => lock === delivery.lock)])
       same.heldUntil = Number.NEGATIVE_INFINITY
-    job.mayBeAccepted ||= isAccepting
     if (isAccepting) job.acceptingLocks.add(delivery.lock)
+  }
+
+  /** An acceptance was told that its receipt is lost. The repeat of one that has taken effect would have been confirmed. */
+  refused({ offset, lock }: Delivery): void {
+    this.#of(offset).refusedLocks.add(lock)
+  }
+
+  #mayBeAccepted(offset: number): boolean {
+    const { acceptingLocks, refusedLocks } = this.#of(offset)
+    return !acceptingLocks.isSubsetOf(refusedLocks)
   }
 
   /** A worker is about to give back all that it holds. */
@@ -209,10 +217,10 @@ export class QueueInvariants {
   }
 
   hasRunSince(offset: number, time: number): boolean {
-    const { mayBeAccepted, deliveries } = this.#of(offset)
+    const { deliveries } = this.#of(offset)
     return (
       deliveries.some(({ gotAt }) => gotAt > time) ||
-      excused('redriven-job-accepted', mayBeAccepted, this.#nameOf(offset))
+      excused('redriven-job-accepted', this.#mayBeAccepted(offset), this.#nameOf(offset))
     )
   }
 
@@ -234,8 +242,8 @@ export class QueueInvariants {
       const isJob =
         offset >= this.#from && record.ends === undefined && outcomeOf(committed, offset) === 'committed'
       if (!isJob || hasLetter(record.value)) return []
-      const { mayBeAccepted = false, finishedAt } = this.#jobs.get(offset) ?? {}
-      if (!mayBeAccepted) return offset
+      if (!this.#mayBeAccepted(offset)) return offset
+      const { finishedAt } = this.#of(offset)
       excused('accept-in-doubt', finishedAt === Number.POSITIVE_INFINITY, this.#nameOf(offset))
       return []
     })

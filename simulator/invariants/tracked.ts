@@ -14,8 +14,8 @@ type Job = {
   addedAt: number
   /** When its completion, or its removal, was confirmed. */
   endedAt: number
-  /** True if a removal or a purge may have met it. */
-  mayBeRemoved: boolean
+  /** True if any purge may have met it. A purge leaves completed jobs. */
+  mayBeDropped: boolean
   removal: 'none' | 'asked' | 'confirmed'
   /** True if a purge of dead jobs may have met it. */
   mayBePurged: boolean
@@ -36,7 +36,7 @@ export class TrackedInvariants {
   readonly #now: () => number
   /** The purges that may still take effect. */
   readonly #purges = new Set<{ readonly takesDead: boolean }>()
-  /** True once the queue may have dropped records, and the schedule statuses, without an event. */
+  /** True once a purge or a reset may have dropped records. */
   #isDisturbed = false
   readonly #mayGoOn = new Set<string>()
   /** The run id and the due time of each job's first attempt. */
@@ -55,7 +55,7 @@ export class TrackedInvariants {
       sentAt: this.#now(),
       addedAt: never,
       endedAt: never,
-      mayBeRemoved: this.#purges.size > 0,
+      mayBeDropped: this.#purges.size > 0,
       mayBePurged: this.#purges.values().some(({ takesDead }) => takesDead),
       successes: new Set(),
       removal: 'none',
@@ -71,7 +71,6 @@ export class TrackedInvariants {
 
   removing(id: string): void {
     const job = this.jobs.get(id)!
-    job.mayBeRemoved = true
     if (job.removal === 'none') job.removal = 'asked'
   }
 
@@ -81,7 +80,7 @@ export class TrackedInvariants {
     const purge = { takesDead }
     this.#purges.add(purge)
     for (const job of this.jobs.values()) {
-      job.mayBeRemoved = true
+      job.mayBeDropped ||= job.result === null
       job.mayBePurged ||= takesDead
     }
     return () => void this.#purges.delete(purge)
@@ -140,10 +139,11 @@ export class TrackedInvariants {
 
   completed(id: string, result: string): void {
     const job = this.jobs.get(id)!
+    const mayBeRemoved = job.mayBeDropped || job.removal !== 'none'
     const first = job.result ?? job.doubtful?.result ?? result
-    if (first !== result && !excused('completed-after-removal', job.mayBeRemoved, id))
+    if (first !== result && !excused('completed-after-removal', mayBeRemoved, id))
       violated('Q15', `two attempts have completed ${id}: "${first}" and "${result}"`)
-    if (job.mayBeRemoved) job.doubtful ??= { result, at: this.#now() }
+    if (mayBeRemoved) job.doubtful ??= { result, at: this.#now() }
     else {
       job.result = result
       job.endedAt = Math.min(job.endedAt, this.#now())
@@ -151,13 +151,13 @@ export class TrackedInvariants {
   }
 
   read(id: string, status: JobStatus | null, askedAt: number): void {
-    const { addedAt, endedAt, mayBeRemoved, removal, result, doubtful } = this.jobs.get(id)!
+    const { addedAt, endedAt, mayBeDropped, removal, result, doubtful } = this.jobs.get(id)!
     if (status?.state === 'completed') this.#checkSuccess(id, status.result)
     if (status === null) {
       if (askedAt <= addedAt || removal === 'confirmed') return
       if (
         !excused('removal-in-doubt', removal === 'asked', id) &&
-        !excused('purge-takes-status', mayBeRemoved, id)
+        !excused('purge-takes-status', mayBeDropped, id)
       )
         violated('Q15', `${id} was added, and has no status`)
     } else if (askedAt > endedAt && (result === null || status.result !== result))
@@ -190,12 +190,13 @@ export class TrackedInvariants {
 
   /** For a job that will change no more, when all events are read. */
   checkEnd(id: string, status: JobStatus | null): void {
-    const last = this.jobs.get(id)!.events.at(-1)
+    const { events, mayBeDropped } = this.jobs.get(id)!
+    const last = events.at(-1)
     if (last?.event === (status?.state ?? 'removed') && (last.result ?? null) === (status?.result ?? null))
       return
     const isExcused =
       status === null
-        ? excused('gone-without-event', this.#isDisturbed, id)
+        ? excused('gone-without-event', mayBeDropped, id)
         : excused('retry-in-doubt', !ENDS.includes(status.state) && this.#mayGoOn.has(id), id)
     if (!isExcused)
       violated(

@@ -133,6 +133,7 @@ export class Worker {
         if (undecided.includes(receipt)) run.coverage.add('receiptsUndecided')
         else if (lost.includes(receipt)) {
           run.coverage.add('receiptsLost')
+          if (type === 'accept') judge.refused(delivery)
           judge.lost(delivery, heldUntil, now, type !== 'accept')
         } else if (type === 'accept' || type === 'reject') {
           judge.finished(delivery, now, type === 'accept')

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { type Counts, Coverage } from '../../simulator/coverage.ts'
 import { ALL_EXCUSES, listenToExcuses } from '../../simulator/excuses.ts'
+import { QueueInvariants } from '../../simulator/invariants/queues.ts'
 import { TrackedInvariants } from '../../simulator/invariants/tracked.ts'
 import { Run } from '../../simulator/run.ts'
 import { Totals } from '../../simulator/runner/totals.ts'
@@ -81,4 +82,39 @@ test('excuses: one that is never used is no missing event', () => {
     ALL_EXCUSES.filter(name => missing.includes(name)),
     [],
   )
+})
+
+test('accept-in-doubt: does not excuse an acceptance that was told that its receipt is lost', () => {
+  const committed = [{ record: { epoch: 0, key: '', value: 'job' } }]
+  const judge = new QueueInvariants(
+    'jobs/0',
+    { deliveriesMax: 1, isOrdered: false, skewMs: 0 },
+    () => committed,
+  )
+  const delivery = { offset: 0, lock: 'first' } as never
+  judge.ending(delivery, true)
+  assert.deepEqual(
+    judge.unfinished(() => false),
+    [],
+  )
+  judge.refused(delivery)
+  assert.deepEqual(
+    judge.unfinished(() => false),
+    [0],
+  )
+})
+
+test('purge-takes-status: does not excuse a job that was completed before the purge', () => {
+  const judge = judgeOf('done')
+  judge.completed('done', 'result')
+  judge.purging(false)
+  assert.throws(() => judge.read('done', null, 1), /Q15/)
+})
+
+test('gone-without-event: excuses a job that a purge may have met, and not one beside a reset', () => {
+  const judge = judgeOf('gone')
+  judge.disturbing()
+  assert.throws(() => judge.checkEnd('gone', null), /Q17/)
+  judge.purging(false)
+  judge.checkEnd('gone', null)
 })
