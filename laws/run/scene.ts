@@ -12,6 +12,9 @@ import { HOUR_MS, QUEUES, type World } from '../world.ts'
 export const NEIGHBOUR = 'other'
 export const TIMEOUT_MS = 150_000
 
+// biome-ignore lint/suspicious/noExplicitAny: the laws know what commands print only as a user's script does
+export type Json = any
+
 /** What a job carries. */
 export type Value = { readonly job: string; readonly lot: string }
 
@@ -129,7 +132,7 @@ export class Scene {
   }
 
   /** Runs a command, and resolves with its JSON. Throws its error. */
-  async dmq(...args: string[]): Promise<any> {
+  async dmq(...args: string[]): Promise<Json> {
     const login = this.world.has.permissions ? this.cluster.login('admin') : null
     const env = {
       DMQ_BOOTSTRAP: this.cluster.restUrl,

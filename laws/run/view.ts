@@ -3,12 +3,12 @@
 import type { JobInfo } from '../../src/clients/queue-library/index.ts'
 import { type Counts, type Details, type Listed, STATES, type State, type View } from '../history.ts'
 import { staysDirect } from '../world.ts'
-import type { Scene, Value } from './scene.ts'
+import type { Json, Scene, Value } from './scene.ts'
 
 export type Depth = { readonly isClose?: boolean; readonly hasMetrics?: boolean }
 
 /** As `dmq queue describe` and the console get it. */
-export async function described(scene: Scene, queue: string): Promise<any> {
+export async function described(scene: Scene, queue: string): Promise<Json> {
   return (await scene.get(`${scene.cluster.restUrl}/api/v1/metadata/queues/${queue}`)).json()
 }
 
