@@ -153,7 +153,7 @@ function* rowsIn(
       return (store.keys.lanes?.isBlocked(row) ?? false) === (phase === 'blocked')
     return (marksIn(row.turn) & marks) === marks || isLetterDue(row) || row.sortKey <= (lettersSince ?? 0) - 1
   }
-  const hasNoneOfKeys = phase === 'blocked' && (lanes === null || lanes.sums.available === lanes.sums.waiting)
+  const hasNoneOfKeys = phase === 'blocked' && (lanes === null || lanes.sums.unblocked === lanes.sums.waiting)
   for (const [i, list] of LISTS_OF[phase].slice(0, hasNoneOfKeys ? 1 : undefined).entries()) {
     let place: Place | null = i === first && turn !== undefined ? { sortKey: sortKey!, turn } : start
     for (let hasMore = i >= first; hasMore; ) {

@@ -2,9 +2,19 @@ import { assert } from '../../../shared/base/assert.ts'
 import { Heap } from '../../../shared/base/heap.ts'
 import { withinRate } from '../rate-limit.ts'
 import { MARKS, marksIn } from '../tracked/row-marks.ts'
-import type { List, Row, StatusTable, Watcher } from '../tracked/status-table.ts'
+import type { List, Place, Row, StatusTable, Watcher } from '../tracked/status-table.ts'
 import type { KeyRules, KeyStop, OwnLimits, Turns } from './lane.ts'
-import { endOf, freeSlotsOf, goesBefore, isHeld, rateOf, serve, stopOf, unpacked } from './lane.ts'
+import {
+  endOf,
+  freeSlotsOf,
+  goesBefore,
+  isHeld,
+  rateOf,
+  serve,
+  shownStateOf,
+  stopOf,
+  unpacked,
+} from './lane.ts'
 import { OpenLanes } from './open-lanes.ts'
 
 /** A lane takes about the memory of so many rows. */
@@ -16,6 +26,9 @@ export class Lane {
   waiting = 0
   takenIn = 0
   available = 0
+  /** As users see the lane: see {@link shownStateOf}. */
+  unblocked = 0
+  limitedBy: KeyStop | null = null
   running = 0
   retrying = 0
   scheduled = 0
@@ -68,7 +81,7 @@ export class KeyLanes implements Watcher {
   readonly open: OpenLanes<Lane>
   readonly turns: Turns = { time: 0, starts: 0 }
   /** The sums over all lanes. `stoppedTakenIn`: of the lanes that have a stop. */
-  readonly sums = { waiting: 0, available: 0, held: 0, stoppedTakenIn: 0 }
+  readonly sums = { waiting: 0, available: 0, unblocked: 0, held: 0, stoppedTakenIn: 0 }
   /** It grows with each change of a lane. */
   version = 0
   readonly #now: () => number
@@ -119,10 +132,22 @@ export class KeyLanes implements Watcher {
 
   /** True for a job that could run but for its key. */
   isBlocked({ list, keyHash = 0, sortKey, turn }: Row): boolean {
-    const lane = COUNTED[list] === 'waiting' ? this.#all.get(keyHash) : undefined
-    if (lane === undefined || lane.available === lane.waiting) return false
-    const first = this.table.ofKey(keyHash, lane.available)!
-    return sortKey === first.sortKey ? turn >= first.turn : sortKey > first.sortKey
+    return COUNTED[list] === 'waiting' && isFrom(this.#firstBlocked(keyHash), sortKey, turn)
+  }
+
+  /** Returns the same test for many jobs that could run. It holds only until the table changes. */
+  blockedTest(): (keyHash: number, sortKey: number, turn: number) => boolean {
+    const firsts = new Map<number, Place | null>()
+    return (keyHash, sortKey, turn) => {
+      if (!firsts.has(keyHash)) firsts.set(keyHash, this.#firstBlocked(keyHash))
+      return isFrom(firsts.get(keyHash)!, sortKey, turn)
+    }
+  }
+
+  #firstBlocked(keyHash: number): Place | null {
+    const lane = this.#all.get(keyHash)
+    if (lane === undefined || lane.unblocked === lane.waiting) return null
+    return this.table.ofKey(keyHash, lane.unblocked)!
   }
 
   changed(list: List, keyHash: number, sortKey: number, turn: number, by: 1 | -1): void {
@@ -192,13 +217,13 @@ export class KeyLanes implements Watcher {
     }
   }
 
-  #count({ waiting, available, takenIn, stop }: Lane, by: 1 | -1): void {
+  #count({ waiting, available, unblocked, limitedBy, takenIn, stop }: Lane, by: 1 | -1): void {
     const { sums } = this
     sums.waiting += by * waiting
     sums.available += by * available
-    if (stop === null) return
-    sums.stoppedTakenIn += by * takenIn
-    if (isHeld(stop)) sums.held += by * waiting
+    sums.unblocked += by * unblocked
+    if (stop !== null) sums.stoppedTakenIn += by * takenIn
+    if (isHeld(limitedBy)) sums.held += by * (waiting - unblocked)
   }
 
   /** Works out all that follows from the counts of a lane. */
@@ -214,6 +239,9 @@ export class KeyLanes implements Watcher {
     if (stop === null && lane.stop !== null && lane.waiting > 0) lane.openedAt = this.#now()
     lane.stop = stop
     lane.available = stop === null ? Math.min(lane.waiting, freeSlotsOf(rules, lane)) : 0
+    const { unblocked, limitedBy } = shownStateOf(rules, lane, stop)
+    lane.unblocked = unblocked
+    lane.limitedBy = limitedBy
     this.#count(lane, 1)
 
     if (lane.available > 0) this.open.put(lane)
@@ -225,4 +253,8 @@ export class KeyLanes implements Watcher {
     }
     if (lane.unfinished === 0 && !isTimed && lane.own === null) this.#emptied = lane
   }
+}
+
+function isFrom(first: Place | null, sortKey: number, turn: number): boolean {
+  return first !== null && (sortKey === first.sortKey ? turn >= first.turn : sortKey > first.sortKey)
 }

@@ -90,6 +90,26 @@ export function stopOf(rules: KeyRules, lane: LaneState, now: number): KeyStop |
   return rate !== null && allowanceOf(rate, lane.allowedAtUs, now) === 0 ? 'rate' : null
 }
 
+/** A faster rate stops its key and lets it go on many times between two looks at the queue. */
+const SLOW_RATE_US = 1_000_000
+
+/**
+ * Returns how many of a lane's waiting jobs users see as available, and the limit for which they see the others as blocked. Each start
+ * stops a key with a rate for a moment. If its backlog changed its state with that, counts would jump and lists would lose their place.
+ */
+export function shownStateOf(
+  rules: KeyRules,
+  lane: LaneState & { readonly waiting: number },
+  stop: KeyStop | null,
+): { readonly unblocked: number; readonly limitedBy: KeyStop | null } {
+  const rate = rateOf(rules, lane)
+  const isBriefly = stop === 'rate' && rate!.intervalUs <= SLOW_RATE_US
+  if (stop !== null && !isBriefly) return { unblocked: 0, limitedBy: stop }
+  const bySlots = Math.min(lane.waiting, freeSlotsOf(rules, lane))
+  const unblocked = Math.min(bySlots, rate?.burst ?? bySlots)
+  return { unblocked, limitedBy: unblocked < bySlots ? 'rate' : null }
+}
+
 /** Returns when a stop ends by itself; null: no time ends it. */
 export function endOf(stop: KeyStop | null, rules: KeyRules, lane: LaneState): number | null {
   if (stop === 'rate') return nextAllowedAt(rateOf(rules, lane)!, lane.allowedAtUs)

@@ -202,11 +202,15 @@ function compareWithModel(config: Record<string, string>, chance: Chance): void 
       .filter(job => !without.includes(job))
       .sort((a, b) => a.priority - b.priority || a.turn - b.turn)
   /** The jobs of a key that could begin now, beside `more` that have just begun. */
-  const slotsOf = (key: number, more: number): number => {
-    const { max, heldUntil, beganAt } = keys[key]!
+  const slotsOf = (
+    key: number,
+    more: number,
+    isRateUsed = queue.clock.now < keys[key]!.beganAt + 500,
+  ): number => {
+    const { max, heldUntil } = keys[key]!
     if (key === 0) return Number.POSITIVE_INFINITY
     if (heldUntil > queue.clock.now || (isOrdered && all(key, 'delayed').some(job => job.isRetry))) return 0
-    if (ratePerKey !== null && (more > 0 || queue.clock.now < beganAt + 500)) return 0
+    if (ratePerKey !== null && (more > 0 || isRateUsed)) return 0
     return ((isOrdered ? 1 : max) || Number.POSITIVE_INFINITY) - all(key, 'active').length - more
   }
 
@@ -277,10 +281,38 @@ function compareWithModel(config: Record<string, string>, chance: Chance): void 
     queue.lanes.wake()
     const available = [...keys.keys()].flatMap(one => waitingOf(one).slice(0, Math.max(0, slotsOf(one, 0))))
     assert.equal(queue.lanes.sums.available, available.length)
-    for (const job of waitingOf(key))
-      assert.equal(queue.lanes.isBlocked(queue.table.get([job.id, 0])!), !available.includes(job))
+    // Of a key with a rate, only the next job is shown as available, also between two starts.
+    const shown = Math.min(
+      slotsOf(key, 0, false),
+      ratePerKey === null || key === 0 ? Number.POSITIVE_INFINITY : 1,
+    )
+    for (const [i, job] of waitingOf(key).entries())
+      assert.equal(queue.lanes.isBlocked(queue.table.get([job.id, 0])!), i >= shown)
   }
 }
+
+test('the backlog of a key with a rate keeps its state from one start to the next', () => {
+  const queue = newQueue({ 'dmq.share.rate.per.key': '10/s' })
+  times(300, () => queue.add(1))
+  for (let ms = 0, started = 0; ms < 1_000; ms += 25) {
+    queue.clock.now += 25
+    queue.lanes.wake()
+    if (ms % 200 === 0) started += queue.take(5).length
+    const { unblocked, held } = queue.lanes.sums
+    assert.deepEqual([unblocked, held, queue.lanes.get(1)!.limitedBy], [1, 299 - started, 'rate'])
+  }
+})
+
+test('no job of a key is available while it waits for a slow rate', () => {
+  const queue = newQueue({ 'dmq.share.rate.per.key': '1/1h' })
+  times(3, () => queue.add(1))
+  const unblocked = [queue.lanes.sums.unblocked]
+  queue.take(1)
+  unblocked.push(queue.lanes.sums.unblocked)
+  queue.clock.now += 3_600_000
+  queue.lanes.wake()
+  assert.deepEqual([...unblocked, queue.lanes.sums.unblocked], [1, 0, 1])
+})
 
 test('the lanes lose the jobs whose records are deleted', () => {
   const queue = newQueue(FAIR)

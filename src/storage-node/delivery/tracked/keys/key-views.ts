@@ -21,11 +21,11 @@ export async function ageOf(store: Store, row: Row | undefined): Promise<number>
 }
 
 export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCounts> {
-  const { waiting, available, held } = lanes.sums
-  const isBlocked = (lane: Lane): boolean => lane.available < lane.waiting && !isHeld(lane.stop)
-  const [oldest] = waiting - available === held ? [] : firstOf(lanes.all, 1, isOlder, isBlocked).first
-  const first = oldest && store.table.ofKey(oldest.keyHash, oldest.available)
-  return { count: lanes.size, blocked: waiting - available, held, oldestBlockedMs: await ageOf(store, first) }
+  const { waiting, unblocked, held } = lanes.sums
+  const isBlocked = (lane: Lane): boolean => lane.unblocked < lane.waiting && !isHeld(lane.limitedBy)
+  const [oldest] = waiting - unblocked === held ? [] : firstOf(lanes.all, 1, isOlder, isBlocked).first
+  const first = oldest && store.table.ofKey(oldest.keyHash, oldest.unblocked)
+  return { count: lanes.size, blocked: waiting - unblocked, held, oldestBlockedMs: await ageOf(store, first) }
 }
 
 /** A job that has waited for its key counts as available only since that has let it. `oldest`: of all jobs that could run. */
@@ -78,7 +78,7 @@ export function viewOfKey(store: Store, key: string): Promise<KeyView> {
 }
 
 async function viewOf(store: Store, lane: Lane, given?: string): Promise<KeyView> {
-  const { keyHash, scheduled, available, running, retrying } = lane
+  const { keyHash, scheduled, unblocked: available, running, retrying } = lane
   const counts = { scheduled, available, running, retrying, blocked: lane.waiting - available + lane.parents }
   const { rules, table } = store.keys.required
   // No time wakes a lane without waiting jobs, so its own stop may have ended.
@@ -93,7 +93,7 @@ async function viewOf(store: Store, lane: Lane, given?: string): Promise<KeyView
     isShown: true,
     ...counts,
     oldestMs: await ageOf(store, first),
-    limitedBy: stop,
+    limitedBy: stop ?? lane.limitedBy,
     until,
     settings,
   }
