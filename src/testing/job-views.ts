@@ -4,8 +4,8 @@ import { bodyIn } from '../shared/base/body-text.ts'
 import { printable } from '../shared/base/printable.ts'
 import { isLetterHeader, LETTER_HEADERS } from '../shared/protocol/kafka/dead-letter.ts'
 import { SCHEDULE_HEADERS } from '../shared/protocol/kafka/scheduled-record.ts'
-import { phaseOf } from '../shared/protocol/rest/job-phases.ts'
 import type { JobView, ShownRecord } from '../shared/protocol/rest/letter-schemas.ts'
+import { olderStateOf, phaseOf } from '../shared/protocol/rest/older-words.ts'
 import type { QueueView } from '../shared/protocol/rest/queue-view-schemas.ts'
 import { bytesOf } from '../shared/protocol/rest/record-line.ts'
 import type { Content } from '../shared/protocol/rest/record-schemas.ts'
@@ -58,10 +58,10 @@ export function scheduledJobOf(job: ScheduleView['jobs'][number]): UnfinishedJob
 }
 
 export function trackedJobOf(status: JobStatus, now: number): UnfinishedJob {
-  const { state, attempts, dueAt, reason } = foundJobOf(status, now)
+  const { phase, attempts, dueAt, reason } = foundJobOf(status, now)
   return {
     ...contentOf(textsOf(status.data!), status.id),
-    ...wordsFor(state as UnfinishedJob['state']),
+    ...wordsFor(olderStateOf({ phase }) as UnfinishedJob['state']),
     attempts: attempts!,
     dueAt,
     reason,

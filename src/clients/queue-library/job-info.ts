@@ -1,4 +1,4 @@
-import { phaseOf } from '../../shared/protocol/rest/job-phases.ts'
+import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { RestRequest } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'

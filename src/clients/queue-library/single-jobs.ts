@@ -1,5 +1,6 @@
+import { phaseCountsOf } from '../../shared/protocol/rest/older-words.ts'
 import type { FindJobQuery } from '../../shared/protocol/rest/one-job-schemas.ts'
-import { olderRecordsText, phaseCountsOf } from '../../shared/protocol/rest/queue-counts.ts'
+import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
 import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'

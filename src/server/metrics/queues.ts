@@ -1,5 +1,5 @@
 import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
-import { phaseCountsOf } from '../../shared/protocol/rest/queue-counts.ts'
+import { phaseCountsOf } from '../../shared/protocol/rest/older-words.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Jobs } from '../../storage-node/delivery/jobs.ts'

@@ -2,16 +2,12 @@
 
 import { NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
 import type { JobView } from '../../shared/protocol/rest/letter-schemas.ts'
+import { recordStateOf } from '../../shared/protocol/rest/older-words.ts'
 import type { JobState } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { hashOf } from '../delivery/schedule/tracked-keys.ts'
 import type { StatusSource } from './sources/status-source.ts'
 
-const PHASES = {
-  running: 'running',
-  available: 'available',
-  waiting: 'retrying',
-  blocked: 'blocked',
-} as const
+const PHASES = ['running', 'available', 'retrying', 'blocked'] as const
 
 type Asked = {
   readonly state?: JobState | undefined
@@ -23,10 +19,8 @@ type Asked = {
 export async function directViewsOf(statuses: StatusSource, queue: string, asked: Asked): Promise<JobView[]> {
   const views: JobView[] = []
   const isReadable = asked.readable.includes(queue)
-  for (const [state, phase] of Object.entries(PHASES) as [
-    keyof typeof PHASES,
-    (typeof PHASES)[keyof typeof PHASES],
-  ][]) {
+  for (const phase of PHASES) {
+    const state = recordStateOf(phase)!
     if ((asked.state ?? state) !== state) continue
     let after: string | null = null
     do {

@@ -4,8 +4,6 @@ import { displayNameOf, isQueueOfBullmq } from '../../shared/base/bullmq-names.t
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import type { Child, FlowJob } from '../../shared/protocol/rest/flow-schemas.ts'
-import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
-import { phaseOf } from '../../shared/protocol/rest/job-phases.ts'
 import { foundJobOf } from '../../shared/protocol/rest/tracked-as-found.ts'
 import type { JobStatus } from '../../shared/protocol/rest/tracked-schemas.ts'
 import type { Unknown } from '../broker/peer-client.ts'
@@ -85,7 +83,7 @@ class FlowWalk {
     return {
       ...this.#placeOf(queue, id, level),
       name: seesContent ? name : null,
-      phase: phaseOf(found) as Phase,
+      phase: found.phase,
       reason: seesContent && status.state !== 'completed' ? found.reason : null,
       children: open + completed + ignored + failed,
       openChildren: open,

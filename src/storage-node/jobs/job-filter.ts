@@ -1,8 +1,8 @@
 import type { KeyAndValue } from '../../shared/protocol/kafka/records.ts'
 import type { DeadFilter } from '../../shared/protocol/rest/letter-schemas.ts'
-import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { reasonGroupOf } from '../../shared/protocol/rest/reason-groups.ts'
 import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
+import type { AnyJob } from '../../shared/protocol/rest/tracked-as-found.ts'
 import { isOwnHeader } from '../delivery/tracked/own-headers.ts'
 import { matcherOf } from '../topics/where.ts'
 import { jobNameOf } from './job-id.ts'
@@ -50,7 +50,7 @@ function hasText({ id, name, position, reason, key, value, headers }: Searched, 
   )
 }
 
-export function searchedOf({ id, status, partition, offset, reason, record }: FoundJob): Searched {
+export function searchedOf({ id, status, partition, offset, reason, record }: AnyJob): Searched {
   const headers = (record?.headers ?? []).map(({ name, value }) => ({ name, value: bytesOf(value) }))
   return {
     id,

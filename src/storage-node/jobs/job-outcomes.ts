@@ -3,7 +3,8 @@ import { inParallel } from '../../shared/base/in-parallel.ts'
 import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { configNumber } from '../../shared/metadata/topic-config.ts'
-import type { FoundJob, Outcomes } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { Outcomes } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { AnyJob } from '../../shared/protocol/rest/tracked-as-found.ts'
 import { isAt, type Position } from '../queues/tracked/attempt.ts'
 import { rangesFrom } from '../topics/records-from.ts'
 import type { TopicRecord } from '../topics/topic-record.ts'
@@ -59,9 +60,9 @@ export async function outcomesOf(
   return positions.map(position => ({ ...position, ...outcomes.get(position)! }))
 }
 
-function outcomeOf({ state, reason }: FoundJob): Outcome {
-  if (state === 'dead') return { outcome: 'dead', reason }
-  return { outcome: state === 'done' ? 'done' : 'unfinished', reason: null }
+function outcomeOf({ phase, reason }: AnyJob): Outcome {
+  if (phase === 'dead') return { outcome: 'dead', reason }
+  return { outcome: phase === 'completed' ? 'done' : 'unfinished', reason: null }
 }
 
 /** One search of the dead-letter queue serves all. The dead letter of a tracked job has another position than its first record. */

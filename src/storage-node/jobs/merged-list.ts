@@ -66,7 +66,7 @@ export async function mergedList(
       if (twin !== undefined) jobs[twin] = shown
       if (twin !== undefined || (id !== undefined && trackedIds.has(id))) continue
       if (id !== undefined) trackedIds.add(id)
-      if (found.job.state === 'dying') dyingAt.set(recordNameOf(found), jobs.length)
+      if (found.job.isDying) dyingAt.set(recordNameOf(found), jobs.length)
       if (jobs.push(shown) === limit) break
     }
     if (cursor.after.every(own => own === false))

@@ -1,5 +1,6 @@
 import { DmqError } from '../../shared/base/errors.ts'
 import { timeText } from '../../shared/base/time-text.ts'
+import { olderStateOf } from '../../shared/protocol/rest/older-words.ts'
 import type { WhichJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
 import type { Found, FoundWithLookup } from './source.ts'
@@ -11,7 +12,7 @@ export function onlyJobOf(
   queue: string,
 ): Found {
   // An id may be used again, so a job that is done says nothing of an older one.
-  const isUndecided = mayHaveMissed && all.every(({ job }) => job.state === 'done')
+  const isUndecided = mayHaveMissed && all.every(({ job }) => job.phase === 'done')
   if (all.length === 1 && !isUndecided) return all[0]!
   const name =
     id === undefined ? `at ${partition}:${offset}` : `with the id ${JSON.stringify(id.slice(0, 200))}`
@@ -25,9 +26,13 @@ export function onlyJobOf(
       'UNKNOWN_JOB',
       `the queue ${queue} has no ${searchedBackTo === null ? '' : 'unfinished or dead '}job ${name}`,
     )
-  const jobs = all.map(({ job: { state, partition, offset } }) => ({ state, partition, offset }))
-  const listed = jobs.map(({ state, partition, offset }) =>
-    offset === null ? 'one is scheduled' : `${partition}:${offset} is ${state}`,
+  const jobs = all.map(({ job }) => ({
+    state: olderStateOf(job),
+    partition: job.partition,
+    offset: job.offset,
+  }))
+  const listed = all.map(({ job: { phase, partition, offset } }) =>
+    offset === null ? 'one is scheduled' : `${partition}:${offset} is ${phase}`,
   )
   throw new DmqError(
     'AMBIGUOUS_JOB',

@@ -10,12 +10,11 @@ import type * as messages from '../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../shared/protocol/peers/tracked-messages.ts'
 import { INTAKE_WORKER, NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
-import { phaseOf } from '../../shared/protocol/rest/job-phases.ts'
 import type { CoordinatedRedriveBody, JobList, Redriven } from '../../shared/protocol/rest/letter-schemas.ts'
+import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
 import type {
   ChangedJobs,
   FindJobQuery,
-  FoundJob,
   Outcomes,
   WhichJob,
 } from '../../shared/protocol/rest/one-job-schemas.ts'
@@ -91,7 +90,6 @@ export class QueueJobs {
     this.#letters = new LetterSource(access, topics)
     this.#topic = new TopicSource(access, topics, this.#letters)
     this.#statuses = new StatusSource(access, topics, {
-      schedule: this.#schedule,
       topic: this.#topic,
       letters: this.#letters,
     })
@@ -175,10 +173,10 @@ export class QueueJobs {
   /** The schedule says whether the id is taken. A plain job may wait there with the id of a tracked one that has run. */
   async #withDelayed(tracked: Found, which: FindJobQuery, lookup: Lookup): Promise<Found[]> {
     const delayed = await this.#schedule.find(which, lookup)
-    const { state } = tracked.job
+    const { phase } = tracked.job
     // The schedule also shows a tracked job that waits for its first run.
-    if (delayed.length === 0 || state === 'scheduled') return [tracked]
-    return state === 'done' ? delayed : [...delayed, tracked]
+    if (delayed.length === 0 || phase === 'scheduled') return [tracked]
+    return phase === 'completed' ? delayed : [...delayed, tracked]
   }
 
   #check({ id, partition, offset }: FindJobQuery): void {
@@ -219,7 +217,7 @@ export class QueueJobs {
       const result = await this.find(which)
       // A job that is on its way is in the schedule and in the queue for a moment, and must not pass for two.
       const now = broker.expiryClock.epoch()
-      const isDue = ({ job }: Found): boolean => job.state === 'scheduled' && job.dueAt! <= now
+      const isDue = ({ job }: Found): boolean => job.phase === 'scheduled' && job.dueAt! <= now
       if (result.all.length > 1 && result.all.some(isDue)) return UNKNOWN
       const found = onlyJobOf(result, which, queue)
       allow(found)
@@ -292,7 +290,7 @@ export class QueueJobs {
   }
 }
 
-function lastChangeOf({ status, record, runningSince }: FoundJob): number {
+function lastChangeOf({ status, record, runningSince }: Found['job']): number {
   return Math.max(status?.startedAt ?? 0, runningSince ?? 0, record?.timestamp ?? 0)
 }
 

@@ -3,40 +3,39 @@ import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { DyingJobs } from '../../shared/protocol/peers/queue-messages.ts'
 import type { DirectFacts } from '../../shared/protocol/peers/tracked-messages.ts'
 import { INTAKE_WORKER } from '../../shared/protocol/rest/job-limits.ts'
-import { phaseCountsOf, totalsOf } from '../../shared/protocol/rest/queue-counts.ts'
+import { olderCountsOf } from '../../shared/protocol/rest/older-words.ts'
+import { figuresOf, sumOfCounts } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import type { ScheduleFacts } from '../delivery/operators/schedule-side.ts'
+import type { Counted } from './source.ts'
 import type { LetterFacts } from './sources/letter-source.ts'
 import type { TopicFacts } from './sources/topic-source.ts'
 
-export type Counted = {
-  readonly topic: TopicFacts
-  readonly schedule: ScheduleFacts
-  /** Null: they are not known now. */
-  readonly letters: LetterFacts | null
+type Sources = {
+  readonly topic: Counted<TopicFacts>
+  readonly schedule: Counted<ScheduleFacts>
+  readonly letters: Counted<LetterFacts>
 }
 
-/** Joins the counts of the sources. */
-export function queueViewOf(
-  name: string,
-  rules: ShareRules,
-  { topic: { dyingJobs = [], ...topic }, schedule: { direct, ...schedule }, letters }: Counted,
-): QueueView {
+/** Adds up the counts of the sources. */
+export function queueViewOf(name: string, rules: ShareRules, sources: Sources): QueueView {
+  const { dyingJobs = [], ...topic } = sources.topic
+  const { direct, ...schedule } = sources.schedule
   const isBullmq = isQueueOfBullmq(name, rules)
-  // A failed job of BullMQ has only its status, so without those the dead letters tell nothing.
-  const isDeadKnown = letters !== null && !(isBullmq && schedule.schedule?.count === null)
-  const view = {
+  const phases = sumOfCounts(topic.phases, schedule.phases, sources.letters.phases)
+  const figures = figuresOf(topic.partitions, schedule)
+  return {
     name,
     displayName: isBullmq ? displayNameOf(name) : name,
     isBullmq,
     ...topic,
     workers: workersOf(topic.workers, direct?.workers ?? []),
-    ...totalsOf(topic.partitions, schedule),
+    ...figures,
     isPaused: rules.isPaused,
     letterTopic: rules.letterTopic,
     ...schedule,
-    dead: isDeadKnown ? letters.count + (schedule.ofStatuses?.dead ?? 0) : null,
-    lettersOfDying: letters?.ofDying ?? 0,
+    phases,
+    ...olderCountsOf(phases, { ...figures, ...sources.letters }),
     dyingWithoutLeader: dyingWithoutLeaderIn(topic.partitions, dyingJobs),
     settings: {
       attempts: rules.deliveriesMax,
@@ -60,7 +59,6 @@ export function queueViewOf(
       historyMs: rules.history.ms,
     },
   }
-  return { ...view, phases: phaseCountsOf(view) }
 }
 
 /** A job whose last lock has ended counts as dying, but dies only when its partition has a leader. `dead`: those that have died. */

@@ -2,6 +2,8 @@ import { DmqError } from '../../shared/base/errors.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import type { FindJobQuery, FoundJob, FoundJobs } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { PhaseCounts } from '../../shared/protocol/rest/queue-view-schemas.ts'
+import type { AnyJob } from '../../shared/protocol/rest/tracked-as-found.ts'
 import { shownRecord } from '../delivery/shares/shown-record.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'
 import type { TopicRecord } from '../topics/topic-record.ts'
@@ -32,7 +34,7 @@ export type DeadLetter = TopicRecord & { readonly letter: Letter }
 
 /** A job, with what it takes to act on it. */
 export type Found = {
-  readonly job: FoundJob
+  readonly job: AnyJob
   /** The topic from which its record is. Who may read that may see the job. */
   readonly source: Topic
   /** The source that decides on the job. */
@@ -75,9 +77,11 @@ export type Acted = 'changed' | 'unchanged' | 'moved'
 /** The queues in which a caller may remove the descendants of a job. */
 export type Reach = string[] | 'all'
 
+/** The jobs of one source by their phases, and what else it has to tell of the queue. */
+export type Counted<Facts> = Facts & { readonly phases: PhaseCounts }
+
 /** No job is counted or listed by two sources, unless it is on its way from one to the other. */
-export type JobSource<Facts = unknown> = {
-  count(): Promise<Facts>
+export type JobSource = {
   list(request: PageRequest): Promise<SourcePage>
   find(which: FindJobQuery, lookup: Lookup): Promise<Found[]>
   /** `reach` left out: the children of a job that is removed go on without it. */

@@ -5,12 +5,12 @@ import { counted } from '../../../shared/base/counted.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import {
   PHASES_OF,
-  phaseOf,
   phasesToChange,
   STATE_FILTERS,
   type StateFilter,
 } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { phaseOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { type Action, changeMatches, countMatches, type Matches } from '../queues/change-matches.ts'

@@ -2,7 +2,8 @@
 
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { type DeadFilter, LISTED_MAX, type Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
-import { ownPhasesOf, phaseCountsOf } from '../../../shared/protocol/rest/queue-counts.ts'
+import { phaseCountsOf } from '../../../shared/protocol/rest/older-words.ts'
+import { ownPhasesOf } from '../../../shared/protocol/rest/queue-counts.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Session } from '../session.ts'

@@ -41,17 +41,3 @@ const ORDER_OF_CHANGES = {
 export function phasesToChange(action: 'retry' | 'remove', meant: readonly Phase[]): Phase[] {
   return ORDER_OF_CHANGES[action].filter(phase => meant.includes(phase))
 }
-
-type OldState = 'scheduled' | 'available' | 'running' | 'waiting' | 'blocked' | 'dying' | 'dead' | 'done'
-
-/** Nobody remembers how a job without a status has ended, so that one is `done`. */
-export function phaseOf({
-  state,
-  status,
-}: {
-  readonly state: OldState
-  readonly status?: unknown
-}): Phase | 'done' {
-  if (state === 'done') return status === undefined ? 'done' : 'completed'
-  return state === 'waiting' ? 'retrying' : state === 'dying' ? 'dead' : state
-}

@@ -1,28 +1,73 @@
 import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { Phase } from './job-phases.ts'
-import { PHASES_OF } from './job-phases.ts'
+import { PHASES, PHASES_OF } from './job-phases.ts'
 import type { ReasonCounts, Redriven } from './letter-schemas.ts'
+import { phaseCountsOf } from './older-words.ts'
 import type { Purged, PurgedState } from './queue-schemas.ts'
 import type { JobCounts, PhaseCounts, QueuePartition, QueueRow, QueueView } from './queue-view-schemas.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
 type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
 
-/** Returns the figures of a queue that has these partitions. They include the tracked jobs that are not in its topic. */
-export function totalsOf(
-  partitions: readonly QueuePartition[],
-  { tracked, ofStatuses }: Pick<QueueRow, 'tracked' | 'ofStatuses'> = {},
-): JobCounts &
-  Pick<
-    QueueRow,
-    'topics' | 'isComplete' | 'letterFault' | 'limitedBy' | 'heldUntil' | 'finished' | 'failed' | Age
-  > {
-  const { unsent = 0, limitedUntil = null } = tracked ?? {}
-  const { retrying = 0, oldestAvailableMs = 0, direct, flows, keys } = ofStatuses ?? {}
+export const NO_COUNTS: PhaseCounts = {
+  scheduled: 0,
+  available: 0,
+  running: 0,
+  retrying: 0,
+  blocked: 0,
+  completed: 0,
+  dead: 0,
+}
+
+/** A sum is not known if one of its parts is not. */
+export function sumOfCounts(...parts: readonly PhaseCounts[]): PhaseCounts {
+  const sumOf = (phase: Phase): number | null =>
+    parts.some(part => part[phase] === null) ? null : parts.reduce((sum, part) => sum + part[phase]!, 0)
+  return Object.fromEntries(PHASES.map(phase => [phase, sumOf(phase)])) as PhaseCounts
+}
+
+/** Counts the jobs that only the leader of a schedule knows of: they have no record in the topic, and no dead letter. */
+export function phasesInSchedule({
+  schedule,
+  tracked,
+  ofStatuses,
+}: Pick<QueueRow, 'schedule' | 'tracked' | 'ofStatuses'>): PhaseCounts {
+  if (schedule?.count === null) return { ...NO_COUNTS, scheduled: null, completed: null }
+  const { unsent = 0, completed = 0 } = tracked ?? {}
+  const { retrying = 0, dead = 0, direct, flows, keys } = ofStatuses ?? {}
   // The topic still counts the jobs whose records a direct queue has yet to take in.
   const ofKeys = Math.min(unsent, keys?.blocked ?? 0)
-  const { parents = 0 } = flows ?? {}
-  const { running = 0, dying = 0, finished = 0, failed = 0 } = direct ?? {}
+  return {
+    scheduled: schedule?.count ?? 0,
+    available: unsent - ofKeys,
+    running: direct?.running ?? 0,
+    retrying,
+    blocked: (flows?.parents ?? 0) + ofKeys,
+    completed,
+    dead: dead + (direct?.dying ?? 0),
+  }
+}
+
+/** Returns what is told of a queue beside its counts by state. */
+export function figuresOf(
+  partitions: readonly QueuePartition[],
+  { tracked, ofStatuses }: Pick<QueueRow, 'tracked' | 'ofStatuses'> = {},
+): Pick<
+  QueueRow,
+  | 'topics'
+  | 'isComplete'
+  | 'letterFault'
+  | 'limitedBy'
+  | 'heldUntil'
+  | 'dying'
+  | 'deleted'
+  | 'finished'
+  | 'failed'
+  | Age
+> {
+  const { unsent = 0, limitedUntil = null } = tracked ?? {}
+  const { oldestAvailableMs = 0, direct, keys } = ofStatuses ?? {}
+  const { dying = 0, finished = 0, failed = 0 } = direct ?? {}
   const sum = (name: keyof JobCounts | 'finished' | 'failed'): number =>
     partitions.reduce((all, one) => all + (one[name] ?? 0), 0)
   const oldest = (name: Age): number => partitions.reduce((most, one) => Math.max(most, one[name] ?? 0), 0)
@@ -31,12 +76,7 @@ export function totalsOf(
     isComplete: partitions.every(({ end }) => end !== null),
     letterFault:
       partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? direct?.letterFault ?? null,
-    available: sum('available') + unsent - ofKeys,
-    running: sum('running') + running,
-    waiting: sum('waiting') + retrying,
-    blocked: sum('blocked') + parents + ofKeys,
     dying: sum('dying') + dying,
-    lag: sum('lag') + unsent + retrying + running + dying + parents,
     deleted: sum('deleted'),
     finished: sum('finished') + finished,
     failed: sum('failed') + failed,
@@ -49,31 +89,6 @@ export function totalsOf(
     oldestAvailableMs: Math.max(oldest('oldestAvailableMs'), oldestAvailableMs),
     oldestRunningMs: Math.max(oldest('oldestRunningMs'), direct?.oldestRunningMs ?? 0),
     oldestBlockedMs: Math.max(oldest('oldestBlockedMs'), keys?.oldestBlockedMs ?? 0),
-  }
-}
-
-export function phaseCountsOf(queue: Omit<QueueRow, 'name'>): PhaseCounts {
-  const {
-    available,
-    running,
-    waiting: retrying,
-    blocked,
-    dying,
-    dead,
-    lettersOfDying = 0,
-    schedule,
-    tracked,
-  } = queue
-  const scheduled = schedule === null ? 0 : schedule.count
-  const completed = scheduled === null ? null : (tracked?.completed ?? 0)
-  return {
-    scheduled,
-    available,
-    running,
-    retrying,
-    blocked,
-    completed,
-    dead: dead === null ? null : dead + dying - lettersOfDying,
   }
 }
 

@@ -1,34 +1,35 @@
+import type { Phase } from './job-phases.ts'
+import type { Standing } from './older-words.ts'
 import type { FoundJob } from './one-job-schemas.ts'
 import type { JobStatus } from './tracked-schemas.ts'
 
-const STATES = {
+/** A job of any kind, as a node has it. Its response gets `state` only at the edge. */
+export type AnyJob = Omit<FoundJob, 'state' | 'phase'> & Standing
+
+const PHASE_OF = {
   delayed: 'scheduled',
   prioritized: 'available',
   waiting: 'available',
   active: 'running',
-  completed: 'done',
+  completed: 'completed',
   failed: 'dead',
 } as const
 
 /** Tells of a tracked job in the words that fit all jobs. */
-export function foundJobOf({ data, ...status }: JobStatus, now: number): FoundJob {
+export function foundJobOf({ data, ...status }: JobStatus, now: number): AnyJob & { readonly phase: Phase } {
   const isInBackoff = status.starts > 0 && (status.state === 'delayed' || (status.dueAt ?? 0) > now)
-  const state =
-    status.children?.isWaiting || status.waitsForKey
-      ? 'blocked'
-      : isInBackoff
-        ? 'waiting'
-        : STATES[status.state]
+  const isBlocked = status.children?.isWaiting || status.waitsForKey
+  const phase = isBlocked ? 'blocked' : isInBackoff ? 'retrying' : PHASE_OF[status.state]
   return {
     id: status.id,
-    state,
+    phase,
     partition: status.position?.partition ?? null,
     offset: status.position?.offset ?? null,
-    attempts: status.attempts + (state === 'running' ? 1 : 0),
-    worker: state === 'running' ? status.worker : null,
-    runningSince: state === 'running' ? status.startedAt : null,
-    dueAt: state === 'scheduled' || state === 'waiting' ? status.dueAt : null,
-    diedAt: state === 'dead' ? status.finishedAt : null,
+    attempts: status.attempts + (phase === 'running' ? 1 : 0),
+    worker: phase === 'running' ? status.worker : null,
+    runningSince: phase === 'running' ? status.startedAt : null,
+    dueAt: phase === 'scheduled' || phase === 'retrying' ? status.dueAt : null,
+    diedAt: phase === 'dead' ? status.finishedAt : null,
     reason: status.failures.at(-1)?.reason ?? null,
     status,
     record: data === undefined ? null : { ...data, timestamp: status.addedAt, isCut: false },

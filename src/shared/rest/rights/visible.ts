@@ -4,7 +4,8 @@
 // do. It tells no configs, quotas, members, offsets or transactions.
 
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
-import { phaseCountsOf, totalsOf } from '../../protocol/rest/queue-counts.ts'
+import { olderCountsOf, phaseCountsOf, phasesOfRecords } from '../../protocol/rest/older-words.ts'
+import { figuresOf, NO_COUNTS, phasesInSchedule, sumOfCounts } from '../../protocol/rest/queue-counts.ts'
 import type { FlowCounts, QueueRow, QueueView } from '../../protocol/rest/queue-view-schemas.ts'
 import type { TransactionView } from '../../protocol/rest/transaction-schemas.ts'
 import type { Access } from '../../security/access.ts'
@@ -32,21 +33,34 @@ export function visibleGroup(access: Access, group: GroupAnswer): GroupAnswer {
 /** The figures of a row cannot be taken apart, so it has them only for those who may know of all its topics. */
 export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row): Row {
   const sees = (topic: string): boolean => access.sees(onTopic('DESCRIBE', topic))
-  const { ofStatuses } = row
-  const visible = {
+  const { ofStatuses, letterTopic, schedule } = row
+  const seesTopics = row.topics.every(sees)
+  const seesLetters = letterTopic === null || sees(letterTopic)
+  const seesSchedule = schedule === null || sees(schedule.topic)
+  const all = phaseCountsOf(row)
+  const phases = {
+    ...(seesTopics ? all : NO_COUNTS),
+    scheduled: seesSchedule ? all.scheduled : 0,
+    dead: seesLetters ? all.dead : null,
+  }
+  const figures = seesTopics
+    ? row
+    : {
+        ...figuresOf([]),
+        topics: row.topics.filter(sees),
+        isComplete: false,
+        tracked: undefined,
+        ofStatuses: undefined,
+      }
+  return {
     ...row,
     ...(ofStatuses?.flows && { ofStatuses: { ...ofStatuses, flows: visibleFlows(ofStatuses.flows, sees) } }),
-    ...(!row.topics.every(sees) && {
-      ...totalsOf([]),
-      topics: row.topics.filter(sees),
-      isComplete: false,
-      tracked: undefined,
-      ofStatuses: undefined,
-    }),
-    ...(row.letterTopic !== null && !sees(row.letterTopic) && { letterTopic: null, dead: null }),
-    ...(row.schedule !== null && !sees(row.schedule.topic) && { schedule: null }),
+    ...(!seesTopics && figures),
+    ...(!seesLetters && { letterTopic: null }),
+    ...(!seesSchedule && { schedule: null }),
+    ...olderCountsOf(phases, figures),
+    phases,
   }
-  return { ...visible, phases: phaseCountsOf(visible) }
 }
 
 /** That flows are held up is a fact of this queue. The name and the state of the other one are not. */
@@ -60,12 +74,9 @@ function visibleFlows(flows: FlowCounts, sees: (queue: string) => boolean): Flow
 export function visibleQueue(access: Access, queue: QueueView): QueueView {
   const partitions = visibleTopics(access, queue.partitions)
   const settings = access.sees(onGroup('DESCRIBE_CONFIGS', queue.name)) ? queue.settings : null
-  return visibleQueueRow(access, {
-    ...queue,
-    ...totalsOf(partitions, queue),
-    partitions,
-    settings,
-  })
+  const { dead } = phaseCountsOf(queue)
+  const phases = { ...sumOfCounts(phasesOfRecords(partitions), phasesInSchedule(queue)), dead }
+  return visibleQueueRow(access, { ...queue, ...figuresOf(partitions, queue), phases, partitions, settings })
 }
 
 export function visibleTransaction(access: Access, transaction: TransactionView): TransactionView {

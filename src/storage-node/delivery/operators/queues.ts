@@ -8,7 +8,6 @@ import type { DROPPED_STATES } from '../../../shared/protocol/peers/job-codes.ts
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { JobList } from '../../../shared/protocol/rest/letter-schemas.ts'
-import { totalsOf } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { CoordinatedPurgeBody, OpenQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
@@ -101,9 +100,9 @@ export class Queues {
       },
     )
     if (facts === null) return null
-    const totals = totalsOf(facts.partitions)
-    if (!totals.isComplete) return null
-    return { count: totals.lag, ends: facts.partitions.map(({ end }) => end!) }
+    const ends = facts.partitions.map(({ end }) => end)
+    if (ends.includes(null)) return null
+    return { count: facts.partitions.reduce((sum, { lag }) => sum + lag, 0), ends: ends as number[] }
   }
 
   topicsOf(group: string): Promise<string[]> {

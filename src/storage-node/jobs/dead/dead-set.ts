@@ -52,7 +52,7 @@ export class DeadSet {
     const page = await this.#statuses.list({ phase: 'dead', after: after || null, limit: PAGE, filter })
     return {
       ...page,
-      jobs: page.jobs.filter(({ job }) => job.state === 'dead' && (filter?.(searchedOf(job)) ?? true)),
+      jobs: page.jobs.filter(({ job }) => !job.isDying && (filter?.(searchedOf(job)) ?? true)),
     }
   }
 

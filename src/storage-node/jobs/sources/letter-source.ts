@@ -4,6 +4,7 @@ import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { DyingJobs } from '../../../shared/protocol/peers/queue-messages.ts'
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { NO_COUNTS } from '../../../shared/protocol/rest/queue-counts.ts'
 import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
@@ -32,6 +33,7 @@ import type {
   SourcePage,
 } from '../source.ts'
 import {
+  type Counted,
   contentIn,
   FOUND_MAX,
   LOOKUP_BUDGET,
@@ -52,11 +54,11 @@ type LetterSearch = {
   readonly since?: number
 }
 
-/** `ofDying`: those among them whose jobs the topic has counted too. */
-export type LetterFacts = { readonly count: number; readonly ofDying: number }
+/** `lettersOfDying`: the dead letters that are not counted here, since their jobs still wait for them in another source. */
+export type LetterFacts = { readonly lettersOfDying: number }
 
 /** The dead jobs that have a dead letter. */
-export class LetterSource implements JobSource<LetterFacts | null> {
+export class LetterSource implements JobSource {
   readonly #records: RecordAccess
   readonly #topics: QueueTopics
 
@@ -65,19 +67,18 @@ export class LetterSource implements JobSource<LetterFacts | null> {
     this.#topics = topics
   }
 
-  /** Null: it is not known now. */
-  async count(dyingJobs: readonly DyingJobs[] = []): Promise<LetterFacts | null> {
+  async count(dyingJobs: readonly DyingJobs[]): Promise<Counted<LetterFacts>> {
     const { queue } = this.#topics
     const { letterTopic } = shareRulesOf(this.#records.broker.clusterView.image.cluster, queue)
-    if (letterTopic === null) return { count: 0, ofDying: 0 }
+    if (letterTopic === null) return { phases: NO_COUNTS, lettersOfDying: 0 }
     const counted = await this.#records.jobs.queues.countLetters(queue, letterTopic)
-    if (counted === null) return null
+    if (counted === null) return { phases: { ...NO_COUNTS, dead: null }, lettersOfDying: 0 }
     const { count, ends } = counted
-    if (count === 0 || dyingJobs.length === 0) return { count, ofDying: 0 }
-    return {
-      count,
-      ofDying: await countWrittenLetters(this.#records, { queue, letterTopic }, ends, dyingJobs),
-    }
+    const lettersOfDying =
+      count === 0 || dyingJobs.length === 0
+        ? 0
+        : await countWrittenLetters(this.#records, { queue, letterTopic }, ends, dyingJobs)
+    return { phases: { ...NO_COUNTS, dead: count - lettersOfDying }, lettersOfDying }
   }
 
   async list(request: PageRequest): Promise<SourcePage> {
@@ -104,7 +105,7 @@ export class LetterSource implements JobSource<LetterFacts | null> {
     const { partition, offset, deliveryCount: attempts, reason } = newest.letter
     const record = { ...newest, headers: newest.headers.filter(header => !isLetterHeader(header)) }
     const facts = { ...NOTHING_KNOWN, partition, offset, attempts, reason, diedAt: newest.timestamp }
-    const job = { ...facts, state: 'dead', ...contentIn(record, newest.letter, valueBytes) } as const
+    const job = { ...facts, phase: 'dead', ...contentIn(record, newest.letter, valueBytes) } as const
     return { job, source: this.#topics.letters!, owner: this, letters }
   }
 
@@ -121,8 +122,8 @@ export class LetterSource implements JobSource<LetterFacts | null> {
 
   /** A retry that has ended halfway leaves its job in the queue with its dead letters. This adds them to an unfinished job. */
   async addedTo(found: Found): Promise<Found> {
-    const { state, partition, offset, record } = found.job
-    if (record === null || ['scheduled', 'dying', 'dead', 'done'].includes(state)) return found
+    const { phase, partition, offset, record } = found.job
+    if (record === null || ['scheduled', 'dead', 'done'].includes(phase)) return found
     const { id } = onlyTopicOf(this.#topics)
     const isMeant = (letter: Letter): boolean =>
       letter.topicId === id && letter.partition === partition && letter.offset === offset

@@ -5,7 +5,6 @@ import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-mess
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { type ScheduleFacts, scheduleOf } from '../../delivery/operators/schedule-side.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { scheduleNotServed, unknownOutcome } from '../faults.ts'
@@ -16,24 +15,14 @@ import { NO_JOBS, NOTHING_KNOWN, VALUE_BYTES, valueBytesFor } from '../source.ts
 /** Time enough to write a cancel. */
 const CANCEL_MS = 60_000
 
-/** The delayed jobs without a status, which wait in the schedule. */
-export class ScheduleSource implements JobSource<ScheduleFacts> {
+/** The delayed jobs without a status, which wait in the schedule. Its leader counts them together with the statuses. */
+export class ScheduleSource implements JobSource {
   readonly #records: RecordAccess
   readonly #topics: QueueTopics
 
   constructor(records: RecordAccess, topics: QueueTopics) {
     this.#records = records
     this.#topics = topics
-  }
-
-  /** The leader of the schedule counts the statuses too. */
-  count(): Promise<ScheduleFacts> {
-    const { queue, topics } = this.#topics
-    return scheduleOf(
-      this.#records.broker,
-      queue,
-      topics.map(({ name }) => name),
-    )
   }
 
   async list(request: PageRequest): Promise<SourcePage> {
@@ -54,7 +43,7 @@ export class ScheduleSource implements JobSource<ScheduleFacts> {
   }
 
   #foundOf(source: Topic, facts: Pick<FoundJob, 'id' | 'dueAt' | 'record'>): Found {
-    return { job: { ...NOTHING_KNOWN, ...facts, state: 'scheduled' }, source, owner: this, letters: [] }
+    return { job: { ...NOTHING_KNOWN, ...facts, phase: 'scheduled' }, source, owner: this, letters: [] }
   }
 
   async find({ id }: FindJobQuery, lookup: Lookup): Promise<Found[]> {

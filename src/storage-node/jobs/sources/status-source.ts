@@ -1,3 +1,4 @@
+import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -6,8 +7,9 @@ import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import { foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
+import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { phasesInSchedule } from '../../../shared/protocol/rest/queue-counts.ts'
+import { type AnyJob, foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import {
   anyStateOf,
   RUN_HEADER,
@@ -17,6 +19,7 @@ import {
 import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
+import { scheduleOf } from '../../delivery/operators/schedule-side.ts'
 import { runHeaderIn } from '../../delivery/runs/run-record.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
@@ -36,23 +39,21 @@ import type {
   Reach,
   SourcePage,
 } from '../source.ts'
-import { NO_JOBS, newLookup, onlyTopicOf, VALUE_BYTES, valueBytesFor } from '../source.ts'
+import { type Counted, NO_JOBS, newLookup, onlyTopicOf, VALUE_BYTES, valueBytesFor } from '../source.ts'
 import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { LetterSource } from './letter-source.ts'
-import type { ScheduleSource } from './schedule-source.ts'
 import type { TopicSource, TrackedRecord } from './topic-source.ts'
 
 type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
 
 /** The other sources that have a part of a tracked job. */
 type Others = {
-  readonly schedule: ScheduleSource
   readonly topic: TopicSource
   readonly letters: LetterSource
 }
 
 /** The tracked jobs. It counts and lists those that have no record in the topic and no dead letter, and decides on all. */
-export class StatusSource implements JobSource<ScheduleFacts> {
+export class StatusSource implements JobSource {
   readonly #access: JobAccess
   readonly #topics: QueueTopics
   readonly #others: Others
@@ -69,8 +70,18 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     return statusesOf(this.#access.node.image, this.#topics.queue)
   }
 
-  async count(): Promise<ScheduleFacts> {
-    const facts = await this.#others.schedule.count()
+  /** One request to the leader of the schedule counts its plain jobs too. */
+  async count(): Promise<Counted<ScheduleFacts>> {
+    const { queue, topics } = this.#topics
+    const names = topics.map(({ name }) => name)
+    const facts = await this.#withExpiredLetters(await scheduleOf(this.#access.broker, queue, names))
+    const phases = phasesInSchedule(facts)
+    // A failed job of BullMQ has only its status, so without the statuses the dead letters tell nothing.
+    const isBullmq = isQueueOfBullmq(queue, shareRulesOf(this.#access.node.image.cluster, queue))
+    return { ...facts, phases: isBullmq && phases.completed === null ? { ...phases, dead: null } : phases }
+  }
+
+  async #withExpiredLetters(facts: ScheduleFacts): Promise<ScheduleFacts> {
     const { tracked, ofStatuses } = facts
     const schedule = this.#schedule
     if (schedule === null || ofStatuses === undefined || tracked!.failed <= ofStatuses.dead) return facts
@@ -113,7 +124,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
 
   #listedOf(schedule: Topic, { status, record, isDying }: Listed['jobs'][number]): Found {
     const found = this.#foundOf(schedule, status)
-    return { ...found, job: { ...found.job, record, ...(isDying && { state: 'dying' as const }) } }
+    return { ...found, job: { ...found.job, record, isDying } }
   }
 
   #foundOf(schedule: Topic, status: JobStatus): Found {
@@ -151,11 +162,19 @@ export class StatusSource implements JobSource<ScheduleFacts> {
       const candidates = mayHaveStatus(found) ? idsOf(found.job).flatMap(id => known.get(id) ?? []) : []
       const own = candidates.find(({ status }) => isRecordOf(status, found.job))
       if (own === undefined) return found
-      const { topic, state, partition, offset, diedAt } = found.job
+      const { topic, phase, isDying, partition, offset, diedAt } = found.job
       const { job } = this.#listedOf(schedule, own)
       return {
         ...found,
-        job: { ...job, ...(topic && { topic }), state, partition, offset, diedAt: job.diedAt ?? diedAt },
+        job: {
+          ...job,
+          ...(topic && { topic }),
+          phase,
+          isDying,
+          partition,
+          offset,
+          diedAt: job.diedAt ?? diedAt,
+        },
         owner: this,
       }
     })
@@ -173,7 +192,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     if (status == null) return []
     const found = this.#foundOf(schedule, status)
     return [
-      (await this.#isBlocked(found.job)) ? { ...found, job: { ...found.job, state: 'blocked' } } : found,
+      (await this.#isBlocked(found.job)) ? { ...found, job: { ...found.job, phase: 'blocked' } } : found,
     ]
   }
 
@@ -189,7 +208,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   }
 
   /** Finds the job that a finished record has begun. A direct queue accepts a record when it takes it in, and a retry is another record. */
-  async ofRecord(job: FoundJob, schedule = this.#schedule): Promise<Found | undefined> {
+  async ofRecord(job: AnyJob, schedule = this.#schedule): Promise<Found | undefined> {
     const { id, record } = job
     if (id === null || record === null) return undefined
     const position = { partition: job.partition!, offset: job.offset! }
@@ -217,10 +236,10 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   }
 
   /** Only the queue knows of the other jobs with its key. */
-  async #isBlocked({ state, partition, offset }: FoundJob): Promise<boolean> {
+  async #isBlocked({ phase, partition, offset }: AnyJob): Promise<boolean> {
     const { runningPerKey } = shareRulesOf(this.#access.node.image.cluster, this.#topics.queue)
-    if (runningPerKey === 0 || offset === null || state !== 'available') return false
-    return (await this.#others.topic.stateAt(partition!, offset)) === 'blocked'
+    if (runningPerKey === 0 || offset === null || phase !== 'available') return false
+    return (await this.#others.topic.phaseAt(partition!, offset)) === 'blocked'
   }
 
   /**
@@ -239,8 +258,8 @@ export class StatusSource implements JobSource<ScheduleFacts> {
       const late = hasRuns || mayBeTakenIn ? await this.find(which, lookup, schedule) : []
       return late.length === 0 ? all : late
     }
-    const { id, partition, offset, state } = all[0]!.job
-    if (state === 'done') return [(await this.ofRecord(all[0]!.job, schedule)) ?? all[0]!]
+    const { id, partition, offset, phase } = all[0]!.job
+    if (phase === 'done') return [(await this.ofRecord(all[0]!.job, schedule)) ?? all[0]!]
     const [tracked] = id === null ? [] : await this.find({ id }, lookup, schedule)
     return tracked?.job.partition === partition && tracked.job.offset === offset ? [tracked] : all
   }
@@ -251,7 +270,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     const { topic, letters } = this.#others
     const change = changeFor(job, action, reach !== undefined)
     // Where keys matter, a job waits for its retry in the queue.
-    if (change === null) return job.state === 'waiting' ? topic.act(found, 'retry') : 'unchanged'
+    if (change === null) return job.phase === 'retrying' ? topic.act(found, 'retry') : 'unchanged'
     const schedule = this.#schedule!
     const dead = job.status!.state === 'failed' ? await this.#lettersOf(job) : undefined
     const ids = action === 'retry' && dead !== undefined ? await letters.takeIdOf(dead) : null
@@ -285,7 +304,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
     return 'changed'
   }
 
-  async #lettersOf({ status, partition, offset }: FoundJob): Promise<Found | undefined> {
+  async #lettersOf({ status, partition, offset }: AnyJob): Promise<Found | undefined> {
     if (partition === null || offset === null) return undefined
     await this.finishRecords([{ id: status!.id, partition, offset }])
     return (await this.#others.letters.find({ partition, offset }, newLookup()))[0]
@@ -307,11 +326,7 @@ export class StatusSource implements JobSource<ScheduleFacts> {
   }
 }
 
-function changeFor(
-  { status }: FoundJob,
-  action: 'retry' | 'remove',
-  withDescendants: boolean,
-): Change | null {
+function changeFor({ status }: AnyJob, action: 'retry' | 'remove', withDescendants: boolean): Change | null {
   const { id, children } = status!
   const from = anyStateOf(status!)
   if (action === 'remove') return { remove: { id, evenIfActive: true, ...(children && { withDescendants }) } }
@@ -319,24 +334,24 @@ function changeFor(
   return from === 'delayed' || from === WAITING_CHILDREN ? { move: { id, from: [from] } } : null
 }
 
-function runHeaderOf({ record }: FoundJob): string | undefined {
+function runHeaderOf({ record }: AnyJob): string | undefined {
   const value = record?.headers.findLast(({ name }) => name === RUN_HEADER)?.value
   return typeof value === 'string' ? value : undefined
 }
 
-function hasRunHeader(job: FoundJob): boolean {
+function hasRunHeader(job: AnyJob): boolean {
   return runHeaderOf(job) !== undefined
 }
 
 /** Returns the ids that the status of a record may have. */
-function idsOf(job: FoundJob): string[] {
+function idsOf(job: AnyJob): string[] {
   const beside = idBeside(job.id!, { partition: job.partition!, offset: job.offset! })
   return hasRunHeader(job) ? [job.id!] : [job.id!, beside]
 }
 
 /** A status hears the position of its record only after that is written. */
-function isRecordOf({ position, state, addedAt }: JobStatus, job: FoundJob): boolean {
+function isRecordOf({ position, state, addedAt }: JobStatus, job: AnyJob): boolean {
   if (position !== null) return position.partition === job.partition && position.offset === job.offset
-  const isUnsent = job.state === 'available' && (state === 'waiting' || state === 'prioritized')
+  const isUnsent = job.phase === 'available' && (state === 'waiting' || state === 'prioritized')
   return isUnsent && runHeaderIn(runHeaderOf(job) ?? '').addedAt === addedAt
 }

@@ -4,6 +4,7 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { JobList, JobView, ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { phaseOf, phasesOfRecords, recordStateOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { rangesIn } from '../../delivery/operators/coordinator-side.ts'
@@ -20,6 +21,7 @@ import { NewestRecords } from '../newest-records.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { Acted, Found, JobSource, Lookup, PageRequest, QueueTopics, SourcePage } from '../source.ts'
 import {
+  type Counted,
   contentIn,
   FOUND_MAX,
   LOOKUP_BUDGET,
@@ -38,14 +40,6 @@ const PAGE_MAX = 500
 /** A page of a search has whole values, and ends when those have so many bytes. */
 const SEARCHED_BYTES = 16 * 1024 * 1024
 
-const STATES: Partial<Record<Phase, JobState>> = {
-  available: 'available',
-  running: 'running',
-  retrying: 'waiting',
-  blocked: 'blocked',
-  dead: 'dying',
-}
-
 /** `records`: by their offsets. `endsAt`: those behind this offset were not read. */
 type WholeRecords = {
   readonly records: ReadonlyMap<number, ShownRecord>
@@ -59,7 +53,7 @@ export type TrackedRecord = { readonly id: string; readonly partition: number; r
 export type TopicFacts = ResponseIn<typeof messages.describeQueue>
 
 /** The jobs whose records the share group has yet to finish. A tracked job is among them while it has such a record. */
-export class TopicSource implements JobSource<TopicFacts> {
+export class TopicSource implements JobSource {
   readonly #records: RecordAccess
   readonly #topics: QueueTopics
   readonly #letters: LetterSource
@@ -74,13 +68,14 @@ export class TopicSource implements JobSource<TopicFacts> {
     return onlyTopicOf(this.#topics)
   }
 
-  count(): Promise<TopicFacts> {
-    return this.#records.jobs.queues.describeTopics(this.#topics.queue)
+  async count(): Promise<Counted<TopicFacts>> {
+    const facts = await this.#records.jobs.queues.describeTopics(this.#topics.queue)
+    return { ...facts, phases: phasesOfRecords(facts.partitions) }
   }
 
   async list(request: PageRequest): Promise<SourcePage> {
-    const state = STATES[request.phase]
-    if (state === undefined) return NO_JOBS
+    const state = recordStateOf(request.phase)
+    if (state === null) return NO_JOBS
     const [page, isComplete] = await Promise.all([
       this.#page(state, request),
       state !== 'available' || this.#doLeadersAnswer(),
@@ -156,7 +151,8 @@ export class TopicSource implements JobSource<TopicFacts> {
     const job = {
       partition,
       offset,
-      state,
+      phase: phaseOf({ state }),
+      isDying: state === recordStateOf('dead'),
       attempts,
       worker,
       runningSince,
@@ -202,7 +198,7 @@ export class TopicSource implements JobSource<TopicFacts> {
         : await this.#search(await this.#wholeRanges([...this.#topic.rows.keys()]), hasId, 1, lookup)
     return records.map(record => {
       const position = { partition: record.partition, offset: record.offset }
-      const facts = { ...NOTHING_KNOWN, ...position, attempts: null, state: 'done' } as const
+      const facts = { ...NOTHING_KNOWN, ...position, attempts: null, phase: 'done' } as const
       return {
         job: { ...facts, ...contentIn(record, record) },
         source: this.#topic,
@@ -213,8 +209,8 @@ export class TopicSource implements JobSource<TopicFacts> {
   }
 
   /** Unlike {@link find} it does not read the record. Undefined: the job is finished. */
-  async stateAt(partition: number, offset: number): Promise<JobState | undefined> {
-    return (await this.#unfinishedAt(partition, offset, undefined))?.job.state as JobState | undefined
+  async phaseAt(partition: number, offset: number): Promise<Phase | undefined> {
+    return (await this.#unfinishedAt(partition, offset, undefined))?.job.phase as Phase | undefined
   }
 
   /** Resolves with whether each of these records is unfinished. */
@@ -251,7 +247,7 @@ export class TopicSource implements JobSource<TopicFacts> {
   /** A status outlives its record, so its position may be that of another job: the topic was created again, or an unclean election has cut it. */
   async #isOwnRecord({ id, partition, offset }: TrackedRecord): Promise<boolean> {
     // Its record may be in a bucket that does not answer, and that may be why its dead letter is late.
-    if ((await this.stateAt(partition, offset)) === 'dying') return true
+    if ((await this.phaseAt(partition, offset)) === 'dead') return true
     const record = await this.#recordAt(partition, offset)
     return record !== undefined && isStatusIdOf(id, jobIdOf(record.headers, record), record)
   }
@@ -305,19 +301,19 @@ export class TopicSource implements JobSource<TopicFacts> {
   }
 
   async act(found: Found, action: JobAction): Promise<Acted> {
-    const { state } = found.job
+    const { phase } = found.job
     const change = (): Promise<void> =>
       changeAt(this.#records, this.#topics, action, [positionOf(found.source, found)])
     if (action === 'remove') {
-      if (state === 'done') return 'unchanged'
+      if (phase === 'done') return 'unchanged'
       // A retry that ended halfway has left these, and a redrive would bring the job back.
       if (found.letters.length > 0) await this.#letters.drop(found)
       await change()
       return 'changed'
     }
     const isResumed = await this.#letters.finishRetry(found)
-    if (state === 'dying') return 'moved'
-    if (state === 'waiting') await change()
-    return state === 'waiting' || isResumed ? 'changed' : 'unchanged'
+    if (phase === 'dead') return 'moved'
+    if (phase === 'retrying') await change()
+    return phase === 'retrying' || isResumed ? 'changed' : 'unchanged'
   }
 }

@@ -58,8 +58,8 @@ async function act(
   const { found, isChanged } = await queue.act(
     body,
     action,
-    ({ job: { state, status } }) => {
-      if (state === 'scheduled' || (status !== undefined && state === 'done'))
+    ({ job: { phase } }) => {
+      if (phase === 'scheduled' || phase === 'completed')
         requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(onlyTopicOf(queue.topics).name))])
     },
     () => reachOf(context, caller),

@@ -8,7 +8,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { phaseOf } from '../../../shared/protocol/rest/job-phases.ts'
+import { olderStateOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
@@ -92,9 +92,11 @@ export function listedJob(
   topics: QueueTopics,
   found: Found,
 ): FoundJob {
-  const { state } = found.job
+  const { phase } = found.job
   const keeper =
-    state === 'dead' ? letterTopicOf(context.node.image, topics.queue) : state === 'done' && topics.schedule
+    phase === 'dead' && !found.job.isDying
+      ? letterTopicOf(context.node.image, topics.queue)
+      : phase === 'completed' && topics.schedule
   const source = keeper || found.source
   const job = visibleJob(context, caller, topics, { ...found, source })
   const access = context.security.accessOf(caller)
@@ -109,22 +111,22 @@ export function visibleJob(
   { security }: StorageContext,
   caller: Caller,
   { queue }: QueueTopics,
-  { job: whole, source, letters: [letter] }: Found,
+  { job: { isDying, ...whole }, source, letters: [letter] }: Found,
 ): FoundJob {
   const access = security.accessOf(caller)
-  const { status, record, state } = whole
+  const { status, record, phase } = whole
   const seesStatus = status === undefined || access.sees(onTopic('READ', scheduleNameOf(queue)))
   const job = {
     ...whole,
     ...(!seesStatus && { status: bareStatus(status) }),
-    phase: phaseOf(whole),
+    state: olderStateOf({ phase, isDying }),
     ...(letter !== undefined && { before: `${letter.partition}:${letter.offset + 1}` }),
     // The record of a dead job is its dead letter, which has the time of its death.
-    sentAt: status?.addedAt ?? (state === 'dead' ? null : (record?.timestamp ?? null)),
+    sentAt: status?.addedAt ?? (phase === 'dead' && !isDying ? null : (record?.timestamp ?? null)),
   }
   const read = onTopic('READ', source.name)
   if (!access.sees(read))
-    return { ...job, id: state === 'scheduled' ? job.id : null, name: null, reason: null, record: null }
+    return { ...job, id: phase === 'scheduled' ? job.id : null, name: null, reason: null, record: null }
   security.audit.used(caller, read)
   return { ...job, name: status?.name ?? jobNameOf(record?.headers ?? []) }
 }

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
 import { PHASES, type Phase } from '../../../../shared/protocol/rest/job-phases.ts'
-import { phaseCountsOf } from '../../../../shared/protocol/rest/queue-counts.ts'
+import { phaseCountsOf } from '../../../../shared/protocol/rest/older-words.ts'
 import type { QueueRow } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'

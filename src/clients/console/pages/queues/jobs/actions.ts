@@ -1,6 +1,7 @@
 // What can be done to jobs in each state, and by whom.
 
-import { type Phase, phaseOf } from '../../../../../shared/protocol/rest/job-phases.ts'
+import type { Phase } from '../../../../../shared/protocol/rest/job-phases.ts'
+import { phaseOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 
 export type Action = {

@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { printable } from '../../../../../shared/base/printable.ts'
-import { phaseOf } from '../../../../../shared/protocol/rest/job-phases.ts'
+import { phaseOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
 import { Time } from '../../../parts/basics.tsx'

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { phaseCountsOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob, JobPage } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
-import { phaseCountsOf } from '../../../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, typedRequest } from '../../../api/client.ts'
