@@ -1,5 +1,6 @@
 import { scheduleNameOf } from '../../src/shared/base/schedule-name.ts'
 import { shareRulesOf } from '../../src/shared/metadata/share-config.ts'
+import { phasesToChange } from '../../src/shared/protocol/rest/bulk-counts.ts'
 import type { ChildrenPage } from '../../src/shared/protocol/rest/flow-schemas.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { anyStateOf } from '../../src/shared/protocol/rest/tracked-limits.ts'
@@ -145,7 +146,11 @@ export class Flowing extends DirectLayer {
     this.#purges += 1
     for (const flow of this.#judge.flows) flow.isPruned = flow.isBroken = true
     const state = this.chance.pick(['available', 'blocked', 'running'] as const)
-    if ((await this.calls.asController(this.chance.pick(QUEUES), jobs => jobs.purge({ state }))) === null)
+    if (
+      (await this.calls.asController(this.chance.pick(QUEUES), jobs =>
+        jobs.purge(phasesToChange('purge', state)),
+      )) === null
+    )
       return
     this.#purges -= 1
     this.run.coverage.add('flowQueuesPurged')

@@ -1,6 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
 import { scheduleNameOf } from '../../src/shared/metadata/schedule-topic.ts'
-import type { CoordinatedPurgeBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { phasesToChange } from '../../src/shared/protocol/rest/bulk-counts.ts'
 import type { DirectInvariants } from '../invariants/direct.ts'
 import type { TrackedInvariants } from '../invariants/tracked.ts'
 import { TRACKED, TRACKED_LETTERS } from './plan.ts'
@@ -12,14 +12,7 @@ export const REPEAT = 'repeating'
 
 const SCHEDULE = scheduleNameOf(TRACKED)
 const TIMEOUT_MS = 3_000
-const PURGES: readonly CoordinatedPurgeBody[] = [
-  { scheduleTopic: SCHEDULE },
-  { scheduleTopic: SCHEDULE, state: 'scheduled' },
-  { state: 'available' },
-  { state: 'available' },
-  { state: 'waiting' },
-  { letterTopic: TRACKED_LETTERS },
-]
+const PURGES = ['unfinished', 'scheduled', 'available', 'available', 'retrying', 'dead'] as const
 
 /** Gives the queue of tracked jobs all commands of an operator, beside its senders and workers. */
 export class TrackedOperator {
@@ -100,10 +93,13 @@ export class TrackedOperator {
 
   /** One without an answer may take effect at any later time. */
   async #purge(): Promise<void> {
-    const body = this.#chance.pick(PURGES)
-    const ended = this.#judge.purging(body.letterTopic !== undefined)
+    const state = this.#chance.pick(PURGES)
+    const ended = this.#judge.purging(state === 'dead')
     this.#directJudge?.purging()
-    if ((await this.#calls.asController(TRACKED, jobs => jobs.purge(body))) === null) return
+    if (
+      (await this.#calls.asController(TRACKED, jobs => jobs.purge(phasesToChange('purge', state)))) === null
+    )
+      return
     ended()
     this.#run.coverage.add('trackedQueuesPurged')
   }

@@ -8,8 +8,8 @@ import { Chance } from '../../harness/chance.ts'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import type { JobInfo } from '../../src/clients/queue-library/index.ts'
+import { totalOf } from '../../src/shared/protocol/rest/bulk-counts.ts'
 import { PHASES, type Phase } from '../../src/shared/protocol/rest/job-phases.ts'
-import { totalOf } from '../../src/shared/protocol/rest/purge-all.ts'
 import { byKind } from './kind.ts'
 import {
   DELAY_MS,

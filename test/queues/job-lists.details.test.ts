@@ -6,7 +6,9 @@ import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
-import type { ChangedJobs, FoundJob, JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
+import type { ChangedJobs } from '../../src/shared/protocol/rest/bulk-schemas.ts'
+import { changeAll } from '../../src/shared/protocol/rest/change-all.ts'
+import type { FoundJob, JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
@@ -174,7 +176,12 @@ describe('the list of all jobs', () => {
     await add({ id: 'next', delayMs: HOUR_MS, fields: { isNextRun: '1' } }, { id: 'other', delayMs: HOUR_MS })
     assert.equal((await post('purge', { state: 'scheduled', dryRun: true })).scheduled, 1)
     const removed = await post('change-jobs', { action: 'remove', state: 'scheduled' })
-    assert.deepEqual(removed, { changed: 1, spared: 1, next: null })
+    assert.deepEqual(removed, {
+      changed: 1,
+      counts: { jobs: 0, scheduled: 1, dead: 0 },
+      spared: 1,
+      next: null,
+    })
     assert.deepEqual(idsOf(await list({})), ['next'])
   })
 
@@ -267,11 +274,11 @@ describe('the list of all jobs', () => {
   test('a removal of many leaves the jobs that were sent after its first request', async () => {
     const { add, list, post } = await newQueue('newer')
     await add(...Array.from({ length: 501 }, (_, i) => ({ id: `old-${i}`, delayMs: HOUR_MS })))
-    const body = { action: 'remove', state: 'scheduled' }
+    const body = { action: 'remove', state: 'scheduled' } as const
     const { changed, next } = await post('change-jobs', body)
-    await shared.scene.advance(1_000)
     await add({ id: 'new', delayMs: HOUR_MS })
-    assert.deepEqual([changed, (await post('change-jobs', { ...body, after: next })).changed], [500, 1])
+    const rest = await changeAll(asked => post('change-jobs', { after: next, ...asked }), body)
+    assert.deepEqual([changed, rest.changed], [0, 501])
     assert.deepEqual(idsOf(await list({})), ['new'])
   })
 
@@ -334,7 +341,7 @@ describe('the list of all jobs', () => {
     await shared.scene.acknowledge('again', { release: [{ receipt: first!.receipt, reason: 'busy' }] })
     await shared.scene.take('again', 1)
     const { findings } = await shared.scene.write('GET', '/explain/group/again')
-    assert.match(findings.at(-1).what, /w runs it, as attempt 2, .* Its last failure: busy$/)
+    assert.match(findings.at(-1).what, /w runs it, as attempt 2 of 5, .* Its last failure: busy$/)
   })
 
   test('a job is counted and listed as dead once, while it has its dead letter and is still in the topic', async t => {

@@ -232,8 +232,8 @@ describe('a purge of dead jobs', () => {
       const queue = await newQueue(name, { direct, track: true })
       await queue.add('a')
       const { tracked } = scene.cluster.nodes.running[0]!.jobs
-      const change = tracked.change.bind(tracked)
-      t.mock.method(tracked, 'change').mock.mockImplementationOnce(async (...given) => {
+      const change = tracked.changeMany.bind(tracked)
+      t.mock.method(tracked, 'changeMany').mock.mockImplementationOnce(async (...given) => {
         const changed = await change(...given)
         await scene.advance(1_000)
         await scene.kill(name, 1)

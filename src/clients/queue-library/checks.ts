@@ -196,7 +196,7 @@ const SHAPES = {
     state: oneOrOlder(STATE_FILTERS, 'waiting', 'dying'),
     search: NAME,
     name: NAME,
-    key: NAME,
+    key: TEXT,
     reason: NAME,
     where: NAME,
     after: { expected: 'the `next` of a page', fits: value => value === null || NAME.fits(value) },
@@ -204,7 +204,7 @@ const SHAPES = {
   } satisfies Shape<JobFilter>,
   purge: {
     state: oneOrOlder([...PHASES, 'delayed', 'active', 'failed'], 'waiting'),
-    key: NAME,
+    key: TEXT,
   } satisfies Shape<PurgeOptions>,
   keys: { by: oneOf('largest', 'oldest', 'settings'), limit: whole(1, 1_000) } satisfies Shape<KeyFilter>,
   setKey: {
@@ -291,6 +291,11 @@ function sendAdvice(option: string): string {
 export function checkedName(what: string, name: string): string {
   if (NAME.fits(name)) return name
   throw invalid(`${what} is ${shown(name)}; expected ${NAME.expected}`)
+}
+
+export function checkedKey(key: string): string {
+  if (TEXT.fits(key)) return key
+  throw invalid(`the key is ${shown(key)}; expected ${TEXT.expected}`)
 }
 
 function kindOf(value: unknown): string {

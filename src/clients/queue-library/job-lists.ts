@@ -1,3 +1,4 @@
+import { keyInRequest } from '../../shared/io/key-in-request.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checked } from './checks.ts'
@@ -68,9 +69,10 @@ export class JobLists<Value> {
 
   async #ask(filter: PageFilter): Promise<FoundPage> {
     if (needsOlderList(filter)) return olderPage(this.#queue, filter)
-    const { state = 'unfinished', name: jobName, after, ...rest } = filter
+    const { state = 'unfinished', name: jobName, key, after, ...rest } = filter
     const query = {
       ...rest,
+      ...keyInRequest(key),
       state: state === 'waiting' ? 'retrying' : (state as Exclude<typeof state, 'dying' | 'waiting'>),
       jobName,
       after: after ?? undefined,

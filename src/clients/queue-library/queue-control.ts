@@ -1,13 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import { sendSettings } from '../../shared/protocol/rest/newer-settings.ts'
-import { purgeAll, purgeBodyOf, totalOf } from '../../shared/protocol/rest/purge-all.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { QueueError } from './errors.ts'
 import type { Nodes } from './nodes.ts'
 import type { Shared } from './queue.ts'
-import type { PurgeOptions } from './types.ts'
 
 /** The controller makes these changes, and waits for the storage nodes. */
 export const CHANGE_MS = 35_000
@@ -21,20 +19,6 @@ export async function setPaused(shared: Shared, groupId: string, isPaused: boole
     headers: { 'idempotency-key': randomUUID() },
   }
   await shared.nodes.retry(ask => ask(request), CHANGE_MS)
-}
-
-export async function purge(
-  shared: Shared,
-  groupId: string,
-  state: Exclude<PurgeOptions['state'], 'completed'>,
-): Promise<number> {
-  shared.requireOpen('send')
-  const body = purgeBodyOf(state)
-  const purged = await purgeAll(async dryRun => {
-    const request = requestOf(routes.purgeQueueAtStorage, { params: { groupId }, body: { ...body, dryRun } })
-    return (await shared.nodes.retry(ask => ask(request), CHANGE_MS)).body
-  })
-  return totalOf(purged)
 }
 
 export function createQueue(nodes: Nodes, body: CreateQueueBody): Promise<CreatedQueue> {

@@ -8,9 +8,10 @@ import type { CheckedJob, Way } from './job-lines.ts'
 import { asTracked, cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
 import { JobLists } from './job-lists.ts'
 import { jsonOf } from './job-value.ts'
-import { listKeys, purgeKey, setKey, showKey } from './keys.ts'
+import { listKeys, setKey, showKey } from './keys.ts'
 import type { Ask, Nodes } from './nodes.ts'
-import { purge, setPaused } from './queue-control.ts'
+import { purge } from './purge.ts'
+import { setPaused } from './queue-control.ts'
 import { Repeats } from './repeats.ts'
 import type { Place } from './send-order.ts'
 import { Sender, type SendResult } from './sender.ts'
@@ -312,20 +313,10 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async purge(options: PurgeOptions = {}): Promise<number> {
-    const { state, key } = checked('purge', options)
-    if (key !== undefined)
-      return state === 'dead' || state === 'failed'
-        ? this.#removeDead(key)
-        : purgeKey(this.shared, this.name, key, state)
-    return state === 'completed' ? this.#tracked.purgeCompleted() : purge(this.shared, this.name, state)
-  }
-
-  /** Only a metadata node drops many dead jobs at once. */
-  async #removeDead(key: string): Promise<number> {
-    let removed = 0
-    for await (const { id, partition, offset } of this.jobs({ state: 'dead', key }))
-      removed += Number(await this.remove(offset === null ? id! : { partition: partition!, offset }))
-    return removed
+    const { state } = checked('purge', options)
+    // That takes only the permissions on the schedule.
+    if (state === 'completed' && !('key' in options)) return this.#tracked.purgeCompleted()
+    return purge(this.shared, this as Queue<unknown>, options)
   }
 
   get #tracked(): TrackedJobs {

@@ -131,7 +131,7 @@ export interface Queue<Value> {
   /** Stops all workers of the queue from getting jobs, until `resume`. Running jobs go on, and sends are still taken. */
   pause(): Promise<void>
   resume(): Promise<void>
-  /** Drops the jobs in a state. Without one it drops all unfinished and scheduled jobs, running ones too. Resolves with how many there were just before. */
+  /** Drops the jobs in a state. Without one it drops all unfinished and scheduled jobs, running ones too. Resolves with how many it has dropped. */
   purge(options?: PurgeOptions): Promise<number>
   counts(): Promise<JobCounts>
   /** Counts the jobs with one key, in a direct queue. */
@@ -381,7 +381,7 @@ export type JobPage<Value> = JobInfo<Value>[] & {
 export type JobList<Value> = Promise<JobPage<Value>> & AsyncIterable<JobInfo<Value>>
 
 export type PurgeOptions = {
-  /** Only the jobs with this key. */
+  /** Only the jobs with this key. Undefined is refused, so that a missing id cannot purge the jobs of all keys. */
   readonly key?: string | undefined
   /** `available` has the blocked jobs too. `delayed`: scheduled and retrying. `active`: running. `failed`: dead. `waiting` is an older word for `retrying`. */
   readonly state?:

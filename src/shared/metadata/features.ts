@@ -110,6 +110,7 @@ export const QUEUES_CAN_BE_FAIR = 20
 export const PURGES_TAKE_DYING_JOBS = 20
 export const BULLMQ_QUEUES_ARE_MARKED = 21
 export const RESULT_ERRORS_ARE_STORED = 21
+export const LEADERS_SELECT_JOBS = 21
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

@@ -3,17 +3,17 @@ import type { Clock } from '../../shared/io/clock.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
 import { shownRecord } from '../delivery/shares/shown-record.ts'
-import { parsedJson } from '../topics/comparison.ts'
-import type { JobTest } from './job-filter.ts'
-import { searchedOf } from './job-filter.ts'
+import type { JobTest } from '../delivery/tracked/job-filter.ts'
+import { parsedJson } from '../where/comparison.ts'
+import { searchedOf } from './searched.ts'
 import type { Found, PageRequest, SourcePage } from './source.ts'
-import { NO_JOBS, VALUE_BYTES } from './source.ts'
+import { NO_JOBS, type Sources, VALUE_BYTES } from './source.ts'
 
 // Joins the pages of several sources to one list of a queue's jobs.
 
 /** A search ends after this time, and tells where it goes on. */
-const SEARCH_MS = 5_000
-const SEARCH_PAGE = 500
+export const SEARCH_MS = 5_000
+export const SEARCH_PAGE = 500
 
 /** `phase`: an index in the phases of the list. `after`: by source; null: from its first job on. false: it has no more. */
 type Cursor = { phase: number; after: (string | null | false)[] }
@@ -31,13 +31,15 @@ export type FoundPage = {
   readonly isComplete: boolean
 }
 
-type ReadPage = (request: PageRequest) => Promise<SourcePage>
-
+/** Goes through the phases one after the other, so a job that changes its phase meanwhile may be missed or come twice. */
 export async function mergedList(
-  sources: readonly ReadPage[],
+  { topic, letters, schedule, statuses }: Sources,
   { phases, filter, after, limit }: ListRequest,
   clock: Pick<Clock, 'monotonic'>,
 ): Promise<FoundPage> {
+  const sources = [topic, letters, schedule, statuses].map(
+    source => async (page: PageRequest) => statuses.addedTo(await source.list(page), page),
+  )
   const atStart = (): null[] => sources.map(() => null)
   const cursor = after === undefined ? { phase: 0, after: atStart() } : cursorIn(after, sources.length)
   const end = clock.monotonic() + SEARCH_MS
@@ -111,7 +113,7 @@ function rankOf(phase: Phase, { job }: Found): number {
 }
 
 /** A search has read the whole value. */
-function shortened(found: Found): Found {
+export function shortened(found: Found): Found {
   const { record } = found.job
   if (record === null) return found
   const { value, isCut } = shownRecord(
@@ -127,7 +129,11 @@ function cursorIn(text: string, sourceCount: number): Cursor {
     one === null || one === false || (typeof one === 'string' && /^-?[\d.]+([ :,]-?[\d.]+)*$/.test(one))
   const hasPlaces = Array.isArray(after) && after.length === sourceCount && after.every(isPlace)
   if (Number.isInteger(phase) && phase >= 0 && hasPlaces) return { phase, after }
-  throw new DmqError(
+  throw badCursor()
+}
+
+export function badCursor(): DmqError {
+  return new DmqError(
     'INVALID_REQUEST',
     'after is not the `next` of a list of jobs. Pass that unchanged, or leave it out',
   )

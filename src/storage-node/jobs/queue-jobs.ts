@@ -1,10 +1,10 @@
 import { DmqError } from '../../shared/base/errors.ts'
-import { inParallel } from '../../shared/base/in-parallel.ts'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../shared/metadata/topic-config.ts'
+import type { Tally } from '../../shared/protocol/peers/bulk-messages.ts'
 import type { RequestIn } from '../../shared/protocol/peers/message.ts'
 import type * as messages from '../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../shared/protocol/peers/tracked-messages.ts'
@@ -12,38 +12,29 @@ import { INTAKE_WORKER, NO_PARTITION } from '../../shared/protocol/rest/job-limi
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import type { CoordinatedRedriveBody, JobList, Redriven } from '../../shared/protocol/rest/letter-schemas.ts'
 import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
-import type {
-  ChangedJobs,
-  FindJobQuery,
-  Outcomes,
-  WhichJob,
-} from '../../shared/protocol/rest/one-job-schemas.ts'
-import { ownPhasesOf } from '../../shared/protocol/rest/queue-counts.ts'
-import type { CoordinatedPurgeBody } from '../../shared/protocol/rest/queue-schemas.ts'
+import type { FindJobQuery, Outcomes, WhichJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
-import { NEXT_RUN } from '../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'
 import type { Position } from '../queues/tracked/attempt.ts'
+import type { BulkRequest } from './bulk/bulk.ts'
+import { type BulkPage, bulkOf, changeSome, previewAll } from './bulk/bulk-change.ts'
 import { DeadSet } from './dead/dead-set.ts'
 import { directViewsOf } from './direct-views.ts'
 import { jobIdOf, jobNameOf } from './job-id.ts'
 import { outcomesOf } from './job-outcomes.ts'
 import type { FoundPage, ListRequest } from './merged-list.ts'
-import { mergedList } from './merged-list.ts'
 import { type OldestJobs, oldestJobsOf } from './oldest-jobs.ts'
 import { onlyJobOf } from './only-job.ts'
 import { queueViewOf } from './queue-view.ts'
 import type { JobAccess } from './record-access.ts'
-import type { Found, FoundWithLookup, JobSource, Lookup, PageRequest, QueueTopics, Reach } from './source.ts'
-import { newLookup, onlyTopicOf } from './source.ts'
+import type { Found, FoundWithLookup, Lookup, QueueTopics, Reach } from './source.ts'
+import { newLookup, onlyTopicOf, type Sources } from './source.ts'
 import { LetterSource } from './sources/letter-source.ts'
 import { ScheduleSource } from './sources/schedule-source.ts'
 import { StatusSource } from './sources/status-source.ts'
 import { TopicSource } from './sources/topic-source.ts'
-
-/** One request retries or removes so many jobs, and so many of them at once. */
-const CHANGES = { page: 500, atOnce: 32 }
+import { mergedList } from './merged-list.ts'
 
 /**
  * The jobs of one queue, for one request. Tracking decides what is remembered of a job, and never where it is found: whoever
@@ -93,7 +84,11 @@ export class QueueJobs {
       topic: this.#topic,
       letters: this.#letters,
     })
-    this.dead = new DeadSet(access, topics, this.#statuses)
+    this.dead = new DeadSet(access, topics, this.#sources)
+  }
+
+  get #sources(): Sources {
+    return { schedule: this.#schedule, topic: this.#topic, statuses: this.#statuses, letters: this.#letters }
   }
 
   /** It counts in the order in which jobs move, so one that moves meanwhile may be counted in two states, and never in none. */
@@ -116,11 +111,7 @@ export class QueueJobs {
   }
 
   list(request: ListRequest): Promise<FoundPage> {
-    const sources: readonly JobSource[] = [this.#topic, this.#letters, this.#schedule, this.#statuses]
-    const readers = sources.map(
-      source => async (page: PageRequest) => this.#statuses.addedTo(await source.list(page), page),
-    )
-    return mergedList(readers, request, this.#access.clock)
+    return mergedList(this.#sources, request, this.#access.clock)
   }
 
   /** Lists what the topics have. A first page of all partitions also has the jobs of a direct queue, for programs that know no other list. */
@@ -235,63 +226,35 @@ export class QueueJobs {
     )
   }
 
-  /** Retries or removes the jobs of one page. Those that have come into their states since the first page stay, or it might never end. */
-  async actOnPage(
-    action: JobAction,
-    { after, ...request }: Omit<ListRequest, 'limit'>,
-  ): Promise<ChangedJobs> {
-    const { broker } = this.#access
-    const phases = ownPhasesOf(this.topics.queue, this.topics.schedule?.name, request.phases)
-    const [, time, cursor] = /^(\d+)\.(.+)$/.exec(after ?? '') ?? [undefined, undefined, after]
-    const began = Number(time ?? Math.ceil(broker.expiryClock.epoch()))
-    const { jobs, next, isComplete } = await this.list({
-      ...request,
-      phases,
-      after: cursor,
-      limit: CHANGES.page,
-    })
-    if (!isComplete)
-      throw new DmqError(
-        'LEADER_NOT_AVAILABLE',
-        `a partition of ${this.topics.queue} has no leader that answers, so its jobs cannot be found. Try again`,
-      )
-    const meant = time === undefined ? jobs : jobs.filter(({ job }) => lastChangeOf(job) <= began)
-    const done = { changed: 0, spared: 0, next: next && `${began}.${next}` }
-    await inParallel(meant, CHANGES.atOnce, async found => {
-      if (action === 'remove' && found.job.status?.fields[NEXT_RUN]) done.spared += 1
-      else if ((await found.owner.act(found, action)) === 'changed') done.changed += 1
-      if (action === 'remove' && found.owner === this.#topic) await this.#statuses.removeIfTakenIn(found)
-    })
-    return done
+  /** One request of a purge, a bulk retry or a bulk removal. `after`: the `next` of the last one. */
+  async changeMany(request: BulkRequest, after?: string): Promise<BulkPage> {
+    const bulk = bulkOf(this.#access, this.topics, this.#sources, request)
+    return request.isDryRun && bulk.test === null
+      ? previewAll(bulk, await this.count())
+      : changeSome(bulk, after)
   }
 
   /** For a change of statuses that has not gone through {@link act}. */
-  dropLeftLetters(all: readonly LeftLetter[]): Promise<void> {
-    return this.#statuses.dropLeftLetters(all)
+  async dropLeftLetters(all: readonly LeftLetter[]): Promise<void> {
+    await this.#statuses.dropLeftLetters(all)
   }
 
-  purge(body: CoordinatedPurgeBody): Promise<void> {
-    const removeEach = async (phase: 'running' | 'blocked'): Promise<void> => {
-      let after: string | undefined
-      do after = (await this.actOnPage('remove', { phases: [phase], filter: null, after })).next ?? undefined
-      while (after !== undefined)
-    }
-    // Single records are found only in a queue with one topic.
-    const statuses = this.topics.topics.length === 1 ? this.#statuses : null
-    return this.#access.jobs.queues.purge(this.topics.queue, body, {
-      removeEach,
-      finishRecords: async all => statuses?.finishRecords(all),
-      dropLetters: async all => statuses?.dropLeftLetters(all),
+  /** A whole purge, for the route that has no cursor. */
+  purge(phases: readonly Phase[]): Promise<Tally> {
+    return this.#access.jobs.queues.longPurges.run(this.topics.queue, phases.join(), async () => {
+      const sum: Tally = {}
+      for (let after: string | null | undefined; after !== null; ) {
+        const { tally, next } = await this.changeMany({ action: 'purge', phases }, after)
+        for (const phase of phases) sum[phase] = (sum[phase] ?? 0) + (tally[phase] ?? 0)
+        after = next
+      }
+      return sum
     })
   }
 
   redrive(body: CoordinatedRedriveBody): Promise<Redriven> {
     return this.#access.jobs.queues.redrives.run(() => this.dead.redrive(body))
   }
-}
-
-function lastChangeOf({ status, record, runningSince }: Found['job']): number {
-  return Math.max(status?.startedAt ?? 0, runningSince ?? 0, record?.timestamp ?? 0)
 }
 
 /** For jobs that were retried or removed at their statuses. That is committed, and not every caller can repeat it safely. So if this fails, the letters stay. */

@@ -20,7 +20,7 @@ type Sources = {
 /** Adds up the counts of the sources. */
 export function queueViewOf(name: string, rules: ShareRules, sources: Sources): QueueView {
   const { dyingJobs = [], ...topic } = sources.topic
-  const { direct, ...schedule } = sources.schedule
+  const { direct, leader: _, ...schedule } = sources.schedule
   const isBullmq = isQueueOfBullmq(name, rules)
   const phases = sumOfCounts(topic.phases, schedule.phases, sources.letters.phases)
   const figures = figuresOf(topic.partitions, schedule)

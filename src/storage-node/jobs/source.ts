@@ -1,16 +1,21 @@
 import { DmqError } from '../../shared/base/errors.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
+import type { ListedStatus } from '../../shared/protocol/peers/tracked-messages.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import type { FindJobQuery, FoundJob, FoundJobs } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { PhaseCounts } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import type { AnyJob } from '../../shared/protocol/rest/tracked-as-found.ts'
 import { shownRecord } from '../delivery/shares/shown-record.ts'
+import type { JobTest } from '../delivery/tracked/job-filter.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'
 import type { TopicRecord } from '../topics/topic-record.ts'
 import type { Letter } from './dead/letter.ts'
-import type { JobTest } from './job-filter.ts'
 import { jobIdOf } from './job-id.ts'
 import type { NewestRecords, SearchBudget } from './newest-records.ts'
+import type { LetterSource } from './sources/letter-source.ts'
+import type { ScheduleSource } from './sources/schedule-source.ts'
+import type { StatusSource } from './sources/status-source.ts'
+import type { TopicSource } from './sources/topic-source.ts'
 // What the one view of a queue's jobs asks of each place that stores jobs.
 
 /** The topics of a queue. Null: it has none of that kind, or the caller may not know it. */
@@ -41,6 +46,8 @@ export type Found = {
   readonly owner: JobSource
   /** Of a dead job, the newest first. */
   readonly letters: readonly DeadLetter[]
+  /** What the leader tells of a status that it has listed. */
+  readonly listed?: Pick<ListedStatus, 'sequence' | 'origin'>
 }
 
 /** What the sources note while one job is looked for. */
@@ -88,6 +95,14 @@ export type JobSource = {
   act(found: Found, action: JobAction, reach?: Reach): Promise<Acted>
 }
 
+/** The places that store the jobs of a queue. */
+export type Sources = {
+  readonly schedule: ScheduleSource
+  readonly topic: TopicSource
+  readonly statuses: StatusSource
+  readonly letters: LetterSource
+}
+
 /** A list shows so much of each value, and a single job so much. */
 export const VALUE_BYTES = { listed: 1_024, found: 1024 * 1024, searched: Number.MAX_SAFE_INTEGER }
 export const LOOKUP_BUDGET: SearchBudget = { bytes: 256 * 1024 * 1024, ms: 8_000 }
@@ -105,7 +120,7 @@ export const NOTHING_KNOWN = {
   reason: null,
 }
 
-export function valueBytesFor({ filter }: PageRequest): number {
+export function valueBytesFor({ filter }: Pick<PageRequest, 'filter'>): number {
   return filter === null ? VALUE_BYTES.listed : VALUE_BYTES.searched
 }
 

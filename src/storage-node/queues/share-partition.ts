@@ -550,13 +550,15 @@ export class SharePartition {
     return job === undefined || job.state === 'dead' || isFinal(job.cause)
   }
 
-  /** Drops the jobs before `end` that are in a backoff; or else those that no worker holds and no backoff keeps, the unmet ones too. */
-  drop(which: 'waiting' | 'available', end: number, now: number): void {
+  /** Drops the jobs before `end` that are in a backoff; or else those that no worker holds and no backoff keeps, the unmet ones too. Returns how many it had met. */
+  drop(which: 'waiting' | 'available', end: number, now: number): number {
     this.expireTimers(now)
+    const { size } = this.state.jobs
     for (const [offset, job] of [...this.state.jobs])
       if (offset < end && job.state === 'available' && job.dueAt > now === (which === 'waiting'))
         this.#table.set(offset, null)
     if (which === 'available') this.skip(this.state.progress.nextOffset, end, false)
+    return size - this.state.jobs.size
   }
 
   /** Ends the backoff of a job. It keeps its attempts, and its position among those with its key. */

@@ -18,6 +18,7 @@ import { serveCallStreams } from '../../shared/rest/stream/call-streams.ts'
 import type { StorageContext } from './context.ts'
 import { handleStoreAuditEvents } from './endpoints/audit-events.ts'
 import { handleCheckBucket, handleCountDeletions } from './endpoints/bucket.ts'
+import { handleChangeJobs, handlePurgeQueue } from './endpoints/bulk-changes.ts'
 import {
   handleCommitForGroup,
   handleDeleteCoordinatedGroup,
@@ -31,7 +32,7 @@ import { handleStorageFeatures } from './endpoints/features.ts'
 import { handleCoordinatedGroups, handleLedTopics, handleVersionTimes } from './endpoints/figures.ts'
 import { handleCancelFlow, handleReadChildren, handleShowFlow } from './endpoints/flows.ts'
 import { handleInSync } from './endpoints/in-sync.ts'
-import { handleChangeJobs, handleSearchJobs, handleShowOldestJobs } from './endpoints/job-lists.ts'
+import { handleSearchJobs, handleShowOldestJobs } from './endpoints/job-lists.ts'
 import { handleAcknowledgeJobs, handleReceiveInOrder, handleReceiveJobs } from './endpoints/jobs.ts'
 import { handleDeleteKeptLogs, handleListKeptLogs } from './endpoints/kept-logs.ts'
 import { handleListKeys, handleSetKey } from './endpoints/keys.ts'
@@ -58,7 +59,6 @@ import {
   handleListJobs,
   handleListLetters,
   handleOpenQueue,
-  handlePurgeQueue,
   handleRedriveQueue,
   handleResumeQueue,
 } from './endpoints/queues.ts'

@@ -3,23 +3,21 @@
 import type { Command } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { printable } from '../../../shared/base/printable.ts'
-import {
-  PHASES_OF,
-  phasesToChange,
-  STATE_FILTERS,
-  type StateFilter,
-} from '../../../shared/protocol/rest/job-phases.ts'
+import { phasesToChange } from '../../../shared/protocol/rest/bulk-counts.ts'
+import { type Change, flowSentences } from '../../../shared/protocol/rest/change-all.ts'
+import { STATE_FILTERS, type StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { phaseOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { type Action, changeMatches, countMatches, type Matches } from '../queues/change-matches.ts'
+import { changeMatches, DONE } from '../queues/change-matches.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { stayingDeadLines, UNCHANGED } from '../queues/queue-texts.ts'
 import type { Session } from '../session.ts'
 import { jobCommand, whichOf } from './job-show.ts'
 
+type Action = 'retry' | 'remove'
 type Flags = DeadFilter & { readonly state?: StateFilter; readonly dryRun?: boolean; readonly yes?: boolean }
 
 export function retryCommand(group: Command): void {
@@ -86,31 +84,37 @@ async function change(
   if (!isOfMany && dryRun)
     command.error('error: --dry-run counts the jobs that match. For one job, dmq job show tells its state')
   if (!isOfMany) return changeOne(action, session, groupId, command)
-  const phases = phasesToChange(action, PHASES_OF[state ?? 'all'])
-  if (phases.length === 0)
+  if (phasesToChange(action, state ?? 'all').length === 0)
     command.error(`error: only scheduled, retrying and dead jobs can be retried; the state is ${state}`)
-  await changeMany(session, { groupId, action, phases, filter }, action === 'retry' ? !dryRun : yes === true)
+  const isMeant = action === 'retry' ? !dryRun : yes === true
+  await changeMany(session, groupId, {
+    action,
+    state: state ?? 'all',
+    ...(filter && { filter }),
+    ...(!isMeant && { dryRun: true }),
+  })
 }
 
-async function changeMany(session: Session, matches: Matches, isMeant: boolean): Promise<void> {
-  const { action, groupId } = matches
-  const done = await (isMeant ? changeMatches : countMatches)(session, matches)
-  const { changed, spared, redriven } = done
+async function changeMany(session: Session, groupId: string, change: Change): Promise<void> {
+  const { action, dryRun = false } = change
+  const { changed, spared, flows, staysDead } = await changeMatches(session, groupId, change)
   const lines = [
-    `${counted(changed, 'job')} ${isMeant ? '' : 'would be '}${action === 'retry' ? 'retried' : 'removed'}`,
+    `${counted(changed, 'job')} ${dryRun ? 'would be ' : ''}${DONE[action]}`,
     ...(spared === 0
       ? []
       : [
           `not removed: ${counted(spared, 'next job')} of job schedulers. dmq cron delete removes a scheduler`,
         ]),
-    ...(redriven === undefined ? [] : stayingDeadLines(groupId, redriven)),
-    ...(isMeant
-      ? []
-      : ['', action === 'retry' ? 'nothing was changed; without --dry-run they are retried' : UNCHANGED]),
+    ...flowSentences(flows, printable),
+    ...stayingDeadLines(groupId, staysDead),
+    ...(dryRun
+      ? ['', action === 'retry' ? 'nothing was changed; without --dry-run they are retried' : UNCHANGED]
+      : []),
   ]
-  const staysDead =
-    redriven === undefined ? 0 : redriven.deleted + redriven.unusable + (redriven.idTaken ?? 0)
-  session.print({ changed, spared, staysDead, isDone: isMeant }, () => lines.join('\n'))
+  const dead = staysDead.deleted + staysDead.unusable + staysDead.idTaken
+  session.print({ changed, spared, staysDead: dead, ...(flows && { flows }), isDone: !dryRun }, () =>
+    lines.join('\n'),
+  )
 }
 
 async function changeOne(

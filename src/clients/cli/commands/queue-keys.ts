@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
+import { keyInRequest } from '../../../shared/io/key-in-request.ts'
 import {
   KEY_ORDERS,
   type KeysAsked,
@@ -40,7 +41,7 @@ export function keyCommands(group: Command): void {
     .action(
       onQueue<KeysAsked>(async ({ client, print }, groupId, { key, by, limit }) => {
         const list = await client
-          .call(routes.listKeys, { params: { groupId }, query: { key, by, limit } })
+          .call(routes.listKeys, { params: { groupId }, query: { ...keyInRequest(key), by, limit } })
           .catch(keysNeedUpgrade)
         const more = list.total - list.keys.length
         const none = by === 'settings' ? 'no key is paused or held, or has its own settings' : 'no job waits'

@@ -1,17 +1,15 @@
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
-import { type Phase, phasesToChange } from '../../../shared/protocol/rest/job-phases.ts'
+import { printable } from '../../../shared/base/printable.ts'
+import { phasesToChange, stateOfPurge, totalOf } from '../../../shared/protocol/rest/bulk-counts.ts'
+import type { Purged } from '../../../shared/protocol/rest/bulk-schemas.ts'
+import { flowSentences } from '../../../shared/protocol/rest/change-all.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
-import { purgeAll, purgeBodyOf, totalOf } from '../../../shared/protocol/rest/purge-all.ts'
-import { purgedPhasesOf } from '../../../shared/protocol/rest/queue-counts.ts'
-import { PURGED_STATES, type Purged, type PurgedState } from '../../../shared/protocol/rest/queue-schemas.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { changeMatches, countMatches } from '../queues/change-matches.ts'
+import { PURGED_STATES, type PurgedState } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { changeMatches } from '../queues/change-matches.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
-import { countDead } from '../queues/many-jobs.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { UNCHANGED } from '../queues/queue-texts.ts'
-import type { Session } from '../session.ts'
 
 type PurgeFlags = DeadFilter & {
   readonly state?: PurgedState
@@ -50,56 +48,30 @@ export function purge(group: Command): void {
         const { dead, yes = false } = flags
         const state = dead || flags.state === 'failed' ? 'dead' : flags.state
         const filter = filterIn(flags)
-        const isOfKey = Object.keys(filter ?? {}).join() === 'key'
+        const isOfKey = /^key(Sha256)?$/.test(Object.keys(filter ?? {}).join())
         if (filter !== undefined && state !== 'dead' && !isOfKey)
           command.error(
             'error: --name, --search, --reason and --where need --dead. For jobs in other states, dmq job remove takes them',
           )
-        const answer =
-          filter === undefined
-            ? await purgeWhole(session, groupId, state, yes)
-            : await purgeSome(session, groupId, purgedPhasesOf(state), filter, yes)
-        const what = purgedText(answer, state)
-        session.print({ ...answer, isDone: yes }, () =>
-          yes ? `${what} dropped` : `${what} would be dropped\n\n${UNCHANGED}`,
-        )
+        const change = {
+          action: 'purge',
+          state: stateOfPurge(state),
+          ...(filter && { filter }),
+          ...(!yes && { dryRun: true }),
+        } as const
+        const { counts, flows } = await changeMatches(session, groupId, change)
+        const lines = [
+          `${purgedText(counts, state)} ${yes ? '' : 'would be '}dropped`,
+          ...flowSentences(flows, printable),
+          ...(yes ? [] : ['', UNCHANGED]),
+        ]
+        session.print({ ...counts, ...(flows && { flows }), isDone: yes }, () => lines.join('\n'))
       }),
     )
 }
 
 function purgedText(purged: Purged, state: PurgedState | undefined): string {
-  if (state !== undefined) return counted(totalOf(purged), `${purgedPhasesOf(state).join(' or ')} job`)
+  if (state !== undefined)
+    return counted(totalOf(purged), `${phasesToChange('purge', stateOfPurge(state)).join(' or ')} job`)
   return `${counted(purged.jobs, 'unfinished job')} and ${counted(purged.scheduled, 'scheduled job')}`
-}
-
-function purgeWhole(
-  { client, note }: Session,
-  groupId: string,
-  state: PurgedState | undefined,
-  isMeant: boolean,
-): Promise<Purged> {
-  const ask = (dryRun: boolean): Promise<Purged> =>
-    client.call(routes.purgeQueue, { params: { groupId }, body: { ...purgeBodyOf(state), dryRun } })
-  if (!isMeant) return ask(true)
-  return purgeAll(ask, (left, total) => note('PURGING', `${counted(left, 'job')} of ${total} left`))
-}
-
-async function purgeSome(
-  session: Session,
-  groupId: string,
-  phases: readonly Phase[],
-  filter: DeadFilter,
-  isMeant: boolean,
-): Promise<Purged> {
-  const purged: Purged = { jobs: 0, scheduled: 0, dead: 0 }
-  for (const phase of phasesToChange('remove', phases)) {
-    const matches = { groupId, action: 'remove', phases: [phase], filter } as const
-    const name = phase === 'scheduled' || phase === 'completed' || phase === 'dead' ? phase : 'jobs'
-    const count =
-      phase === 'dead' && !isMeant
-        ? (await countDead(session, groupId, filter)).count
-        : (await (isMeant ? changeMatches : countMatches)(session, matches)).changed
-    purged[name] = (purged[name] ?? 0) + count
-  }
-  return purged
 }

@@ -4,6 +4,7 @@ import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { OF_BULLMQ } from '../../../shared/metadata/share-config.ts'
+import { flowSentences } from '../../../shared/protocol/rest/change-all.ts'
 import { sendSettings } from '../../../shared/protocol/rest/newer-settings.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -260,6 +261,7 @@ function remove(group: Command): void {
             `queue ${printable(typedName(command))} ${yes ? 'is' : 'would be'} deleted`,
             ...(gone.length === 0 ? [] : [`with all records of: ${gone.join(', ')}`]),
             ...(kept.length === 0 ? [] : [`topics that stay: ${kept.join(', ')}`]),
+            ...flowSentences(answer.flows, printable),
             ...(yes ? [] : ['', UNCHANGED]),
           ]
           print({ ...answer, isDone: yes }, () => lines.join('\n'))

@@ -1,78 +1,89 @@
-// Retries or removes all jobs that match. Dead jobs take a redrive, and the others a route of their own.
+// Retries, removes or purges all jobs that match.
 
+import { counted } from '../../../shared/base/counted.ts'
+import type { ChangedJobs } from '../../../shared/protocol/rest/bulk-schemas.ts'
+import { type Change, type ChangeSums, NOTHING_CHANGED } from '../../../shared/protocol/rest/change-all.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { type DeadFilter, LISTED_MAX, type Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
-import { phaseCountsOf } from '../../../shared/protocol/rest/older-words.ts'
-import { ownPhasesOf } from '../../../shared/protocol/rest/queue-counts.ts'
+import { LISTED_MAX } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { changeAllAnywhere, type OlderCalls } from '../../../shared/protocol/rest/older-change-all.ts'
+import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Session } from '../session.ts'
-import { needsNewerNodes, searchPage, takeDead } from './many-jobs.ts'
+import { countDead, needsNewerNodes, searchPage, takeDead } from './many-jobs.ts'
 
-export type Action = 'retry' | 'remove'
+export const DONE = { retry: 'retried', remove: 'removed', purge: 'dropped' } as const
 
-export type Matches = {
-  readonly groupId: string
-  readonly action: Action
-  readonly phases: readonly Phase[]
-  readonly filter: DeadFilter | undefined
+const PROGRESS_MS = 2_000
+
+export async function changeMatches(session: Session, groupId: string, change: Change): Promise<ChangeSums> {
+  const { client, note } = session
+  const params = { groupId }
+  const calls: OlderCalls = {
+    change: body => client.call(routes.changeJobs, { params, body }),
+    purge: body => client.call(routes.purgeQueue, { params, body }),
+    other: phase =>
+      change.dryRun ? countFound(session, groupId, change, phase) : changeDead(session, groupId, change),
+  }
+  const textOf = ({ changed }: ChangeSums): string => `${counted(changed, 'job')} ${DONE[change.action]}`
+  let sums = NOTHING_CHANGED
+  let toldAt = performance.now()
+  const onProgress = (now: ChangeSums): void => {
+    sums = now
+    if (change.dryRun || performance.now() - toldAt < PROGRESS_MS) return
+    toldAt = performance.now()
+    note(
+      change.action === 'purge' ? 'PURGING' : 'CHANGING',
+      `${textOf(now)}${now.left === 0 ? '' : `, ${counted(now.left, 'job')} left`}`,
+    )
+  }
+  try {
+    sums = await changeAllAnywhere(calls, change, onProgress)
+  } catch (error) {
+    if (change.dryRun || sums.changed === 0) return needsNewerNodes(error)
+    const failure = asFailure(error)
+    throw failure.reworded({ message: `${textOf(sums)}, and others may be left: ${failure.message}` })
+  }
+  const { stalled } = sums.staysDead
+  if (stalled === null) return sums
+  throw new RequestFailed('OVERLOADED', `${textOf(sums)}, but ${stalled}. Run it again later`, {
+    changed: sums.changed,
+  })
 }
 
-/** `spared`: the next jobs of job schedulers of BullMQ, which are not removed. */
-type Changed = { changed: number; spared: number; redriven?: Redriven }
+// For nodes before release 0.8.
 
-export async function changeMatches(
+async function changeDead(
   session: Session,
-  { groupId, action, phases, filter }: Matches,
-): Promise<Changed> {
-  const done: Changed = { changed: 0, spared: 0 }
-  for (const state of phases.filter(phase => phase !== 'dead')) {
-    let after: string | undefined
-    do {
-      const body = { action, state, filter, after }
-      const page = await session.client
-        .call(routes.changeJobs, { params: { groupId }, body })
-        .catch(needsNewerNodes)
-      done.changed += page.changed
-      done.spared += page.spared
-      after = page.next ?? undefined
-    } while (after !== undefined)
-  }
-  if (!phases.includes('dead')) return done
-  const redriven = await takeDead(session, groupId, { filter, ...(action === 'remove' && { drop: true }) })
-  return { ...done, changed: done.changed + redriven.reopened + (redriven.dropped ?? 0), redriven }
-}
-
-/** Tells what {@link changeMatches} would do. Without a filter the counts of the queue spare it a search. */
-export async function countMatches(session: Session, matches: Matches): Promise<Changed> {
-  const { groupId, action, phases, filter } = matches
-  const queue = await session.client.call(routes.describeQueue, { params: { groupId } })
-  const allNextRuns: Partial<Record<Phase, number>> = queue.ofStatuses?.nextRuns ?? {}
-  const done: Changed = { changed: 0, spared: 0 }
-  for (const phase of ownPhasesOf(queue.name, queue.schedule?.topic, phases)) {
-    const known = filter === undefined ? phaseCountsOf(queue)[phase] : null
-    const { count, nextRuns } =
-      known === null
-        ? await countFound(session, matches, phase)
-        : { count: known, nextRuns: allNextRuns[phase] ?? 0 }
-    const spared = action === 'remove' && phase !== 'dead' ? nextRuns : 0
-    done.changed += count - spared
-    done.spared += spared
-  }
-  return done
+  groupId: string,
+  { action, filter }: Change,
+): Promise<Omit<ChangedJobs, 'next'>> {
+  const {
+    reopened,
+    dropped = 0,
+    deleted,
+    unusable,
+    idTaken = 0,
+  } = await takeDead(session, groupId, {
+    filter,
+    ...(action !== 'retry' && { drop: true }),
+  })
+  return { changed: reopened + dropped, spared: 0, staysDead: { deleted, unusable, idTaken, stalled: null } }
 }
 
 async function countFound(
   session: Session,
-  { groupId, filter }: Matches,
+  groupId: string,
+  { action, filter }: Change,
   state: Phase,
-): Promise<{ count: number; nextRuns: number }> {
-  const found = { count: 0, nextRuns: 0 }
+): Promise<Omit<ChangedJobs, 'next'>> {
+  if (state === 'dead') return { changed: (await countDead(session, groupId, filter)).count, spared: 0 }
+  const found = { changed: 0, spared: 0 }
   let after: string | undefined
   do {
     const { jobs, next } = await searchPage(session, groupId, { ...filter, state, after, limit: LISTED_MAX })
-    found.count += jobs.length
-    found.nextRuns += jobs.filter(({ status }) => status?.fields[NEXT_RUN]).length
+    for (const { status } of jobs)
+      found[action !== 'retry' && status?.fields[NEXT_RUN] ? 'spared' : 'changed'] += 1
     after = next ?? undefined
   } while (after !== undefined)
   return found

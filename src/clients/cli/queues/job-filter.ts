@@ -1,6 +1,7 @@
 // The options that choose jobs.
 
 import { type Command, Option } from 'commander'
+import { keyInRequest } from '../../../shared/io/key-in-request.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 
 export const STATE_WORDS = 'delayed: scheduled and retrying; active: running; failed: dead'
@@ -17,7 +18,7 @@ export function filterOptions(command: Command, jobs: 'jobs' | 'dead jobs'): Com
 
 /** Undefined: it takes all. */
 export function filterIn({ jobName, key, reason, search, where }: DeadFilter): DeadFilter | undefined {
-  const given = Object.entries({ jobName, key, reason, search, where }).filter(
+  const given = Object.entries({ jobName, ...keyInRequest(key), reason, search, where }).filter(
     ([, text]) => text !== undefined,
   )
   return given.length === 0 ? undefined : Object.fromEntries(given)

@@ -180,7 +180,10 @@ export function redrivenText(queue: string, redriven: Redriven): string {
   return [head, ...stayingDeadLines(queue, redriven)].join('\n')
 }
 
-export function stayingDeadLines(queue: string, { deleted, unusable, idTaken = 0 }: Redriven): string[] {
+export function stayingDeadLines(
+  queue: string,
+  { deleted, unusable, idTaken = 0 }: Pick<Redriven, 'deleted' | 'unusable' | 'idTaken'>,
+): string[] {
   const stay = (count: number): string => `${counted(count, 'job')} ${count === 1 ? 'stays' : 'stay'} dead`
   return [
     deleted > 0 &&

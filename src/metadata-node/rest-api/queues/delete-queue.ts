@@ -3,11 +3,13 @@ import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
+import type { FlowsTouched } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopicOrCluster, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
+import { visibleRelatives } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { askAll } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
@@ -42,7 +44,13 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
     deletedTopics,
     keptTopics: keptTopics.filter(one => access.sees(onTopic('DESCRIBE', one))),
   }
-  if (call.query.validateOnly === true) return answer
+  if (call.query.validateOnly === true) {
+    const flows = queue.settings?.direct ? await flowsThrough(context, name) : undefined
+    return {
+      ...answer,
+      ...(flows && { flows: { ...flows, relatives: visibleRelatives(access, flows.relatives) } }),
+    }
+  }
 
   const write = unkeyedWriteOf(context, call)
   const { schedule } = queue
@@ -61,6 +69,19 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
   await askAbout(context, name, requestOf(routes.deleteCoordinatedQueue, { params: { groupId: name } }))
   return answer
 })
+
+/** Undefined: none is known. A queue whose schedule has no leader can still be deleted, and a coordinator of release 0.7 cannot tell. */
+async function flowsThrough(context: Context, groupId: string): Promise<FlowsTouched | undefined> {
+  const body = { action: 'purge', state: 'all', dryRun: true } as const
+  try {
+    return (
+      await askAbout(context, groupId, requestOf(routes.changeJobsAtStorage, { params: { groupId }, body }))
+    ).flows
+  } catch (error) {
+    if (error instanceof DmqError) return undefined
+    throw error
+  }
+}
 
 /** The schedule comes first: it is found by its target. */
 function topicsOf({ schedule, topics, letterTopic }: QueueRow): string[] {

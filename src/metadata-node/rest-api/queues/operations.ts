@@ -6,18 +6,22 @@ import {
   supports,
 } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import {
+  phasesToChange,
+  previewOf,
+  purgedOf,
+  stateOfPurge,
+  sumOfPurged,
+} from '../../../shared/protocol/rest/bulk-counts.ts'
+import type { Purged } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
-import {
-  NOTHING_REDRIVEN,
-  purgedPhasesOf,
-  purgePreviewOf,
-} from '../../../shared/protocol/rest/queue-counts.ts'
+import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { CoordinatedPurgeBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
+import { needsOfPurge, onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
@@ -110,22 +114,25 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
   const queue = await queueOf(context, groupId)
   const { topics, letterTopic, schedule } = queue
   const access = context.security.accessOf(call.caller)
-  const phases = purgedPhasesOf(call.body.dead === true ? 'dead' : state)
-  // The schedule of a topic with another name is for all who read that topic.
-  const own = schedule?.topic === scheduleNameOf(groupId) ? schedule.topic : null
-  // The purge of any other state removes tracked jobs from the schedule, also one that leaves the scheduled jobs.
-  requireAll(
-    access,
-    phases.includes('dead') && letterTopic !== null
-      ? [onJobs(access, 'READ', letterTopic)]
-      : [
-          ...topics.map(topic => onJobs(access, 'READ', topic)),
-          ...(own === null ? [] : [onJobs(access, 'WRITE', own)]),
-        ],
-  )
-  for (const body of call.body.dryRun === true ? [] : purgesOf(phases, letterTopic, own))
-    await askAbout(context, groupId, requestOf(routes.purgeCoordinatedQueue, { params: { groupId }, body }))
-  return purgePreviewOf(queue, phases, supports(context.metadata.image.cluster, PURGES_TAKE_DYING_JOBS))
+  const phases = phasesToChange('purge', stateOfPurge(call.body.dead === true ? 'dead' : state))
+  const scheduleTopic = schedule?.topic === scheduleNameOf(groupId) ? schedule.topic : null
+  requireAll(access, needsOfPurge(access, { topics, letterTopic, scheduleTopic }, phases))
+  const takesDying = supports(context.metadata.image.cluster, PURGES_TAKE_DYING_JOBS)
+  const preview = purgedOf(previewOf(queue, 'purge', phases, takesDying).tally, phases)
+  if (call.body.dryRun === true) return preview
+  const steps: (Purged | undefined)[] = []
+  for (const asked of purgesOf(phases, letterTopic, scheduleTopic)) {
+    const body = { ...asked, counts: true }
+    steps.push(
+      await askAbout(
+        context,
+        groupId,
+        requestOf(routes.purgeCoordinatedQueue, { params: { groupId }, body }),
+      ),
+    )
+  }
+  // A coordinator of release 0.7 does not count.
+  return steps.every(step => step?.jobs !== undefined) ? (steps as Purged[]).reduce(sumOfPurged) : preview
 })
 
 /** Returns what the coordinator is asked. Where it can, it uses the words that one of release 0.6 knows. */

@@ -163,7 +163,7 @@ export const changeJobs = binaryMessage({
   version: 0,
   since: JOBS_CAN_BE_REMOVED,
   isIdempotent: true,
-  request: { group: text, action: oneOf(JOB_ACTIONS), jobs: positions },
+  request: { group: text, action: oneOf(JOB_ACTIONS), jobs: positions, counts: bool.tagged(0, 0) },
   response: { results: list(oneOf(CHANGE_RESULTS)) },
 })
 
@@ -212,7 +212,8 @@ export const dropJobs = binaryMessage({
     state: oneOf(DROPPED_STATES),
     ends: list(struct({ topicId: uuid, partition: i32, offset: i64 })),
   },
-  response: { results: list(oneOf(CHANGE_RESULTS)) },
+  /** `counts`: for each of `ends`. A leader of release 0.7 tells none. */
+  response: { results: list(oneOf(CHANGE_RESULTS)), counts: list(i64).tagged(0, 0) },
 })
 
 /** Hands out no job for `holdMs`; -1 ends a hold. The response lists the partitions where that is done. */

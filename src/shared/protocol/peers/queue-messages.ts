@@ -3,7 +3,7 @@
 import Type, { type Static, type TSchema } from 'typebox'
 import { Nullable } from '../rest/fields.ts'
 import { JobList, ShownRecord } from '../rest/letter-schemas.ts'
-import { JOB_STATES, QueueView } from '../rest/queue-view-schemas.ts'
+import { JOB_STATES, QueuePartition, QueueView } from '../rest/queue-view-schemas.ts'
 import { jsonMessage } from './message.ts'
 
 const Text = Type.String()
@@ -85,7 +85,10 @@ export const checkQueue = idempotent(
 export const startQueue = idempotent(
   'queue-start',
   Type.Object({ ...subject, movesToEnd: Type.Enum(['none', 'new', 'all']) }),
-  Nothing,
+  Type.Object({
+    /** For `all`: the partitions with the jobs that they have lost by that. A coordinator of release 0.7 does not tell. */
+    dropped: Type.Optional(Type.Array(QueuePartition)),
+  }),
 )
 
 export const deleteQueue = idempotent('queue-delete', Subject, Nothing)

@@ -53,6 +53,10 @@ export const showSchedule = binaryMessage({
         paused: i32.tagged(6, 0),
         /** The counts of its tracked jobs, as JSON. */
         tracked: text.or('null').tagged(7, 0),
+        /** False: the leader is of release 0.7 or older, and lacks `bulk-messages.ts`. */
+        selectsJobs: bool.tagged(8, 0),
+        /** Of its log; -1: it does not tell. */
+        end: i64.or(-1).tagged(9, 0),
       }),
     ),
   },
@@ -167,13 +171,18 @@ export const listRepeats = jsonMessage({
   response: Nullable(RepeatList),
 })
 
+/** With `counts`, a leader after release 0.7 responds with this. `isDone` false: some jobs are left, and it is to be asked again. */
+const Cancelled = Type.Object({ count: Type.Number(), isDone: Type.Boolean() })
+export type Cancelled = Static<typeof Cancelled>
+const OfSchedule = Type.Object({ topicId: Type.String(), counts: Type.Optional(Type.Boolean()) })
+
 /** Deletes all jobs of a schedule but the repeating ones; its leader then forgets them. Null: not now. */
 export const clearSchedule = jsonMessage({
   name: 'schedule-clear',
   version: 0,
   isIdempotent: true,
-  request: Type.Object({ topicId: Type.String() }),
-  response: Nullable(Type.Literal(true)),
+  request: OfSchedule,
+  response: Type.Union([Type.Literal(true), Type.Null(), Cancelled]),
 })
 
 /** Cancels the jobs that wait in a schedule. Taken ids and repeating jobs stay. False: some are left, and it is to be asked again. */
@@ -182,8 +191,8 @@ export const cancelAllJobs = jsonMessage({
   version: 0,
   since: PURGES_TAKE_A_STATE,
   isIdempotent: true,
-  request: Type.Object({ topicId: Type.String() }),
-  response: Type.Boolean(),
+  request: OfSchedule,
+  response: Type.Union([Type.Boolean(), Cancelled]),
 })
 
 /** Asks for the high watermark of a partition. -1: the node does not lead it. */

@@ -28,16 +28,3 @@ export const PHASES_OF = {
 } as const satisfies Record<string, readonly Phase[]>
 export type StateFilter = keyof typeof PHASES_OF
 export const STATE_FILTERS = Object.keys(PHASES_OF) as StateFilter[]
-
-/**
- * The phases that each action takes, in the order in which it does. A job that moves meanwhile goes to a later one: the removal of a
- * retrying job makes the blocked ones with its key available. A dead job that is retried would be in time for a second retry.
- */
-const ORDER_OF_CHANGES = {
-  retry: ['scheduled', 'retrying', 'dead'],
-  remove: ['scheduled', 'blocked', 'retrying', 'available', 'running', 'completed', 'dead'],
-} as const satisfies Record<string, readonly Phase[]>
-
-export function phasesToChange(action: 'retry' | 'remove', meant: readonly Phase[]): Phase[] {
-  return ORDER_OF_CHANGES[action].filter(phase => meant.includes(phase))
-}

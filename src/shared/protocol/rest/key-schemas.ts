@@ -9,7 +9,15 @@ import { recordContent } from './record-schemas.ts'
 const count = (description: string) => Type.Integer({ description })
 const limit = (description: string, maximum: number) =>
   Type.Optional(Type.Integer({ minimum: 0, maximum, description: `${description}. 0: no limit` }))
-const Key = Type.String({ minLength: 1, maxLength: KEY_LIMITS.length, description: 'as its jobs have it' })
+const Key = Type.String({ description: 'as its jobs have it' })
+
+export const KeySha256 = Type.Optional(
+  Type.String({
+    pattern: '^[0-9a-f]{64}$',
+    description:
+      'in the place of a key that is too long for a URL, or is not text: its SHA-256, in hexadecimal',
+  }),
+)
 
 export const KeySettings = Type.Object(
   {
@@ -47,6 +55,7 @@ export type SetKeyBody = Static<typeof SetKeyBody>
 export const KEY_ORDERS = ['largest', 'oldest', 'settings'] as const
 export const KeysAsked = Type.Object({
   key: Type.Optional(Key),
+  keySha256: KeySha256,
   by: Type.Optional(
     Type.Unsafe<(typeof KEY_ORDERS)[number]>({
       type: 'string',

@@ -3,6 +3,7 @@
 import Type, { type Static } from 'typebox'
 import { closed, described, Nullable } from './fields.ts'
 import { PHASES } from './job-phases.ts'
+import { KeySha256 } from './key-schemas.ts'
 import { NameQuery } from './named-path.ts'
 import { count, oneOf } from './queue-fields.ts'
 import { JOB_STATES } from './queue-view-schemas.ts'
@@ -32,7 +33,8 @@ const filterText = (description: string) =>
 export const DeadFilter = Type.Object(
   {
     jobName: filterText('the whole name of the job'),
-    key: filterText('the whole key of the job'),
+    key: Type.Optional(Type.String({ maxLength: 2_000, description: 'the whole key of the job' })),
+    keySha256: KeySha256,
     reason: filterText('a part of the reason, or its whole group in the counts by reason'),
     search: filterText('a part of the id, name, key, value, a header or the reason'),
     where: filterText('comparisons on the value, such as customer = "c-7"'),
@@ -170,11 +172,11 @@ export const LetterList = Type.Object({
 })
 export type LetterList = Static<typeof LetterList>
 
-const RedrivePlace = Type.Object(
+export const RedrivePlace = Type.Object(
   {
     node: Type.String({
       maxLength: 100,
-      description: 'the process that has served the last request; pass it back unchanged',
+      description: 'the name of this redrive; pass it back unchanged',
     }),
     letterTopicId: Type.String({
       maxLength: 100,

@@ -110,12 +110,12 @@ export const ChangedJob = Type.Object({
 })
 export type ChangedJob = Static<typeof ChangedJob>
 
-const Cursor = Type.String({
+export const Cursor = Type.String({
   minLength: 1,
   maxLength: 300_000,
   description: 'the `next` of the last response',
 })
-const state = Type.Unsafe<StateFilter>({
+export const StateWord = Type.Unsafe<StateFilter>({
   type: 'string',
   enum: STATE_FILTERS,
   description: 'delayed: scheduled and retrying. active: running. failed: dead',
@@ -124,7 +124,7 @@ const state = Type.Unsafe<StateFilter>({
 export const SearchJobsQuery = Type.Object(
   {
     ...NameQuery.properties,
-    state: Type.Optional(state),
+    state: Type.Optional(StateWord),
     ...DeadFilter.properties,
     needsContent: Type.Optional(
       Type.Boolean({
@@ -163,24 +163,6 @@ export const JobPage = Type.Object({
   }),
 })
 export type JobPage = Static<typeof JobPage>
-
-export const ChangeJobsBody = Type.Object(
-  {
-    action: Type.Enum(['retry', 'remove'], { description: 'retry: a scheduled or retrying job runs now' }),
-    state,
-    filter: Type.Optional(DeadFilter),
-    after: Type.Optional(Cursor),
-  },
-  closed,
-)
-export type ChangeJobsBody = Static<typeof ChangeJobsBody>
-
-export const ChangedJobs = Type.Object({
-  changed: Type.Integer({ description: 'the number of jobs that were retried or removed' }),
-  spared: Type.Integer({ description: 'the next jobs of job schedulers of BullMQ, which are not removed' }),
-  next,
-})
-export type ChangedJobs = Static<typeof ChangedJobs>
 
 export const OldestJobs = Type.Object({
   oldest: Nullable(described(FoundJob, 'the oldest unfinished job that is due; null: there is none')),

@@ -1,10 +1,7 @@
-import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { Phase } from './job-phases.ts'
-import { PHASES, PHASES_OF } from './job-phases.ts'
+import { PHASES } from './job-phases.ts'
 import type { ReasonCounts, Redriven } from './letter-schemas.ts'
-import { phaseCountsOf } from './older-words.ts'
-import type { Purged, PurgedState } from './queue-schemas.ts'
-import type { JobCounts, PhaseCounts, QueuePartition, QueueRow, QueueView } from './queue-view-schemas.ts'
+import type { JobCounts, PhaseCounts, QueuePartition, QueueRow } from './queue-view-schemas.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
 type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
@@ -89,44 +86,6 @@ export function figuresOf(
     oldestAvailableMs: Math.max(oldest('oldestAvailableMs'), oldestAvailableMs),
     oldestRunningMs: Math.max(oldest('oldestRunningMs'), direct?.oldestRunningMs ?? 0),
     oldestBlockedMs: Math.max(oldest('oldestBlockedMs'), keys?.oldestBlockedMs ?? 0),
-  }
-}
-
-/** Returns the phases that a purge empties. `state` left out: the unfinished ones. */
-export function purgedPhasesOf(state: PurgedState | undefined): readonly Phase[] {
-  if (state === 'available') return ['available', 'blocked']
-  return PHASES_OF[state === 'waiting' ? 'retrying' : (state ?? 'unfinished')]
-}
-
-/** Returns those of these phases whose jobs a queue can change all at once. The schedule of a topic with another name is for all who read that topic. */
-export function ownPhasesOf(
-  queue: string,
-  scheduleTopic: string | undefined,
-  phases: readonly Phase[],
-): readonly Phase[] {
-  return scheduleTopic === scheduleNameOf(queue) ? phases : phases.filter(phase => phase !== 'scheduled')
-}
-
-/** Counts what a purge of these phases drops. `takesDying`: also the plain jobs whose dead letters are not written yet. */
-export function purgePreviewOf(queue: QueueView, phases: readonly Phase[], takesDying: boolean): Purged {
-  const counts = phaseCountsOf(queue)
-  const spared: Partial<Record<Phase, number>> = queue.ofStatuses?.nextRuns ?? {}
-  const own = ownPhasesOf(queue.name, queue.schedule?.topic, phases)
-  const dropped = (phase: Phase): number =>
-    own.includes(phase) ? Math.max(0, (counts[phase] ?? 0) - (spared[phase] ?? 0)) : 0
-  // A dead job whose dead letter is not written yet lies in the topic.
-  const dyingInTopic = queue.dying - (queue.ofStatuses?.direct?.dying ?? 0)
-  const dying = phases === PHASES_OF.unfinished ? dyingInTopic : 0
-  // A status may outlive its dead letter.
-  const dead = Math.max(
-    takesDying ? (counts.dead ?? queue.dying) - (queue.dyingWithoutLeader ?? 0) : (queue.dead ?? 0),
-    queue.tracked?.failed ?? 0,
-  )
-  return {
-    jobs: dropped('available') + dropped('blocked') + dropped('retrying') + dropped('running') + dying,
-    scheduled: dropped('scheduled'),
-    dead: phases.includes('dead') ? dead : 0,
-    ...(phases.includes('completed') && { completed: dropped('completed') }),
   }
 }
 

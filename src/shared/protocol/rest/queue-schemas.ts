@@ -3,6 +3,7 @@
 import Type, { type Static } from 'typebox'
 import { KEY_LIMITS, QUEUE_RANGES } from '../../base/queue-ranges.ts'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
+import { FlowsTouched } from './bulk-schemas.ts'
 import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
 import { RUNNING_MAX } from './job-limits.ts'
 import { PHASES } from './job-phases.ts'
@@ -221,16 +222,7 @@ export const PurgeBody = Type.Object(
   },
   closed,
 )
-export const Purged = Type.Object(
-  {
-    jobs: Type.Integer({ description: 'the number of unfinished jobs that are dropped' }),
-    scheduled: Type.Integer({ description: 'the number of scheduled jobs that are dropped' }),
-    dead: Type.Integer({ description: 'the number of dead jobs that are dropped' }),
-    completed: Type.Optional(Type.Integer({ description: 'the number of completed jobs that are dropped' })),
-  },
-  { description: 'counted just before the purge' },
-)
-export type Purged = Static<typeof Purged>
+export type PurgeBody = Static<typeof PurgeBody>
 
 export const CoordinatedResumeBody = Type.Object({ topics: Type.Array(Type.String()) })
 
@@ -239,6 +231,7 @@ export const CoordinatedPurgeBody = Type.Object({
     Type.String({ description: 'purges the dead-letter queue, and no unfinished jobs' }),
   ),
   scheduleTopic: Type.Optional(Type.String()),
+  counts: Type.Optional(Type.Boolean({ description: 'true: the response tells what was dropped' })),
   state: Type.Optional(
     Type.Enum(['available', 'waiting', 'scheduled', 'running', 'blocked', 'completed', 'dead']),
   ),
@@ -258,4 +251,5 @@ export const DeleteQueueQuery = Type.Object(
 export const DeletedQueue = Type.Object({
   deletedTopics: Type.Array(Type.String(), { description: 'the topics that are deleted with the queue' }),
   keptTopics: Type.Array(Type.String(), { description: 'its topics that are not deleted' }),
+  flows: Type.Optional(FlowsTouched),
 })

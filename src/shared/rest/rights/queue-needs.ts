@@ -1,4 +1,5 @@
 import { DmqError } from '../../base/errors.ts'
+import type { Phase } from '../../protocol/rest/job-phases.ts'
 import type { Access } from '../../security/access.ts'
 import { type Need, onCluster, onTopic } from '../../security/acl.ts'
 import { refusal } from './judge.ts'
@@ -36,4 +37,26 @@ export function requireAllQueues(access: Access, why: string): void {
     code,
     `${why}, which could add jobs to any queue. So this takes ALTER on the cluster, or READ and WRITE on all topics: ${message}`,
   )
+}
+
+type Purgeable = {
+  readonly topics: readonly string[]
+  readonly letterTopic: string | null
+  /** Null: the queue has none, or that of a topic with another name, which is for all who read that topic. */
+  readonly scheduleTopic: string | null
+}
+
+/** The purge of any state but `dead` removes tracked jobs from the schedule, also one that leaves the scheduled jobs. */
+export function needsOfPurge(
+  access: Access,
+  { topics, letterTopic, scheduleTopic }: Purgeable,
+  phases: readonly Phase[],
+): Need[] {
+  const ofDead = phases.includes('dead') && letterTopic !== null ? [onJobs(access, 'READ', letterTopic)] : []
+  if (ofDead.length === phases.length) return ofDead
+  return [
+    ...topics.map(topic => onJobs(access, 'READ', topic)),
+    ...(scheduleTopic === null ? [] : [onJobs(access, 'WRITE', scheduleTopic)]),
+    ...ofDead,
+  ]
 }

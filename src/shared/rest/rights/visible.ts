@@ -3,6 +3,8 @@
 // DESCRIBE on the cluster tells the names of all topics and groups, and where replicas are, as DescribeLogDirs and ListGroups
 // do. It tells no configs, quotas, members, offsets or transactions.
 
+import { scheduleNameOf } from '../../base/schedule-name.ts'
+import type { Relative } from '../../protocol/rest/bulk-schemas.ts'
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
 import { olderCountsOf, phaseCountsOf, phasesOfRecords } from '../../protocol/rest/older-words.ts'
 import { figuresOf, NO_COUNTS, phasesInSchedule, sumOfCounts } from '../../protocol/rest/queue-counts.ts'
@@ -69,6 +71,14 @@ function visibleFlows(flows: FlowCounts, sees: (queue: string) => boolean): Flow
     one.queue === null || sees(one.queue) ? one : { queue: null, count: one.count, reason: null },
   )
   return { ...flows, unsent }
+}
+
+export function visibleRelatives(access: Access, all: readonly Relative[]): Relative[] {
+  return all.map(({ queue, ids, ...facts }) => ({
+    ...facts,
+    queue: queue !== null && access.sees(onTopic('DESCRIBE', queue)) ? queue : null,
+    ids: queue !== null && access.sees(onTopic('READ', scheduleNameOf(queue))) ? ids : [],
+  }))
 }
 
 export function visibleQueue(access: Access, queue: QueueView): QueueView {

@@ -2,13 +2,14 @@ import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
-import type { Status } from '../../queues/tracked/status.ts'
+import type { Finished, Status } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import { runRecord } from '../runs/run-record.ts'
 import { Routine } from '../schedule/routine.ts'
 import { type DeadLetters, type Death, LETTERS_AT_ONCE, LetterBatch } from '../shares/dead-letters.ts'
-import { forget } from '../tracked/steps.ts'
+import { forget, idsForLetter } from '../tracked/steps.ts'
 import type { Store } from '../tracked/store.ts'
+import type { Transaction } from '../tracked/transaction.ts'
 import { isLetterDue } from '../tracked/upkeep.ts'
 
 const RETRY_MS = 250
@@ -95,9 +96,9 @@ export class DirectLetters {
     else this.fault = null
     if (this.fault !== null) return RETRY_MS
 
-    await store.writeEach(dead, async (transaction, { id, turn }) => {
-      const status = await transaction.status(id)
-      if (status?.list !== 'failed' || status.turn !== turn) return
+    await store.writeEach(dead, async (transaction, written) => {
+      const status = await stillFailed(transaction, written)
+      if (status === undefined) return
       if (status.formerId !== undefined) return forget(transaction, status)
       transaction.put({
         ...status,
@@ -122,4 +123,13 @@ export class DirectLetters {
       death: `${NO_PARTITION}-${position!.offset}-0-${finishedAt}`,
     }
   }
+}
+
+/** A new job may have taken its id while its dead letter was on its way. Under its new id it would get a second one. */
+async function stillFailed(transaction: Transaction, before: Status): Promise<Finished | undefined> {
+  for (const id of [before.id, ...idsForLetter(before)]) {
+    const status = await transaction.status(id)
+    if (status?.list === 'failed' && status.turn === before.turn) return status
+  }
+  return undefined
 }

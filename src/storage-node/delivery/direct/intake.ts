@@ -91,6 +91,11 @@ export class Intake {
     return this.#state === 'busy' ? this.#looked.promise : null
   }
 
+  /** Resolves when the records that it holds now have their statuses, or are given back. */
+  async roundEnded(): Promise<void> {
+    if (this.#state === 'busy') await this.#looked.promise
+  }
+
   /** Called after each transaction. */
   written(): void {
     if (this.#state !== 'full' || this.#room < AT_ONCE) return

@@ -21,6 +21,7 @@ import { JobTally, type Moment } from '../../queues/job-tally.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { JOB_BYTES, NO_PROGRESS, ShareState } from '../../queues/share-state.ts'
 import { WORKERS_MAX } from '../shares/idle-workers.ts'
+import { isLockOfJob } from '../workers/change-job.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 
 /** A leader that takes longer is left out. */
@@ -287,7 +288,9 @@ export class CoordinatorSide {
     return partitions
   }
 
-  async #start(request: RequestIn<typeof messages.startQueue>): Promise<object> {
+  async #start(
+    request: RequestIn<typeof messages.startQueue>,
+  ): Promise<ResponseIn<typeof messages.startQueue>> {
     const { group, movesToEnd } = request
     const groups = await this.#groupsWith(group)
     const isMoved = (share: GroupPosition): boolean =>
@@ -301,8 +304,25 @@ export class CoordinatorSide {
         throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
       return isMoved(share) ? { topicId, partition, leaderEpoch: log.leaderEpoch, next: log.end } : []
     })
+    const dropped = movesToEnd === 'all' && shares.map((share, i) => this.#droppedIn(groups, share, logs[i]!))
     check(group, await groups.reset(group, resets))
-    return {}
+    return dropped ? { dropped } : {}
+  }
+
+  /** Counts the jobs that a reset drops now. Workers have gone on since the leader has told of its log. */
+  #droppedIn(groups: ShareGroups, asked: Share, log: messages.LogFacts): QueuePartition {
+    const share = { ...asked, state: groups.share(asked)?.state ?? NO_JOBS }
+    const census = new Census(share.state, this.#moment(share, log.start))
+    const metSince = Math.max(0, share.state.progress.nextOffset - log.next)
+    const partition = partitionOf(
+      share,
+      census,
+      census.start,
+      { ...log, unmet: Math.max(0, log.unmet - metSince) },
+      false,
+    )
+    const others = census.running.filter(job => !isLockOfJob(job)).length
+    return { ...partition, running: partition.running - others, lag: partition.lag - others }
   }
 }
 

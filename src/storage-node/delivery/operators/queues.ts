@@ -1,53 +1,41 @@
+import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { timeoutOf } from '../../../shared/io/clock.ts'
-import { PURGES_TAKE_DYING_JOBS, supports } from '../../../shared/metadata/features.ts'
-import { isRedriveGroup, redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { isRedriveGroup, redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { DROPPED_STATES } from '../../../shared/protocol/peers/job-codes.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { JobList } from '../../../shared/protocol/rest/letter-schemas.ts'
-import type { CoordinatedPurgeBody, OpenQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { OpenQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { QueuePartition } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import { serveRunFates } from '../runs/run-fates.ts'
-import type { TrackedClient } from '../schedulers/tracked-client.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 import { CoordinatorSide, noCoordinator } from './coordinator-side.ts'
 import { serveLogSide } from './log-side.ts'
 import { LongPurges } from './long-purges.ts'
-import { type Purge, purgeTracked } from './purge-tracked.ts'
-import { clearSchedule } from './schedule-side.ts'
 import { serveSingleJobs } from './single-jobs.ts'
 
 /** `ends`: by partition, the offset before which it has counted. */
 export type LetterCount = { readonly count: number; readonly ends: readonly number[] }
 
-/** What a purge leaves to those who know single jobs. */
-type PurgeSteps = {
-  /** Removes the jobs of a state that no range of offsets has. */
-  readonly removeEach: (phase: 'running' | 'blocked') => Promise<void>
-  /** Makes sure that these dead jobs get no dead letters any more. */
-  readonly finishRecords: Purge['afterDead']
-  /** Also drops the dead letters that they have. */
-  readonly dropLetters: Purge['afterDead']
-}
-
 /** The queues of the cluster, for operators. Any storage node has them: it asks the coordinator, which asks the leaders. */
 export class Queues {
   /** A redrive takes over the letters that an earlier one holds, so their steps must not overlap. */
   readonly redrives = new Semaphore(1)
+  /** By queue, the redrive that holds the dead letters which it has passed over. Any other must take those from it. */
+  readonly lastRedrives = new BoundedMap<string, string>(1_000)
+  readonly longPurges: LongPurges
   readonly #broker: Broker
   readonly #groups: GroupCoordinator
-  readonly #tracked: TrackedClient
-  readonly #longPurges: LongPurges
 
-  constructor(delivery: Delivery, groups: GroupCoordinator, tracked: TrackedClient) {
-    this.#tracked = tracked
-    this.#longPurges = new LongPurges(delivery.broker.clock)
+  constructor(delivery: Delivery, groups: GroupCoordinator) {
+    this.longPurges = new LongPurges(delivery.broker.clock)
     this.#broker = delivery.broker
     this.#groups = groups
     new CoordinatorSide(delivery.broker, groups).serve()
@@ -135,71 +123,39 @@ export class Queues {
     })
   }
 
-  purge(
-    group: string,
-    body: CoordinatedPurgeBody,
-    { removeEach, finishRecords, dropLetters }: PurgeSteps,
-  ): Promise<void> {
-    const which = body.state ?? (body.letterTopic === undefined ? 'all' : 'dead')
-    return this.#longPurges.run(group, which, async () => {
-      if (which === 'running' || which === 'blocked') return removeEach(which)
-      // Statuses go first, since a job whose record alone is purged runs again.
-      const { clusterView, expiryClock } = this.#broker
-      const now = (): number => Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
-      const purgeStatuses = (before: number, afterDead = finishRecords): Promise<void> =>
-        purgeTracked(this.#broker, this.#tracked, group, { which, before, afterDead })
-      const began = now()
-      await purgeStatuses(began)
-      // No status has named these: they are plain, or theirs has gone with the history, or with a purge that has failed halfway.
-      if (which === 'dead' && supports(clusterView.image.cluster, PURGES_TAKE_DYING_JOBS))
-        await this.#drop(group, 'dying')
-      await this.#purgeRecords(group, body)
-      // The jobs that have died meanwhile have just lost their dead letters, but for those that died in the last moment.
-      if (which === 'dead') await purgeStatuses(now(), dropLetters)
-      // A direct queue may have taken in records meanwhile.
-      else if (shareRulesOf(clusterView.image.cluster, group).isDirect) await purgeStatuses(began)
-    })
+  /** Lets a group go on at the ends of its topics, or of one. Resolves with its partitions, which count the jobs that are dropped. */
+  async dropAll(group: string, topic?: string): Promise<readonly QueuePartition[]> {
+    // For a coordinator of release 0.7.
+    const { partitions } = await this.#ask(messages.describeQueue, { group, topic })
+    return (await this.#ask(messages.startQueue, { group, topic, movesToEnd: 'all' })).dropped ?? partitions
   }
 
-  async #purgeRecords(
+  /** Drops the jobs of one state in these partitions, and resolves with their number. */
+  async drop(
     group: string,
-    { letterTopic, scheduleTopic, state }: CoordinatedPurgeBody,
-  ): Promise<void> {
-    if (state === 'scheduled') return clearSchedule(this.#broker, scheduleTopic ?? '', true)
-    if (state === 'available' || state === 'waiting') return this.#drop(group, state)
-    if (state !== undefined) return
-    if (letterTopic !== undefined) {
-      const request = { group: redriveGroupOf(group), topic: letterTopic, movesToEnd: 'all' } as const
-      return void (await this.redrives.run(() => this.#ask(messages.startQueue, request)))
-    }
-    // The schedule comes first, or it could deliver a job into the queue that was just emptied.
-    if (scheduleTopic !== undefined) await clearSchedule(this.#broker, scheduleTopic)
-    await this.#ask(messages.startQueue, { group, movesToEnd: 'all' })
-  }
-
-  async #drop(group: string, state: (typeof DROPPED_STATES)[number]): Promise<void> {
-    const { partitions, dyingJobs = [] } = await this.#ask(messages.describeQueue, { group })
-    // Dead letters can be purged while a partition of the queue has no leader.
-    const withDying = new Set(dyingJobs.map(({ topic, partition }) => `${topic} ${partition}`))
-    const concerned = partitions.filter(
-      one => state !== 'dying' || withDying.has(`${one.topic} ${one.partition}`),
-    )
-    const ends = concerned.map(({ topic, partition, end }) => {
+    state: (typeof DROPPED_STATES)[number],
+    partitions: readonly QueuePartition[],
+  ): Promise<number> {
+    const ends = partitions.map(one => {
+      const { topic, partition, end } = one
       const topicId = this.#broker.clusterView.image.topic(topic)?.id
-      if (topicId !== undefined && end !== null) return { topicId, partition, offset: end }
+      // For a leader of release 0.7.
+      const count = one[state] + (state === 'available' ? one.blocked : 0)
+      if (topicId !== undefined && end !== null) return { topicId, partition, offset: end, count }
       throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
     })
-    const results = await this.#broker.peerClient.askLeaders(ends, {
+    const counts = await this.#broker.peerClient.askLeaders(ends, {
       message: messages.dropJobs,
       requestOf: own => ({ group, state, ends: own }),
-      resultsOf: response => response.results,
-      ifDeleted: 'changed',
+      resultsOf: ({ results, counts }, own) =>
+        results.map((result, i) => (result === UNKNOWN ? UNKNOWN : (counts[i] ?? own[i]!.count))),
+      ifDeleted: 0,
     })
-    if (results.includes(UNKNOWN))
-      throw new DmqError(
-        'COMMIT_TIMEOUT',
-        `some partitions of ${group} may still have these jobs: a leader or the coordinator is missing. Purge again`,
-      )
+    if (!counts.includes(UNKNOWN)) return (counts as number[]).reduce((sum, count) => sum + count, 0)
+    throw new DmqError(
+      'COMMIT_TIMEOUT',
+      `some partitions of ${group} may still have these jobs: a leader or the coordinator is missing. Purge again`,
+    )
   }
 
   async delete(group: string): Promise<void> {

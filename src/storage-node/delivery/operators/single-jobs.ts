@@ -1,12 +1,23 @@
 /** What the leader of a partition does with single jobs, for operators and for the leader of a schedule. */
 
+import type { DROPPED_STATES } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { inShares } from '../shares/in-shares.ts'
 import { reopenRecord } from '../shares/reopen-record.ts'
 import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
 import { changeJob } from '../workers/change-job.ts'
-import type { ChangeResult, FinishedResult, JobPosition, ReopenResult } from '../workers/leaders.ts'
+import type {
+  ChangeResult,
+  FinishedResult,
+  JobAction,
+  JobPosition,
+  ReopenResult,
+} from '../workers/leaders.ts'
+
+/** A log is counted up to its end, so two counts fit together only if nothing was written between them. */
+const COUNT_TRIES = 3
 
 export function serveSingleJobs(delivery: Delivery): void {
   const { peers } = delivery.broker
@@ -23,33 +34,30 @@ export function serveSingleJobs(delivery: Delivery): void {
     return { results }
   })
 
-  peers.serve(messages.changeJobs, async ({ group, action, jobs: items }) => {
+  peers.serve(messages.changeJobs, async ({ group, action, jobs: items, counts }) => {
     const results = await inShares<JobPosition, ChangeResult>(
       delivery,
-      { group, items, ifGone: 'changed', ifNotBegun: 'begins' },
-      async (share, own) => {
-        const isDying = own.some(({ offset }) => share.partition.dead.has(offset))
-        const each = own.map(({ offset }) => changeJob(share, action, offset))
-        // So whoever has removed a job finds each letter that it will ever get.
-        if (isDying) await share.letterWrite
-        return each
-      },
+      { group, items, ifGone: 'unchanged', ifNotBegun: 'begins' },
+      (share, own) =>
+        changeEach(
+          share,
+          action,
+          own.map(({ offset }) => offset),
+        ),
     )
-    return { results }
+    return { results: counts ? results : results.map(one => (one === 'unchanged' ? 'changed' : one)) }
   })
 
   peers.serve(messages.dropJobs, async ({ group, state, ends: items }) => {
-    const results = await inShares<JobPosition, ChangeResult>(
+    const counts = await inShares<JobPosition, number>(
       delivery,
-      { group, items, ifGone: 'changed', ifNotBegun: 'begins' },
-      async (share, own) => {
-        for (const { offset } of own)
-          if (state === 'dying') await dropDying(share, offset)
-          else share.partition.drop(state, Math.min(offset, share.source.end), share.now)
-        return own.map(() => 'changed')
-      },
+      { group, items, ifGone: 0, ifNotBegun: 'begins' },
+      (share, own) => Promise.all(own.map(({ offset }) => drop(share, state, offset))),
     )
-    return { results }
+    return {
+      results: counts.map(count => (count === UNKNOWN ? UNKNOWN : 'changed')),
+      counts: counts.map(count => (count === UNKNOWN ? 0 : count)),
+    }
   })
 
   peers.serve(messages.checkFinished, async ({ group, jobs: items }) => {
@@ -62,11 +70,62 @@ export function serveSingleJobs(delivery: Delivery): void {
   })
 }
 
-/** Only the leader knows which jobs still wait for their dead letters. Once that is written, a job may be retried. */
-async function dropDying(share: SharePartitionLeader, end: number): Promise<void> {
-  for (const offset of [...share.partition.dead]) if (offset < end) share.partition.remove(offset)
-  // So the purge of the dead letters, which follows, finds each that these will ever get.
-  await share.letterWrite
+/** A dead job whose dead letter is on its way is `unchanged`: that letter stands for it. */
+async function changeEach(
+  share: SharePartitionLeader,
+  action: JobAction,
+  offsets: readonly number[],
+): Promise<ChangeResult[]> {
+  const { lettered, letterWrite } = share
+  const dying = new Set(offsets.filter(offset => share.partition.dead.has(offset)))
+  const results = offsets.map(offset => changeJob(share, action, offset))
+  // So whoever has removed a job finds each letter that it will ever get.
+  if (dying.size > 0) await letterWrite
+  return results.map((result, i) =>
+    dying.has(offsets[i]!) && lettered.has(offsets[i]!) ? 'unchanged' : result,
+  )
+}
+
+/** Drops the jobs of a state that lie before an offset, and resolves with their number. */
+async function drop(
+  share: SharePartitionLeader,
+  state: (typeof DROPPED_STATES)[number],
+  before: number,
+): Promise<number> {
+  const { partition, log } = share
+  // Only the leader knows which jobs still wait for their dead letters. Once that is written, a job may be retried.
+  if (state === 'dying') {
+    const results = await changeEach(
+      share,
+      'remove',
+      [...partition.dead].filter(offset => offset < before),
+    )
+    return results.filter(result => result === 'changed').length
+  }
+  const end = Math.min(before, share.source.end)
+  const { nextOffset, removed } = partition.state.progress
+  const met = partition.drop(state, end, share.now)
+  const next = Math.max(nextOffset, log.start)
+  if (state === 'waiting' || next >= end) return met
+  return (
+    met +
+    (await recordsBetween(log, next, end)) -
+    removed.filter(offset => offset >= next && offset < end).length
+  )
+}
+
+/** Compaction and the markers of transactions leave offsets without a record. */
+async function recordsBetween(log: SharePartitionLeader['log'], first: number, end: number): Promise<number> {
+  for (let tries = 0; tries < COUNT_TRIES; tries++) {
+    const { highWatermark } = log
+    const [all, later] = await Promise.all([
+      log.countRecords(first),
+      end < highWatermark ? log.countRecords(end) : 0,
+    ])
+    if (all === null || later === null) break
+    if (log.highWatermark === highWatermark) return all - later
+  }
+  return end - first
 }
 
 async function reopen(

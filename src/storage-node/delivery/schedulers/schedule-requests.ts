@@ -1,15 +1,16 @@
 /** What any node asks the leader of a schedule for its clients. The node that asks has checked the rights. */
 
 import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
+import type { Clock } from '../../../shared/io/clock.ts'
 import { movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
+import type { Cancelled, RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { cancelAll } from '../schedule/cancel-all.ts'
+import { cancelAll, haveArrived } from '../schedule/cancel-all.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import { NO_VALUE, repeatKeyOf } from '../schedule/own-records.ts'
 import type { Named } from '../schedule/repeating-jobs.ts'
@@ -20,6 +21,9 @@ import { listRepeats } from './list-repeats.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
 import { listScheduled, show } from './show-schedule.ts'
+
+/** To cut the log of a schedule takes no longer. */
+const CUT_MS = 10_000
 
 export function serveSchedules(broker: Broker, schedules: Schedules): void {
   const schedulerOf = async (topicId: string): Promise<Scheduler | null> => {
@@ -95,15 +99,15 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
     const scheduler = await schedulerOf(request.topicId)
     return scheduler && listRepeats(scheduler, request)
   })
-  broker.peers.serve(messages.cancelAllJobs, async ({ topicId }) => {
+  broker.peers.serve(messages.cancelAllJobs, async ({ topicId, counts }) => {
     const scheduler = await schedulerOf(topicId)
-    return scheduler !== null && cancelAll(scheduler.schedule, broker.clock)
+    const cancelled = scheduler && (await cancelAll(scheduler.schedule, broker.clock))
+    return (counts && cancelled) || cancelled?.isDone === true
   })
-  broker.peers.serve(messages.clearSchedule, async ({ topicId }) => {
+  broker.peers.serve(messages.clearSchedule, async ({ topicId, counts }) => {
     const scheduler = await schedulerOf(topicId)
-    if (scheduler?.trackedIfAny == null) return scheduler && clear(scheduler)
-    // To cut the log would take the finished jobs too.
-    return (await cancelAll(scheduler.schedule, broker.clock, true)) || null
+    const cleared = scheduler && (await clear(scheduler, broker.clock))
+    return (counts && cleared) || cleared?.isDone || null
   })
 }
 
@@ -130,11 +134,25 @@ function changeRepeat(
   return repeating.define(request.name, { timing, overlap, queue, record }, request.version, roomOf)
 }
 
-async function clear({ schedule: { held }, repeating }: Scheduler): Promise<true | null> {
-  const end = held.highWatermark
-  if (!(await repeating.moveBehind(end))) return null
+async function clear(scheduler: Scheduler, clock: Clock): Promise<Cancelled> {
+  const { schedule } = scheduler
+  // To cut the log would take the finished jobs too. And it would not tell which jobs have left meanwhile.
+  const mayCut =
+    scheduler.trackedIfAny == null &&
+    (schedule.jobs.first?.due ?? Number.POSITIVE_INFINITY) > schedule.now + CUT_MS
+  const { count, isDone } = mayCut ? await cut(scheduler) : await cancelAll(schedule, clock, true)
+  return { count, isDone: isDone && (await haveArrived(schedule, clock)) }
+}
+
+/** It drops a million jobs as fast as one. */
+async function cut({ schedule, repeating }: Scheduler): Promise<Cancelled> {
+  const { held } = schedule
+  const { end } = held
+  const count = schedule.jobs.size
+  if (!(await schedule.committed()) || !(await repeating.moveBehind(end))) return { count: 0, isDone: false }
   await held.deleteBefore(end)
-  return (await new Promise<boolean>(resolve => held.whenDeleted(end, resolve))) || null
+  const isDone = await new Promise<boolean>(resolve => held.whenDeleted(end, resolve))
+  return { count: isDone ? count : 0, isDone }
 }
 
 async function move(

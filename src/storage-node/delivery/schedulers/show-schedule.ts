@@ -82,6 +82,8 @@ export async function show(
     skipping: scheduler.repeating.skipping,
     takenIds: schedule.markers + schedule.tracked.table.countMarked('notes', MARKS.reservesId),
     isFull,
+    selectsJobs: true,
+    end: schedule.held.end,
     tracked: JSON.stringify(
       tracked === undefined
         ? null

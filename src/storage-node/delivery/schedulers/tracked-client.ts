@@ -14,6 +14,7 @@ import type {
 import type { ChangesBody } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, type SlotKind, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import type { Stepped } from '../bulk/bulk-changes.ts'
 import type { AskForRoom } from '../flows/key-room.ts'
 import type { Carry } from '../flows/outbox.ts'
 import { NotNow } from '../schedule/not-now.ts'
@@ -44,6 +45,7 @@ export class TrackedClient {
   #isStopped = false
 
   readonly #change
+  readonly #changeMany
   readonly #begin
   readonly #flush
   readonly #end
@@ -75,6 +77,11 @@ export class TrackedClient {
       const { schedule } = tracked.store
       if (adds > 0 && schedules.roomOf(schedule) < adds) await schedules.makeRoom(schedule, adds)
       return tracked.change(request.body, request)
+    })
+    this.#changeMany = this.#call(messages.changeMany, async ({ bulkChanges, direct }, step) => {
+      if (step.boundary === undefined && step.wanted.adoptedSince !== undefined)
+        await direct.intake.roundEnded()
+      return bulkChanges.step(step)
     })
     this.#take = this.#call(messages.takeJobs, ({ direct }, request, left) =>
       direct.take(left ? { ...request, left } : request),
@@ -176,6 +183,14 @@ export class TrackedClient {
     const following = this.followUp(queue, changed.followUps)
     // The record of an attempt that has ended is passed over if it comes again, so nobody need wait until the queue has heard of it.
     return changed.followUps.every(({ type }) => type === 'accept') || (await following) ? changed : UNKNOWN
+  }
+
+  /** The caller sees to the follow-ups and the dead letters in its result. */
+  changeMany(
+    { id: topicId }: Topic,
+    step: Omit<RequestIn<typeof messages.changeMany>, 'topicId'>,
+  ): Promise<Stepped | Unknown> {
+    return this.#changeMany({ topicId, ...step })
   }
 
   begin(

@@ -24,6 +24,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { TimesByQueue } from '../../queues/job-times.ts'
 import type { Family } from '../../queues/tracked/family.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
+import { BulkChanges } from '../bulk/bulk-changes.ts'
 import { type DirectParts, DirectQueue } from '../direct/direct-queue.ts'
 import type { FlowsParts } from '../flows/flows.ts'
 import { Flows } from '../flows/flows.ts'
@@ -100,6 +101,7 @@ export class TrackedJobs {
   readonly store: Store
   readonly direct: DirectQueue
   readonly flows: Flows
+  readonly bulkChanges: BulkChanges
   readonly present = new PresentClients()
   readonly dispatcher: Dispatcher
   readonly reconciler: Reconciler
@@ -134,6 +136,7 @@ export class TrackedJobs {
       betweenLetters: work => this.direct.letters.between(work),
       dropLetters: all => parts.flows.dropLetters(this.store.queue, all),
     })
+    this.bulkChanges = new BulkChanges(this.store, work => this.direct.letters.between(work))
     this.jobSchedulers = new JobSchedulers(this.store)
     this.reconciler = new Reconciler(this.store)
     this.dispatcher = new Dispatcher(this.store, parts.writer, this.reconciler)
@@ -317,7 +320,7 @@ export class TrackedJobs {
     const isSet = await store.write(transaction =>
       setKey(transaction, body, () => this.#roomCheck(transaction)(true) === null),
     )
-    const view = isSet ? await viewOfKey(store, body.key) : 'noRoom'
+    const view = isSet ? await viewOfKey(store, body) : 'noRoom'
     await store.confirmed(since)
     return view
   }
@@ -432,6 +435,7 @@ export class TrackedJobs {
 
   async #keepUp(): Promise<number> {
     const { store } = this
+    this.bulkChanges.dropOld()
     if (!store.schedule.isOurs || store.table.size === 0) return Number.POSITIVE_INFINITY
     await this.#afterRequest()
     while (await expire(store));

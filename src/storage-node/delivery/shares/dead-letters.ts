@@ -79,13 +79,17 @@ export class DeadLetters {
   async #writeSome(share: SharePartitionLeader, name: string): Promise<string | null> {
     const dead = [...share.partition.dead.values().take(LETTERS_AT_ONCE)].sort((a, b) => a - b)
     let letters = new Map<number, KeyAndValue>()
+    share.lettered = new Set()
     const fault = await this.send(name, async bytesMax => {
       if (!(await share.commit())) return 'the coordinator of the group does not answer'
       letters = await lettersOf(share, dead, bytesMax)
       return letters.size === 0 ? 'the records cannot be read now' : [...letters.values()]
     })
     if (fault !== null) return fault
-    for (const offset of letters.keys()) share.partition.archive(offset)
+    for (const offset of letters.keys()) {
+      share.partition.archive(offset)
+      share.lettered.add(offset)
+    }
     share.changed()
     return null
   }

@@ -66,6 +66,8 @@ export class SharePartitionLeader implements Writable {
   letterFault: string | null = null
   /** Settles when the dead letters that are being written are in their topic, or have failed. */
   letterWrite: Promise<unknown> | null = null
+  /** Has the offsets of those jobs by then, if their dead letters are in their topic. */
+  lettered = new Set<number>()
   readonly #parts: SharePartitionLeaderParts
   readonly #leaderEpoch: number
   #version: number

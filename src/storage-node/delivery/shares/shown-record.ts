@@ -2,9 +2,11 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 
-/** A list shows so much of each key, value and header, and so many headers. */
+/** A list shows so much of each value and header, and so many headers. */
 const SHOWN_BYTES = 1_024
 const SHOWN_HEADERS = 24
+/** A key is of use only as a whole, since commands take it. */
+const KEY_BYTES = 8_192
 
 /** The last headers are kept: the id of a job, and those of a dead letter, stand behind those of its sender. */
 export function shownRecord(
@@ -22,7 +24,7 @@ export function shownRecord(
   }
   return {
     timestamp,
-    key: beginningOf(key),
+    key: beginningOf(key, Math.max(KEY_BYTES, valueBytes)),
     value: beginningOf(value, valueBytes),
     headers: headers
       .slice(-SHOWN_HEADERS)

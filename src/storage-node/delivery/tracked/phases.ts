@@ -1,10 +1,11 @@
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { ListedStatus } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { StatusCounts } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
-import { isJobList, type JobList, type Status } from '../../queues/tracked/status.ts'
+import { isJobList, type JobList, originOf, type Status } from '../../queues/tracked/status.ts'
 import type { Place, Row, StatusTable } from '../../queues/tracked/status-table.ts'
 import { shownRecord } from '../shares/shown-record.ts'
 import { ageOf, keyCountsOf, oldestAvailableMsOf } from './keys/key-views.ts'
@@ -17,7 +18,7 @@ import { viewWithResult } from './views.ts'
 
 /** The oldest job is looked for among so many priorities, the least urgent first. */
 const PRIORITIES_MAX = 1_000
-const LISTED_BYTES = 4 * 1024 * 1024
+export const LISTED_BYTES = 4 * 1024 * 1024
 /** Rows that one request looks at. */
 const ROWS_MAX = 20_000
 
@@ -86,12 +87,8 @@ export async function listStatuses(store: Store, { which, valueBytes }: Asked): 
     if (row !== undefined && 'phase' in which && which.after === null) await store.keepAtHand(row)
     const status = await store.statusAt(row && store.table.get(row.id))
     if (status !== undefined && (!('phase' in which) || status.list === row!.list)) {
-      const job = {
-        status: await viewWithResult(store, status),
-        record: await recordOf(store, status, valueBytes),
-        cursor,
-      }
-      listed.jobs.push(status.isLetterDue ? { ...job, isDying: true } : job)
+      const job = await listedOf(store, status, valueBytes, cursor)
+      listed.jobs.push(job)
       bytes += JSON.stringify(job).length
     }
     if (
@@ -102,6 +99,25 @@ export async function listStatuses(store: Store, { which, valueBytes }: Asked): 
       return { ...listed, next: cursor }
   }
   return listed
+}
+
+export async function listedOf(
+  store: Store,
+  status: Status,
+  valueBytes: number,
+  cursor: string,
+): Promise<ListedStatus> {
+  const { isLetterDue, children, turn, firstDueAt: dueAt } = status
+  const origin = originOf(status)
+  return {
+    status: await viewWithResult(store, status),
+    record: await recordOf(store, status, valueBytes),
+    cursor,
+    sequence: Math.abs(turn),
+    ...(isLetterDue && { isDying: true }),
+    ...(children && { childQueues: [...children.queues] }),
+    ...(origin && { origin: { ...origin, ...(dueAt !== undefined && { dueAt }) } }),
+  }
 }
 
 /** Counts the jobs that had a dead letter, and have failed before a time. */
@@ -130,7 +146,14 @@ function* rowsWith(store: Store, which: Exclude<Asked['which'], { phase: unknown
 /** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
 function* rowsIn(
   store: Store,
-  { phase, after, limit, lettersSince, key }: Extract<Asked['which'], { phase: unknown }>,
+  {
+    phase,
+    after,
+    limit,
+    lettersSince,
+    key,
+    keyHash = keyHashOf(key),
+  }: Extract<Asked['which'], { phase: unknown }>,
 ): Generator<Candidate> {
   const [first = 0, sortKey, turn] = after?.split(' ').map(Number) ?? []
   const isReversed = phase === 'completed' || phase === 'dead'
@@ -141,7 +164,6 @@ function* rowsIn(
     store.table.countMarked('failed', marks) + store.table.countMarked('failed', MARKS.letterDue) === 0
   if (hasOnlyLetters && lettersSince === undefined) return
   const start = hasOnlyLetters ? { sortKey: lettersSince! - 1, turn: Number.MAX_SAFE_INTEGER } : null
-  const keyHash = keyHashOf(key)
   const { lanes } = store.keys
   lanes?.wake()
   const isListed = (row: Row): boolean => {

@@ -1,3 +1,5 @@
+import { INTAKE_WORKER } from '../../../shared/protocol/rest/job-limits.ts'
+import { type AcquiredJob, isFinal } from '../../queues/job.ts'
 import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
 import type { ChangeResult, JobAction } from './leaders.ts'
 
@@ -7,12 +9,22 @@ export function changeJob(
   offset: number,
 ): ChangeResult {
   if (action === 'retry') {
+    const job = partition.state.jobs.get(offset)
     partition.retryNow(offset)
-    return 'changed'
+    return job?.state === 'available' && job.dueAt > 0 ? 'changed' : 'unchanged'
   }
   // An offset that has no record yet would be that of another job.
-  if (offset >= log.end) return 'changed'
+  if (offset >= log.end) return 'unchanged'
   const { nextOffset } = partition.state.progress
   if (nextOffset < log.start) partition.skip(nextOffset, log.start, true)
-  return partition.remove(offset) === 'removed' ? 'changed' : 'tooMany'
+  const job = partition.state.jobs.get(offset)
+  const wasJob =
+    job?.state === 'acquired' ? isLockOfJob(job) : job?.state === 'dead' || !partition.isFinished(offset)
+  if (partition.remove(offset) === 'tooMany') return 'tooMany'
+  return wasJob ? 'changed' : 'unchanged'
+}
+
+/** False if the job was removed while it runs, or if a direct queue is giving it a status, which then stands for it. */
+export function isLockOfJob({ cause, owner }: AcquiredJob): boolean {
+  return !isFinal(cause) && owner.name !== INTAKE_WORKER
 }

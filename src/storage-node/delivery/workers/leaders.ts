@@ -92,9 +92,9 @@ export class Leaders {
   change(group: string, action: JobAction, all: readonly JobPosition[]): Promise<ChangeResult[]> {
     return this.#client.askLeaders(all, {
       message: messages.changeJobs,
-      requestOf: jobs => ({ group, action, jobs }),
+      requestOf: jobs => ({ group, action, jobs, counts: true }),
       resultsOf: ({ results }) => results,
-      ifDeleted: 'changed',
+      ifDeleted: 'unchanged',
     })
   }
 

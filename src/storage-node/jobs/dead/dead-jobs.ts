@@ -17,7 +17,7 @@ const PAGE_BUDGET: SearchBudget = { bytes: 64 * 1024 * 1024, ms: 5_000 }
 /** A second dead letter follows the first within seconds, so only the last deaths are compared. */
 const DEATHS_COMPARED = 20_000
 
-type Unfinished = ResponseIn<typeof messages.listUnfinished>[number]
+export type Unfinished = ResponseIn<typeof messages.listUnfinished>[number]
 
 export type DeadSearch = {
   readonly queue: string

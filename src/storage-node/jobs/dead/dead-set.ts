@@ -1,27 +1,27 @@
 // All dead jobs of a queue: first those that have only a status, then those with a dead letter.
 
-import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type {
   CoordinatedRedriveBody,
   LetterList,
   LettersQuery,
   ReasonCounts,
   Redriven,
-  RedrivePlace,
 } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
-import type { JobTest } from '../job-filter.ts'
-import { jobTestOf, searchedOf } from '../job-filter.ts'
+import type { JobTest } from '../../delivery/tracked/job-filter.ts'
+import { jobTestOf } from '../../delivery/tracked/job-filter.ts'
+import type { LeaderPlace } from '../bulk/bulk.ts'
+import { bulkOf } from '../bulk/bulk-change.ts'
+import { changeStatuses, scheduleFactsOf, selectStatuses } from '../bulk/statuses.ts'
 import type { JobAccess } from '../record-access.ts'
-import type { QueueTopics, SourcePage } from '../source.ts'
-import type { StatusSource } from '../sources/status-source.ts'
+import { searchedOf } from '../searched.ts'
+import type { QueueTopics, SourcePage, Sources } from '../source.ts'
 import { deathsIn, listDead, searchDead } from './dead-jobs.ts'
 import { letterTestOf, letterView } from './letter.ts'
-import { LetterStatuses } from './letter-statuses.ts'
 import { ReasonTally } from './reasons.ts'
-import { Redrive } from './redrive.ts'
+import { firstRedrivePlace, Redrive } from './redrive.ts'
 
 const PAGE = 1_000
 const SEARCH_MS = 5_000
@@ -31,25 +31,27 @@ const IN_STATUSES = 's'
 export class DeadSet {
   readonly #access: JobAccess
   readonly #topics: QueueTopics
-  readonly #statuses: StatusSource
+  readonly #sources: Sources
 
-  constructor(access: JobAccess, topics: QueueTopics, statuses: StatusSource) {
+  constructor(access: JobAccess, topics: QueueTopics, sources: Sources) {
     this.#access = access
     this.#topics = topics
-    this.#statuses = statuses
+    this.#sources = sources
   }
 
   /** A leader of release 0.6 cannot list statuses, and tells of none. A queue that is not BullMQ's must not depend on its schedule. */
   async #hasStatuses(): Promise<boolean> {
-    const { queue } = this.#topics
-    const { schedule, ofStatuses } = await this.#statuses.count()
-    const isBullmq = isQueueOfBullmq(queue, shareRulesOf(this.#access.node.image.cluster, queue))
-    return (ofStatuses?.dead ?? 0) > 0 || (isBullmq && schedule?.count === null)
+    return (await this.#sources.statuses.count()).phases.dead !== 0
   }
 
   /** `after` empty: from the newest on. */
   async #statusPage(after: string, filter: JobTest | null): Promise<SourcePage> {
-    const page = await this.#statuses.list({ phase: 'dead', after: after || null, limit: PAGE, filter })
+    const page = await this.#sources.statuses.list({
+      phase: 'dead',
+      after: after || null,
+      limit: PAGE,
+      filter,
+    })
     return {
       ...page,
       jobs: page.jobs.filter(({ job }) => !job.isDying && (filter?.(searchedOf(job)) ?? true)),
@@ -109,31 +111,42 @@ export class DeadSet {
     return tally.counts(search.next)
   }
 
-  /** One request of a redrive. Statuses are taken from the newest back, so a job that dies again is not met twice. */
+  /** One request of a redrive. The leader of the schedule takes the jobs without a dead letter first. */
   async redrive(asked: CoordinatedRedriveBody): Promise<Redriven> {
-    const { queue } = this.#topics
-    const hasStatuses =
-      asked.next === undefined ? await this.#hasStatuses() : asked.next.statuses !== undefined
-    if (!hasStatuses) return new Redrive(this.#access, queue, asked).step()
+    const { filter, drop = false, next } = asked
+    const hasStatuses = next === undefined ? await this.#hasStatuses() : next.statuses !== undefined
+    if (!hasStatuses) return new Redrive(this.#access, this.#topics.queue, asked).step()
 
-    const { statuses: after = '', ...place } = asked.next ?? (await this.#firstPlace())
-    const page = await this.#statusPage(after, jobTestOf(asked.filter))
-    const ids = page.jobs.map(({ job }) => job.status!.id)
-    const unchanged = await new LetterStatuses(this.#access, queue).change(
-      ids,
-      asked.drop === true ? 'remove' : 'retry',
-    )
-    const done = {
+    const bulk = bulkOf(this.#access, this.#topics, this.#sources, {
+      action: drop ? 'remove' : 'retry',
+      phases: ['dead'],
+      filter,
+    })
+    const { cursor, done } = bulk
+    const leader = leaderPlaceIn(next?.statuses ?? '')
+    if (leader === null) await selectStatuses(bulk, await scheduleFactsOf(bulk))
+    else cursor.leader = leader
+    const { statuses: _, ...place } = next ?? (await firstRedrivePlace(this.#access, this.#topics))
+    await changeStatuses(bulk)
+    return {
       ...NOTHING_REDRIVEN,
-      [asked.drop === true ? 'dropped' : 'reopened']: ids.length - unchanged.size,
+      [drop ? 'dropped' : 'reopened']: done.tally.dead ?? 0,
+      next: cursor.leader === undefined ? place : { ...place, statuses: textOf(cursor.leader) },
     }
-    return { ...done, next: page.next === null ? place : { ...place, statuses: page.next } }
   }
+}
 
-  /** The ends are taken first, so a job that this redrive has retried stays dead if it gets a dead letter. */
-  async #firstPlace(): Promise<RedrivePlace> {
-    const { queue, letters } = this.#topics
-    const ends = letters === null ? [] : await this.#access.jobs.queues.beginRedrive(queue, letters.name)
-    return { node: '', letterTopicId: letters?.id ?? '', ends }
+function textOf({ id, boundary, tally }: LeaderPlace): string {
+  return `@${id} ${boundary.offset} ${boundary.sequence} ${tally.dead ?? 0}`
+}
+
+/** Null: the redrive has just begun, or has so far been served by a node of release 0.7. */
+function leaderPlaceIn(text: string): LeaderPlace | null {
+  const [, id, offset, sequence, dead] = /^@(\S+) (\d+) (\d+) (\d+)$/.exec(text) ?? []
+  if (id === undefined) return null
+  return {
+    id,
+    boundary: { offset: Number(offset), sequence: Number(sequence) },
+    tally: { dead: Number(dead) },
   }
 }

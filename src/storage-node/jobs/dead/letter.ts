@@ -2,7 +2,7 @@ import { isLetterHeader, LETTER_HEADERS } from '../../../shared/protocol/kafka/d
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobView, LetterView } from '../../../shared/protocol/rest/letter-schemas.ts'
-import type { JobTest } from '../job-filter.ts'
+import type { JobTest } from '../../delivery/tracked/job-filter.ts'
 import { jobIdOf, jobNameOf } from '../job-id.ts'
 
 type Headers = readonly { readonly name: string; readonly value: unknown }[]

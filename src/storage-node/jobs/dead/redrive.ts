@@ -4,7 +4,11 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import { JOBS_MAX } from '../../../shared/protocol/rest/job-limits.ts'
-import type { CoordinatedRedriveBody, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type {
+  CoordinatedRedriveBody,
+  Redriven,
+  RedrivePlace,
+} from '../../../shared/protocol/rest/letter-schemas.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
@@ -13,10 +17,11 @@ import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { asRedriven } from '../../delivery/runs/run-record.ts'
 import type { Delivered } from '../../delivery/schedule/own-records.ts'
+import { jobTestOf } from '../../delivery/tracked/job-filter.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
-import { jobTestOf } from '../job-filter.ts'
 import type { JobAccess } from '../record-access.ts'
+import type { QueueTopics } from '../source.ts'
 import { addAgain } from './add-again.ts'
 import { DeadIds } from './dead-ids.ts'
 import type { LetterTest } from './letter.ts'
@@ -57,21 +62,29 @@ export class Redrive {
   }
 
   async step(): Promise<Redriven> {
-    const { clusterView } = this.#records.broker
+    const { tracked, queues } = this.#records.jobs
     const { letterTopic, next } = this.#asked
     const letters = this.#topic(letterTopic)
     if (letters === undefined || (next?.letterTopicId ?? letters.id) !== letters.id) return this.#done
     const ends =
       next?.ends.slice(0, letters.rows.length) ??
       (await this.#records.jobs.queues.beginRedrive(this.#queue, letterTopic))
-    if (next?.node !== clusterView.incarnationId) await this.#giveBack(letters)
+    const node = next?.node || tracked.newCall()
+    const isTakenOver = queues.lastRedrives.get(this.#queue) !== node
+    queues.lastRedrives.delete(this.#queue)
+    if (isTakenOver) await this.#giveBack(letters)
 
     try {
       for (const [partition, end] of ends.entries()) {
-        const hasMore = end > 0 && (await this.#redriveSome(letters, partition, end))
+        let hasMore = end > 0 && (await this.#redriveSome(letters, partition, end))
+        // Two redrives with filters would else take the same dead letters from each other for ever.
+        while (hasMore && isTakenOver && next?.node && this.#isEmpty)
+          hasMore = await this.#redriveSome(letters, partition, end)
         if (this.#done.stalled !== null) break
-        if (hasMore)
-          return { ...this.#done, next: { node: clusterView.incarnationId, letterTopicId: letters.id, ends } }
+        if (hasMore) {
+          queues.lastRedrives.set(this.#queue, node)
+          return { ...this.#done, next: { node, letterTopicId: letters.id, ends } }
+        }
         ends[partition] = 0
       }
     } catch (error) {
@@ -81,6 +94,11 @@ export class Redrive {
     }
     await this.#giveBack(letters)
     return this.#done
+  }
+
+  get #isEmpty(): boolean {
+    const { reopened, appended, dropped = 0, stalled } = this.#done
+    return reopened + appended + dropped === 0 && stalled === null
   }
 
   async #giveBack({ id: topicId, name, rows }: Topic): Promise<void> {
@@ -260,6 +278,15 @@ export class Redrive {
     this.#done.appended += appended.length
     return appended
   }
+}
+
+/** The ends are taken before any job is retried, so one that dies again stays dead. */
+export async function firstRedrivePlace(
+  { jobs }: JobAccess,
+  { queue, letters }: QueueTopics,
+): Promise<RedrivePlace> {
+  const ends = letters === null ? [] : await jobs.queues.beginRedrive(queue, letters.name)
+  return { node: '', letterTopicId: letters?.id ?? '', ends }
 }
 
 function headersOf({ headers }: DeliveredJob): { name: string; value: Buffer | null }[] {

@@ -9,6 +9,7 @@ import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { LetterCount } from '../../delivery/operators/queues.ts'
 import { runHeaderIn } from '../../delivery/runs/run-record.ts'
 import type { JobAction, ReopenResult } from '../../delivery/workers/leaders.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
@@ -18,6 +19,7 @@ import { DeadIds } from '../dead/dead-ids.ts'
 import { deathsIn, SKEW_MS, searchDead } from '../dead/dead-jobs.ts'
 import type { Letter } from '../dead/letter.ts'
 import { deathTimeOf, letterIn, letterTestOf } from '../dead/letter.ts'
+import { countOwnLetters, isShared } from '../dead/own-letters.ts'
 import { countWrittenLetters } from '../dead/written-letters.ts'
 import { noRoom, unknownOutcome } from '../faults.ts'
 import { isStatusIdOf, jobIdOf } from '../job-id.ts'
@@ -73,12 +75,34 @@ export class LetterSource implements JobSource {
     if (letterTopic === null) return { phases: NO_COUNTS, lettersOfDying: 0 }
     const counted = await this.#records.jobs.queues.countLetters(queue, letterTopic)
     if (counted === null) return { phases: { ...NO_COUNTS, dead: null }, lettersOfDying: 0 }
-    const { count, ends } = counted
+    const { ends } = counted
+    const count = await this.#countOwn(letterTopic, counted)
+    if (count === null) return { phases: { ...NO_COUNTS, dead: null }, lettersOfDying: 0 }
     const lettersOfDying =
       count === 0 || dyingJobs.length === 0
         ? 0
         : await countWrittenLetters(this.#records, { queue, letterTopic }, ends, dyingJobs)
     return { phases: { ...NO_COUNTS, dead: count - lettersOfDying }, lettersOfDying }
+  }
+
+  /** Counts the dead letters of other queues that this one has not passed over yet. */
+  async countOfOthers(): Promise<number> {
+    const { queue, letters } = this.#topics
+    if (!isShared(this.#records.broker.clusterView.image, queue, letters!.name)) return 0
+    const counted = await this.#records.jobs.queues.countLetters(queue, letters!.name)
+    const own = counted && (await this.#countOwn(letters!.name, counted))
+    if (own !== null) return counted!.count - own
+    throw new DmqError(
+      'COORDINATOR_NOT_AVAILABLE',
+      `the dead letters in ${letters!.name} cannot be counted now. Try again`,
+    )
+  }
+
+  /** Null: it is not known now. */
+  async #countOwn(letterTopic: string, { count, ends }: LetterCount): Promise<number | null> {
+    const { queue } = this.#topics
+    const mayHaveOthers = count > 0 && isShared(this.#records.broker.clusterView.image, queue, letterTopic)
+    return mayHaveOthers ? countOwnLetters(this.#records, queue, letterTopic, ends) : count
   }
 
   async list(request: PageRequest): Promise<SourcePage> {
@@ -144,8 +168,8 @@ export class LetterSource implements JobSource {
       await this.drop(found)
   }
 
-  /** Drops the dead letters of tracked jobs that have been retried or removed. */
-  async dropLeft(all: readonly LeftLetter[]): Promise<void> {
+  /** Drops the dead letters of tracked jobs that have been retried or removed. Resolves with how many had one. */
+  async dropLeft(all: readonly LeftLetter[]): Promise<number> {
     const ids = new Map(all.map(({ id, partition, offset }) => [`${partition}:${offset}`, id]))
     const isMeant: LetterSearch['isMeant'] = (letter, { headers }) => {
       const id = ids.get(`${letter.partition}:${letter.offset}`)
@@ -154,6 +178,7 @@ export class LetterSource implements JobSource {
     const since = Math.min(...all.map(({ failedAt }) => failedAt)) - SKEW_MS
     const found = await this.#search({ isMeant, max: ids.size, since }, newLookup())
     if (found.length > 0) await this.drop({ letters: found.flatMap(({ letters }) => letters) })
+    return found.length
   }
 
   /** Resolves with up to `max` jobs. No dead letter is older than its death, so the search ends at the oldest of theirs. */

@@ -1,7 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import type { JobAction, JobPosition } from '../../delivery/workers/leaders.ts'
+import type { ChangeResult, JobAction, JobPosition } from '../../delivery/workers/leaders.ts'
 import { REMOVED_MAX } from '../../queues/share-partition.ts'
 import { unknownOutcome } from '../faults.ts'
 import type { RecordAccess } from '../record-access.ts'
@@ -13,7 +13,7 @@ export async function changeAt(
   { queue, group = queue }: { readonly queue: string; readonly group?: string },
   action: JobAction,
   positions: readonly JobPosition[],
-): Promise<void> {
+): Promise<ChangeResult[]> {
   const results = await jobs.leaders.change(group, action, positions)
   if (results.includes(UNKNOWN)) throw unknownOutcome(queue)
   if (results.includes('tooMany'))
@@ -21,6 +21,7 @@ export async function changeAt(
       'TOO_MANY_REMOVED',
       `${REMOVED_MAX} removed jobs of this partition lie far ahead of its workers, which is the limit. Try again when they have reached some, or purge the queue`,
     )
+  return results
 }
 
 export function positionOf(topic: Topic, { job }: Found): JobPosition {

@@ -42,6 +42,11 @@ export class ScheduleSource implements JobSource {
     }
   }
 
+  /** True if the job with this cursor was stored before the schedule's log had this end. -1: that is not known. */
+  wasThereAt(cursor: string, end: number): boolean {
+    return end < 0 || Number(cursor.split(' ')[1]) < end
+  }
+
   #foundOf(source: Topic, facts: Pick<FoundJob, 'id' | 'dueAt' | 'record'>): Found {
     return { job: { ...NOTHING_KNOWN, ...facts, phase: 'scheduled' }, source, owner: this, letters: [] }
   }

@@ -1,11 +1,9 @@
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
+import { LEADERS_SELECT_JOBS, QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
-import type * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { LeftLetter, ListedStatus } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { phasesInSchedule } from '../../../shared/protocol/rest/queue-counts.ts'
@@ -21,6 +19,7 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { scheduleOf } from '../../delivery/operators/schedule-side.ts'
 import { runHeaderIn } from '../../delivery/runs/run-record.ts'
+import { reachFault } from '../../delivery/tracked/children.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
@@ -43,8 +42,6 @@ import { type Counted, NO_JOBS, newLookup, onlyTopicOf, VALUE_BYTES, valueBytesF
 import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { LetterSource } from './letter-source.ts'
 import type { TopicSource, TrackedRecord } from './topic-source.ts'
-
-type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
 
 /** The other sources that have a part of a tracked job. */
 type Others = {
@@ -72,13 +69,33 @@ export class StatusSource implements JobSource {
 
   /** One request to the leader of the schedule counts its plain jobs too. */
   async count(): Promise<Counted<ScheduleFacts>> {
-    const { queue, topics } = this.#topics
-    const names = topics.map(({ name }) => name)
-    const facts = await this.#withExpiredLetters(await scheduleOf(this.#access.broker, queue, names))
+    const { queue } = this.#topics
+    const facts = await this.#withExpiredLetters(await this.facts())
     const phases = phasesInSchedule(facts)
     // A failed job of BullMQ has only its status, so without the statuses the dead letters tell nothing.
     const isBullmq = isQueueOfBullmq(queue, shareRulesOf(this.#access.node.image.cluster, queue))
     return { ...facts, phases: isBullmq && phases.completed === null ? { ...phases, dead: null } : phases }
+  }
+
+  facts(): Promise<ScheduleFacts> {
+    const { queue, topics } = this.#topics
+    return scheduleOf(
+      this.#access.broker,
+      queue,
+      topics.map(({ name }) => name),
+    )
+  }
+
+  /** True if the leader of the schedule is of release 0.7 or older. */
+  async hasOlderLeader(): Promise<boolean> {
+    const isKnown = supports(this.#access.node.image.cluster, LEADERS_SELECT_JOBS)
+    return !isKnown && (await this.facts()).leader?.selectsJobs === false
+  }
+
+  /** The jobs that have failed before this time have lost their dead letters. Undefined: none has. */
+  async lettersSince(): Promise<number | undefined> {
+    const schedule = this.#schedule
+    return (schedule && (await this.#expiredLetters(schedule)))?.since
   }
 
   async #withExpiredLetters(facts: ScheduleFacts): Promise<ScheduleFacts> {
@@ -96,7 +113,7 @@ export class StatusSource implements JobSource {
 
   async list(request: PageRequest): Promise<SourcePage> {
     const { phase, after, limit } = request
-    const key = request.filter?.key
+    const keyHash = request.filter?.keyHash
     const schedule = this.#topics.schedule && this.#schedule
     if (schedule === null) return NO_JOBS
     if (
@@ -110,21 +127,22 @@ export class StatusSource implements JobSource {
         phase,
         after,
         limit,
-        ...(key !== undefined && { key }),
+        ...(keyHash !== undefined && { keyHash }),
         ...(expired !== null && { lettersSince: expired.since }),
       },
       valueBytes: valueBytesFor(request),
     })
     if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
     return {
-      jobs: listed.jobs.map(one => ({ ...this.#listedOf(schedule, one), cursor: one.cursor })),
+      jobs: listed.jobs.map(one => ({ ...this.listedOf(schedule, one), cursor: one.cursor })),
       next: listed.next,
     }
   }
 
-  #listedOf(schedule: Topic, { status, record, isDying }: Listed['jobs'][number]): Found {
+  listedOf(schedule: Topic, listed: ListedStatus): Found {
+    const { status, record, isDying } = listed
     const found = this.#foundOf(schedule, status)
-    return { ...found, job: { ...found.job, record, isDying } }
+    return { ...found, job: { ...found.job, record, isDying }, listed }
   }
 
   #foundOf(schedule: Topic, status: JobStatus): Found {
@@ -140,7 +158,7 @@ export class StatusSource implements JobSource {
   }
 
   /** Adds their statuses to jobs that other sources have listed. Those keep the states in which they were counted there. */
-  async addedTo(page: SourcePage, request: PageRequest): Promise<SourcePage> {
+  async addedTo(page: SourcePage, request: Pick<PageRequest, 'filter'>): Promise<SourcePage> {
     const schedule = this.#schedule
     const { tracksAll } = shareRulesOf(this.#access.node.image.cluster, this.#topics.queue)
     const mayHaveStatus = ({ job, owner }: Found): boolean =>
@@ -148,7 +166,7 @@ export class StatusSource implements JobSource {
     let ids = page.jobs.filter(mayHaveStatus).flatMap(({ job }) => idsOf(job))
     if (schedule === null || this.#topics.topics.length > 1 || ids.length === 0) return page
 
-    const known = new Map<string, Listed['jobs'][number]>()
+    const known = new Map<string, ListedStatus>()
     while (ids.length > 0) {
       const listed = await this.#access.jobs.tracked.list(schedule, {
         which: { ids },
@@ -163,7 +181,7 @@ export class StatusSource implements JobSource {
       const own = candidates.find(({ status }) => isRecordOf(status, found.job))
       if (own === undefined) return found
       const { topic, phase, isDying, partition, offset, diedAt } = found.job
-      const { job } = this.#listedOf(schedule, own)
+      const { job } = this.listedOf(schedule, own)
       return {
         ...found,
         job: {
@@ -176,6 +194,7 @@ export class StatusSource implements JobSource {
           diedAt: job.diedAt ?? diedAt,
         },
         owner: this,
+        listed: own,
       }
     })
     return { ...page, jobs }
@@ -204,7 +223,7 @@ export class StatusSource implements JobSource {
       valueBytes: VALUE_BYTES.found,
     })
     if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
-    return listed.jobs.map(one => this.#listedOf(schedule, one))
+    return listed.jobs.map(one => this.listedOf(schedule, one))
   }
 
   /** Finds the job that a finished record has begun. A direct queue accepts a record when it takes it in, and a retry is another record. */
@@ -272,6 +291,7 @@ export class StatusSource implements JobSource {
     // Where keys matter, a job waits for its retry in the queue.
     if (change === null) return job.phase === 'retrying' ? topic.act(found, 'retry') : 'unchanged'
     const schedule = this.#schedule!
+    if (action === 'remove' && Array.isArray(reach)) await this.#requireReach(schedule, id, reach)
     const dead = job.status!.state === 'failed' ? await this.#lettersOf(job) : undefined
     const ids = action === 'retry' && dead !== undefined ? await letters.takeIdOf(dead) : null
     if (ids === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
@@ -304,25 +324,37 @@ export class StatusSource implements JobSource {
     return 'changed'
   }
 
+  /** The leader would refuse the removal too, but only after the dead letter is dropped. */
+  async #requireReach(schedule: Topic, id: string, reach: readonly string[]): Promise<void> {
+    const listed = await this.#access.jobs.tracked.list(schedule, { which: { ids: [id] }, valueBytes: 0 })
+    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    const fault = reachFault(id, listed.jobs[0]?.childQueues, reach)
+    if (fault !== null) throw errorOf(fault.error!)
+  }
+
   async #lettersOf({ status, partition, offset }: AnyJob): Promise<Found | undefined> {
     if (partition === null || offset === null) return undefined
     await this.finishRecords([{ id: status!.id, partition, offset }])
     return (await this.#others.letters.find({ partition, offset }, newLookup()))[0]
   }
 
-  async dropLeftLetters(all: readonly LeftLetter[]): Promise<void> {
-    await this.finishRecords(all)
-    await this.#others.letters.dropLeft(all)
+  /** Resolves with how many of these jobs had a dead letter, or were still to get one. */
+  async dropLeftLetters(all: readonly LeftLetter[]): Promise<number> {
+    return (await this.finishRecords(all)) + (await this.#others.letters.dropLeft(all))
   }
 
-  /** A status is failed before the queue has heard of it. Once its record is finished, no dead letter can come any more. */
-  async finishRecords(all: readonly TrackedRecord[]): Promise<void> {
+  /**
+   * A status is failed before the queue has heard of it. Once its record is finished, no dead letter can come any more. Resolves with how
+   * many of these jobs get none for that.
+   */
+  async finishRecords(all: readonly TrackedRecord[]): Promise<number> {
     const topic = onlyTopicOf(this.#topics)
     const unfinished = await this.#others.topic.unfinishedAmong(all.filter(one => !isDirect(one)))
-    if (unfinished.length === 0) return
+    if (unfinished.length === 0) return 0
     const positions = unfinished.map(({ partition, offset }) => ({ topicId: topic.id, partition, offset }))
     const results = await this.#access.jobs.leaders.change(this.#topics.queue, 'remove', positions)
     if (results.includes(UNKNOWN)) throw statusesNotServed(topic, 'COMMIT_TIMEOUT')
+    return results.filter(result => result === 'changed').length
   }
 }
 

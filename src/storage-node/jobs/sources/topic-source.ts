@@ -50,6 +50,9 @@ type WholeRecords = {
 /** The position that the status with this id names. */
 export type TrackedRecord = { readonly id: string; readonly partition: number; readonly offset: number }
 
+/** Offsets for the partitions of all topics. */
+export type Bounds = { readonly starts?: readonly number[] | undefined; readonly ends: readonly number[] }
+
 export type TopicFacts = ResponseIn<typeof messages.describeQueue>
 
 /** The jobs whose records the share group has yet to finish. A tracked job is among them while it has such a record. */
@@ -73,12 +76,17 @@ export class TopicSource implements JobSource {
     return { ...facts, phases: phasesOfRecords(facts.partitions) }
   }
 
-  async list(request: PageRequest): Promise<SourcePage> {
-    const state = recordStateOf(request.phase)
-    if (state === null) return NO_JOBS
+  list(request: PageRequest): Promise<SourcePage> {
+    return recordStateOf(request.phase) === null
+      ? Promise.resolve(NO_JOBS)
+      : this.walk(request.phase, request)
+  }
+
+  /** Lists by offset. `phase` null: all. */
+  async walk(phase: Phase | null, request: Omit<PageRequest, 'phase'>, bounds?: Bounds): Promise<SourcePage> {
     const [page, isComplete] = await Promise.all([
-      this.#page(state, request),
-      state !== 'available' || this.#doLeadersAnswer(),
+      this.#page((phase && recordStateOf(phase)) ?? undefined, request, bounds),
+      (phase ?? 'available') !== 'available' || this.#doLeadersAnswer(),
     ])
     return { ...page, isComplete }
   }
@@ -90,7 +98,11 @@ export class TopicSource implements JobSource {
   }
 
   /** A cursor is the number of a partition among those of all topics, and an offset. */
-  async #page(state: JobState, request: PageRequest): Promise<SourcePage> {
+  async #page(
+    state: JobState | undefined,
+    request: Omit<PageRequest, 'phase'>,
+    bounds?: Bounds,
+  ): Promise<SourcePage> {
     const all = this.#topics.topics.flatMap(topic =>
       Array.from(topic.rows, (_, partition) => ({ topic, partition })),
     )
@@ -100,8 +112,13 @@ export class TopicSource implements JobSource {
     let room = SEARCHED_BYTES
     for (const [i, { topic, partition }] of all.entries()) {
       if (i < first) continue
-      const asked = { state, partition, from: i === first ? firstOffset : 0, limit: limit - jobs.length }
-      const { jobs: views, hasMore } = await this.#views(topic, asked)
+      const from = Math.max(i === first ? firstOffset : 0, bounds?.starts?.[i] ?? 0)
+      const end = bounds === undefined ? Number.POSITIVE_INFINITY : (bounds.ends[i] ?? 0)
+      if (from >= end) continue
+      const asked = { state, partition, from, limit: limit - jobs.length }
+      const listed = await this.#views(topic, asked)
+      const views = listed.jobs.filter(({ offset }) => offset < end)
+      const hasMore = listed.hasMore && views.length === listed.jobs.length
       const whole = request.filter === null ? undefined : await this.#wholeRecords(topic, views, room)
       for (const view of views) {
         const record = whole?.records.get(view.offset) ?? view.record
@@ -302,7 +319,7 @@ export class TopicSource implements JobSource {
 
   async act(found: Found, action: JobAction): Promise<Acted> {
     const { phase } = found.job
-    const change = (): Promise<void> =>
+    const change = (): Promise<unknown> =>
       changeAt(this.#records, this.#topics, action, [positionOf(found.source, found)])
     if (action === 'remove') {
       if (phase === 'done') return 'unchanged'

@@ -1,17 +1,13 @@
 // The jobs of a queue by their states, whether they are tracked or not.
 
-import { DmqError } from '../../../shared/base/errors.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { PHASES_OF, phasesToChange } from '../../../shared/protocol/rest/job-phases.ts'
+import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
-import { jobTestOf } from '../../jobs/job-filter.ts'
+import { jobTestOf } from '../../delivery/tracked/job-filter.ts'
 import type { Found } from '../../jobs/source.ts'
 import { storageEndpoint } from '../context.ts'
-import { listedJob, openToChange, openToList, requireSearch } from '../queues/job-rights.ts'
+import { listedJob, openToList, requireSearch } from '../queues/job-rights.ts'
 
 const LIMIT = 100
 
@@ -31,25 +27,6 @@ export const handleSearchJobs = storageEndpoint(
     return { ...page, jobs: jobs.map(found => listedJob(context, caller, queue.topics, found)) }
   },
 )
-
-export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, async (context, call) => {
-  const { body, caller } = call
-  const { action, state, after } = body
-  const phases: readonly Phase[] = PHASES_OF[state]
-  if (phases.includes('dead'))
-    throw new DmqError(
-      'INVALID_REQUEST',
-      `the state is ${state}; expected one without dead jobs. To retry or drop those, redrive the queue`,
-    )
-  const queue = await openToChange(context, nameIn(call.params.groupId, call.query), caller, action)
-  const access = context.security.accessOf(caller)
-  // Also from a caller who may not know of the schedule, as for a purge.
-  const schedule = context.node.image.topic(scheduleNameOf(queue.topics.queue))
-  if (schedule !== undefined) requireAll(access, [onJobs(access, 'WRITE', schedule.name)])
-  const filter = jobTestOf(body.filter)
-  if (filter !== null) requireSearch(context, caller, queue.topics, phases)
-  return queue.actOnPage(action, { phases: phasesToChange(action, phases), filter, after })
-})
 
 export const handleShowOldestJobs = storageEndpoint(
   routes.showOldestJobsAtStorage,

@@ -10,8 +10,8 @@ import { visibleQueue } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { jobTestOf } from '../../delivery/tracked/job-filter.ts'
 import { directScheduleOf } from '../../delivery/tracked/statuses-of.ts'
-import { jobTestOf } from '../../jobs/job-filter.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
@@ -122,11 +122,6 @@ export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, 
 export const handleRedriveQueue = storageEndpoint(routes.redriveCoordinatedQueue, async (context, call) =>
   (await QueueJobs.open(context, nameIn(call.params.groupId, call.query))).redrive(call.body),
 )
-
-export const handlePurgeQueue = storageEndpoint(routes.purgeCoordinatedQueue, async (context, call) => {
-  await (await QueueJobs.open(context, nameIn(call.params.groupId, call.query))).purge(call.body)
-  return new Answer(204)
-})
 
 export const handleDeleteQueue = storageEndpoint(routes.deleteCoordinatedQueue, async (context, call) => {
   await context.jobs.queues.delete(nameIn(call.params.groupId, call.query))

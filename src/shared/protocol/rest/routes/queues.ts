@@ -1,5 +1,6 @@
 import Type from 'typebox'
 import { onGroup } from '../../../security/acl.ts'
+import { ChangedJobs, ChangeJobsBody, Purged } from '../bulk-schemas.ts'
 import { closed } from '../fields.ts'
 import { QueueParams } from '../job-schemas.ts'
 import {
@@ -17,8 +18,6 @@ import { NameQuery } from '../named-path.ts'
 import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, textIn } from '../needs.ts'
 import {
   ChangedJob,
-  ChangedJobs,
-  ChangeJobsBody,
   FindJobQuery,
   FoundJobs,
   JobPage,
@@ -39,7 +38,6 @@ import {
   OpenedQueue,
   OpenQueueBody,
   PurgeBody,
-  Purged,
 } from '../queue-schemas.ts'
 import { QueueList, QueueView } from '../queue-view-schemas.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
@@ -159,10 +157,11 @@ const CHANGE_JOBS = {
   path: '/queues/:groupId/change-jobs',
   needs: groupRight('READ'),
   nameInQuery: 'groupId',
+  isIdempotent: true,
   schema: {
-    summary: 'Retries or removes the jobs that a search finds. For dead jobs there is the redrive.',
+    summary: 'Retries, removes or purges the jobs in a state, or those that a filter finds.',
     description:
-      'One request takes some hundred jobs. Repeat it with the `next` of its response until that is null. It needs the permissions of a purge, and with a filter those of its search.',
+      'A job that matches from the first request to the last is taken, whatever states it passes through. One request works for about a second: repeat it with the `next` of its response until that is null, also after an error. It needs the permissions of a purge, for dead jobs those of a redrive, and with a filter those of its search. Only a metadata node retries dead jobs.',
     params: QueueParams,
     querystring: NameQuery,
     body: ChangeJobsBody,
@@ -372,7 +371,7 @@ const PURGE = {
   schema: {
     summary: 'Drops all unfinished and scheduled jobs of a queue, those of one state, or its dead ones.',
     description:
-      'The records stay in the topic for other groups. It needs READ on the topics, and WRITE on the schedule.',
+      'The records stay in the topic for other groups. `change-jobs` does the same in steps, and takes a filter. It needs READ on the topics, and WRITE on the schedule.',
     params: QueueParams,
     querystring: PassedOnQuery,
     body: PurgeBody,
@@ -425,6 +424,7 @@ export const purgeCoordinatedQueue = storageRoute({
     ...NAMED,
     summary: 'Lets a share group go on at the ends of its topics.',
     body: CoordinatedPurgeBody,
+    response: { 200: Purged },
   },
 })
 

@@ -1,6 +1,5 @@
 // What a direct queue stores of a key. Each row has in its placing all that its lane needs.
 
-import { KEY_LIMITS } from '../../../../shared/base/queue-ranges.ts'
 import { rateIn } from '../../../../shared/metadata/share-config.ts'
 import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/scheduled-record.ts'
@@ -9,12 +8,13 @@ import { bytesOf, contentOf } from '../../../../shared/protocol/rest/record-line
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { PAUSED, packed } from '../../../queues/keys/lane.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
+import { shownRecord } from '../../shares/shown-record.ts'
 import { keyHashOf } from '../steps.ts'
 import type { Transaction } from '../transaction.ts'
 
 /** `until` null: it is paused. */
 export type StoredHold = { readonly key: Content; readonly until: number | null }
-export type StoredSettings = KeySettings & { readonly key: string }
+export type StoredSettings = KeySettings & { readonly key: Content }
 
 export function keyIn(data: KeyAndValue | null): Content {
   return data === null ? null : contentOf(headerIn(data, SCHEDULE_HEADERS.key))
@@ -41,10 +41,7 @@ export async function holdKeyOf(
 
 /** The key of a Kafka record may be as large as the record. */
 export function shortened(key: Content): Content {
-  const bytes = bytesOf(key)
-  return bytes === null || bytes.length <= 3 * KEY_LIMITS.length
-    ? key
-    : contentOf(bytes.subarray(0, 3 * KEY_LIMITS.length))
+  return shownRecord({ timestamp: 0, key: bytesOf(key), value: null }).key
 }
 
 function putHold(transaction: Transaction, keyHash: number, hold: StoredHold): void {
@@ -59,10 +56,11 @@ function putHold(transaction: Transaction, keyHash: number, hold: StoredHold): v
 /** Resolves with false, and does nothing, if it needs a row for which there is no room. The rate must be well-formed. */
 export async function setKey(
   transaction: Transaction,
-  { key, isPaused, resets = false, ...given }: SetKeyBody,
+  { key: whole, isPaused, resets = false, ...given }: SetKeyBody,
   hasRoom: () => boolean,
 ): Promise<boolean> {
-  const keyHash = keyHashOf(key)!
+  const keyHash = keyHashOf(whole)!
+  const key = shortened(whole)
   const hold = await transaction.row<StoredHold>('keyHold', keyHash)
   const known = await transaction.row<StoredSettings>('keySettings', keyHash)
   const hasSettings = Object.keys(given).length > 0

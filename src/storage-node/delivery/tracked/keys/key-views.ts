@@ -7,9 +7,9 @@ import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts
 import { type KeyLanes, Lane } from '../../../queues/keys/key-lanes.ts'
 import { endOf, isHeld, stopOf } from '../../../queues/keys/lane.ts'
 import type { Row } from '../../../queues/tracked/status-table.ts'
-import { keyHashOf } from '../steps.ts'
 import type { Store } from '../store.ts'
 import { keyIn, type StoredHold, type StoredSettings, shortened } from './key-rows.ts'
+import { wantedKeyOf } from './wanted-key.ts'
 
 const LISTED = 20
 
@@ -56,9 +56,9 @@ function isLarger(a: Lane, b: Lane): boolean {
 
 export async function listKeys(
   store: Store,
-  { key, by = 'largest', limit = LISTED }: KeysAsked,
+  { by = 'largest', limit = LISTED, ...named }: KeysAsked,
 ): Promise<KeyList> {
-  if (key !== undefined) return { keys: [await viewOfKey(store, key)], total: 1 }
+  if (wantedKeyOf(named) !== null) return { keys: [await viewOfKey(store, named)], total: 1 }
   const lanes = store.keys.required
   const { now } = store.schedule
   lanes.wake()
@@ -70,11 +70,11 @@ export async function listKeys(
   return { keys, total }
 }
 
-export function viewOfKey(store: Store, key: string): Promise<KeyView> {
+export function viewOfKey(store: Store, named: Pick<KeysAsked, 'key' | 'keySha256'>): Promise<KeyView> {
   const lanes = store.keys.required
-  const keyHash = keyHashOf(key)!
+  const keyHash = wantedKeyOf(named)!.hash
   lanes.wake()
-  return viewOf(store, lanes.get(keyHash) ?? new Lane(keyHash), key)
+  return viewOf(store, lanes.get(keyHash) ?? new Lane(keyHash), named.key)
 }
 
 async function viewOf(store: Store, lane: Lane, given?: string): Promise<KeyView> {

@@ -1,0 +1,53 @@
+import { keyInRequest } from '../../shared/io/key-in-request.ts'
+import { stateOfPurge } from '../../shared/protocol/rest/bulk-counts.ts'
+import type { ChangedJobs } from '../../shared/protocol/rest/bulk-schemas.ts'
+import { changeAllAnywhere, type OlderCalls } from '../../shared/protocol/rest/older-change-all.ts'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import { invalid, QueueError } from './errors.ts'
+import { askAboutJobs } from './job-info.ts'
+import { needsNewerNodes } from './keys.ts'
+import type { Shared } from './queue.ts'
+import { CHANGE_MS } from './queue-control.ts'
+import type { PurgeOptions, Queue } from './types.ts'
+
+/** Resolves with the number of the jobs that are dropped. */
+export async function purge(shared: Shared, queue: Queue<unknown>, options: PurgeOptions): Promise<number> {
+  const { state, key } = options
+  if (key === undefined && 'key' in options)
+    throw invalid(
+      'key is undefined; expected the key whose jobs are to be dropped. To drop the jobs of all keys, leave it out',
+    )
+  const params = { groupId: queue.name }
+  const calls: OlderCalls = {
+    change: body => askAboutJobs(shared, requestOf(routes.changeJobsAtStorage, { params, body }), CHANGE_MS),
+    purge: body => askAboutJobs(shared, requestOf(routes.purgeQueueAtStorage, { params, body }), CHANGE_MS),
+    other: () => removeDead(queue, key),
+  }
+  const change = {
+    action: 'purge',
+    state: stateOfPurge(state),
+    ...(key !== undefined && { filter: keyInRequest(key) }),
+  } as const
+  let dropped = 0
+  try {
+    return (await changeAllAnywhere(calls, change, ({ changed }) => (dropped = changed))).changed
+  } catch (cause) {
+    if (dropped === 0) throw needsNewerNodes(cause)
+    const { code, message } = cause as QueueError
+    throw new QueueError(code, `the purge has dropped ${dropped} jobs, and others may be left: ${message}`, {
+      cause,
+    })
+  }
+}
+
+/** A storage node of release 0.7 drops dead jobs only one by one. */
+async function removeDead(
+  queue: Queue<unknown>,
+  key: string | undefined,
+): Promise<Omit<ChangedJobs, 'next'>> {
+  let changed = 0
+  for await (const { id, partition, offset } of queue.jobs({ state: 'dead', key }))
+    changed += Number(await queue.remove(offset === null ? id! : { partition: partition!, offset }))
+  return { changed, spared: 0 }
+}

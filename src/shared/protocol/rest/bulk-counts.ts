@@ -1,0 +1,90 @@
+// Which jobs a purge, a bulk retry or a bulk removal means, and how it counts them.
+
+import { scheduleNameOf } from '../../base/schedule-name.ts'
+import type { BulkAction, Purged } from './bulk-schemas.ts'
+import { PHASES_OF, type Phase, type StateFilter } from './job-phases.ts'
+import { phaseCountsOf } from './older-words.ts'
+import type { PurgedState } from './queue-schemas.ts'
+import type { QueueView } from './queue-view-schemas.ts'
+
+type Tally = Partial<Record<Phase, number>>
+
+const RETRIED: readonly Phase[] = ['scheduled', 'retrying', 'dead']
+
+/** Returns the phases whose jobs an action takes for a word of a filter. */
+export function phasesToChange(action: BulkAction, state: StateFilter): readonly Phase[] {
+  if (action === 'purge' && state === 'available') return ['available', 'blocked']
+  return action === 'retry'
+    ? RETRIED.filter(phase => PHASES_OF[state].some(one => one === phase))
+    : PHASES_OF[state]
+}
+
+/** A purge without a state means the unfinished jobs. */
+export function stateOfPurge(state: PurgedState | undefined): StateFilter {
+  return state === 'waiting' ? 'retrying' : (state ?? 'unfinished')
+}
+
+/** Returns those of these phases whose jobs a queue can change all at once. The schedule of a topic with another name is for all who read that topic. */
+export function ownPhasesOf(
+  queue: string,
+  scheduleTopic: string | undefined,
+  phases: readonly Phase[],
+): readonly Phase[] {
+  return scheduleTopic === scheduleNameOf(queue) ? phases : phases.filter(phase => phase !== 'scheduled')
+}
+
+/** Counts what a change without a filter would take. `takesDying`: a purge takes the plain jobs whose dead letters are not written yet. */
+export function previewOf(
+  queue: QueueView,
+  action: BulkAction,
+  phases: readonly Phase[],
+  takesDying: boolean,
+): { readonly tally: Tally; readonly spared: number } {
+  const counts = phaseCountsOf(queue)
+  const nextRuns: Tally = (action !== 'retry' && queue.ofStatuses?.nextRuns) || {}
+  const tally: Tally = {}
+  let spared = 0
+  for (const phase of ownPhasesOf(queue.name, queue.schedule?.topic, phases)) {
+    tally[phase] = Math.max(0, (counts[phase] ?? 0) - (nextRuns[phase] ?? 0))
+    spared += nextRuns[phase] ?? 0
+  }
+  if (action !== 'purge') return { tally, spared }
+  if (phases.includes('dead')) {
+    const dead = takesDying
+      ? (counts.dead ?? queue.dying) - (queue.dyingWithoutLeader ?? 0)
+      : (queue.dead ?? 0)
+    // A status may outlive its dead letter.
+    tally.dead = Math.max(dead, queue.tracked?.failed ?? 0)
+  } else if (phases.length > 2)
+    // A dead job that cannot get its dead letter lies in the topic, and goes with the unfinished ones.
+    for (const { letterFault, dying } of queue.partitions) if (letterFault !== null) tally.running! += dying
+  return { tally, spared }
+}
+
+export function purgedOf(tally: Tally, phases: readonly Phase[]): Purged {
+  const {
+    available = 0,
+    running = 0,
+    retrying = 0,
+    blocked = 0,
+    scheduled = 0,
+    dead = 0,
+    completed = 0,
+  } = tally
+  return {
+    jobs: available + running + retrying + blocked,
+    scheduled,
+    dead,
+    ...(phases.includes('completed') && { completed }),
+  }
+}
+
+export function totalOf({ jobs, scheduled, dead, completed = 0 }: Purged): number {
+  return jobs + scheduled + dead + completed
+}
+
+export function sumOfPurged(a: Purged, b: Purged): Purged {
+  const completed =
+    (a.completed ?? b.completed) === undefined ? {} : { completed: (a.completed ?? 0) + (b.completed ?? 0) }
+  return { jobs: a.jobs + b.jobs, scheduled: a.scheduled + b.scheduled, dead: a.dead + b.dead, ...completed }
+}

@@ -1,0 +1,85 @@
+// Purges, bulk retries and bulk removals.
+
+import Type, { type Static } from 'typebox'
+import { closed, Nullable } from './fields.ts'
+import { DeadFilter } from './letter-schemas.ts'
+import { Cursor, StateWord } from './one-job-schemas.ts'
+
+const count = (description: string) => Type.Integer({ description })
+
+export const ChangeJobsBody = Type.Object(
+  {
+    action: Type.Enum(['retry', 'remove', 'purge'], {
+      description:
+        'retry: a scheduled, retrying or dead job runs now. purge: as remove, and the state available has the blocked jobs too. Without a filter it reads no record, emits no events, and for the state unfinished frees all ids',
+    }),
+    state: StateWord,
+    filter: Type.Optional(DeadFilter),
+    dryRun: Type.Optional(Type.Boolean({ description: 'true: counts, and changes nothing' })),
+    append: Type.Optional(
+      Type.Boolean({
+        description:
+          'true: where the record of a dead job is deleted, a retry sends its dead letter as a new job',
+      }),
+    ),
+    after: Type.Optional(Cursor),
+  },
+  closed,
+)
+export type ChangeJobsBody = Static<typeof ChangeJobsBody>
+export type BulkAction = ChangeJobsBody['action']
+
+export const Purged = Type.Object({
+  jobs: count('the number of unfinished jobs, but for the scheduled ones'),
+  scheduled: count('the number of scheduled jobs'),
+  dead: count('the number of dead jobs'),
+  completed: Type.Optional(count('the number of completed jobs')),
+})
+export type Purged = Static<typeof Purged>
+
+export const FlowsTouched = Type.Object(
+  {
+    relatives: Type.Array(
+      Type.Object({
+        queue: Nullable(Type.String({ description: 'null: the caller lacks DESCRIBE on its topic' })),
+        relation: Type.Enum(['parent', 'child'], {
+          description: 'parent: it hears that its child has failed. child: it runs on without its parent',
+        }),
+        jobs: count('how many of the jobs have such a relative in that queue'),
+        ids: Type.Array(Type.String(), {
+          description: 'of up to three of the parents. It needs READ on their schedule',
+        }),
+      }),
+    ),
+    isWhole: Type.Boolean({ description: 'false: only some of the jobs were looked at so far' }),
+  },
+  { description: 'the flows that lose jobs, since the first request. Left out: none, or nothing new' },
+)
+export type FlowsTouched = Static<typeof FlowsTouched>
+export type Relative = FlowsTouched['relatives'][number]
+
+const StayingDead = Type.Object(
+  {
+    deleted: count('their records are deleted. `append` sends them'),
+    unusable: count('their records are deleted, and their dead letters cannot be sent'),
+    idTaken: count('they are unique jobs, and other jobs have their ids'),
+    stalled: Nullable(
+      Type.String({ description: 'why the retry has ended before it has met all dead jobs' }),
+    ),
+  },
+  { description: 'the dead jobs that this request could not retry' },
+)
+export type StayingDead = Static<typeof StayingDead>
+
+export const ChangedJobs = Type.Object({
+  changed: count('the number of jobs that this request has retried or removed'),
+  counts: Type.Optional(Type.Object(Purged.properties, { description: 'the same by their states' })),
+  spared: count('the next jobs of job schedulers of BullMQ, which are not removed'),
+  left: Type.Optional(count('how many jobs with a status are still to be looked at')),
+  flows: Type.Optional(FlowsTouched),
+  staysDead: Type.Optional(StayingDead),
+  next: Nullable(
+    Type.String({ description: 'pass it as `after`, with the same body; null: the change has ended' }),
+  ),
+})
+export type ChangedJobs = Static<typeof ChangedJobs>

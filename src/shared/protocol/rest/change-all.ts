@@ -1,0 +1,70 @@
+// A purge, a bulk retry or a bulk removal from its first request to its last. The nodes decide what each request does.
+
+import { sumOfPurged } from './bulk-counts.ts'
+import type { ChangedJobs, ChangeJobsBody, FlowsTouched, Purged, StayingDead } from './bulk-schemas.ts'
+
+export type Change = Omit<ChangeJobsBody, 'after'>
+
+/** All that a change has done. `left`: how many jobs with a status are still to be looked at. */
+export type ChangeSums = {
+  readonly changed: number
+  readonly counts: Purged
+  readonly spared: number
+  readonly left: number
+  readonly flows?: FlowsTouched | undefined
+  readonly staysDead: StayingDead
+}
+
+export const NOTHING_CHANGED: ChangeSums = {
+  changed: 0,
+  counts: { jobs: 0, scheduled: 0, dead: 0 },
+  spared: 0,
+  left: 0,
+  staysDead: { deleted: 0, unusable: 0, idTaken: 0, stalled: null },
+}
+
+/** `onProgress` gets the sums after each request but the last. After an error they say how far the change has come. */
+export async function changeAll(
+  ask: (body: ChangeJobsBody) => Promise<ChangedJobs>,
+  change: Change,
+  onProgress: (sums: ChangeSums) => void = () => {},
+): Promise<ChangeSums> {
+  let sums = NOTHING_CHANGED
+  for (let body: ChangeJobsBody = change; ; ) {
+    const page = await ask(body)
+    sums = withPage(sums, page)
+    if (page.next === null) return sums
+    onProgress(sums)
+    body = { ...change, after: page.next }
+  }
+}
+
+export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'>): ChangeSums {
+  const { deleted, unusable, idTaken, stalled } = page.staysDead ?? NOTHING_CHANGED.staysDead
+  const before = sums.staysDead
+  return {
+    changed: sums.changed + page.changed,
+    counts: sumOfPurged(sums.counts, page.counts ?? { ...NOTHING_CHANGED.counts, jobs: page.changed }),
+    spared: sums.spared + page.spared,
+    left: page.left ?? 0,
+    flows: page.flows ?? sums.flows,
+    staysDead: {
+      deleted: before.deleted + deleted,
+      unusable: before.unusable + unusable,
+      idTaken: before.idTaken + idTaken,
+      stalled: stalled ?? before.stalled,
+    },
+  }
+}
+
+/** Says which flows a change concerns, one sentence for each queue. `shown` makes a name or an id safe to print. */
+export function flowSentences(flows: FlowsTouched | undefined, shown: (text: string) => string): string[] {
+  return (flows?.relatives ?? []).map(({ queue, relation, jobs, ids }) => {
+    const some = `${flows!.isWhole ? '' : 'at least '}${jobs.toLocaleString('en-US')} of the jobs ${jobs === 1 ? 'has' : 'have'}`
+    const where = queue === null ? 'another queue' : shown(queue)
+    if (relation === 'child')
+      return `${some} unfinished children in ${where}, which are not removed with their parent`
+    const examples = ids.length === 0 ? '' : `, such as ${ids.map(shown).join(', ')}`
+    return `${some} a parent in ${where}${examples}. A parent goes on without a removed child, or fails, as it does for a failed one`
+  })
+}

@@ -1,0 +1,210 @@
+// Purges, bulk retries and bulk removals of the jobs that have a status, at the leader of their schedule.
+
+import type { Boundary, Relatives, Tally, Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import type { Status } from '../../queues/tracked/status.ts'
+import { hasKind } from '../schedule/tracked-keys.ts'
+import { move } from '../tracked/changes.ts'
+import { type JobTest, jobTestOf, searchedIn } from '../tracked/job-filter.ts'
+import { carryOut, leaveLetter } from '../tracked/steps.ts'
+import type { Store } from '../tracked/store.ts'
+import type { StoredNote, Transaction } from '../tracked/transaction.ts'
+import { noteRelatives } from './relatives.ts'
+import { isLettered, phaseOfStatus, verdictOn, wasThereAt } from './rules.ts'
+import { keyTestOf, partsOf, type Selected, Selection } from './selection.ts'
+import { Walks } from './walks.ts'
+
+type Step = Omit<RequestIn<typeof messages.changeMany>, 'topicId'>
+export type Stepped = NonNullable<ResponseIn<typeof messages.changeMany>>
+
+/** One transaction looks at so many jobs. All other queues of the node wait meanwhile. */
+const JOBS_AT_ONCE = 200
+/** A step ends after this time, or after so many jobs, or when its caller has so many records and dead letters to see to. */
+const STEP = { ms: 500, jobs: 20_000, leftovers: 2_000 }
+/** A step is repeated for no longer. After that the selection is made again. */
+const REST_MS = 120_000
+
+/** What a leader loses with its leadership. The next one selects again, and finds only the jobs that are left. */
+type Walk = {
+  readonly selection: Selection
+  readonly size: number
+  next: number
+  spared: number
+  /** Of a dry run. The others store theirs with the changes that it counts. */
+  readonly tally: Tally
+  readonly relatives: Relatives[]
+}
+
+type Run = Step & {
+  readonly boundary: Boundary
+  readonly test: JobTest | null
+  readonly walk: Walk
+  readonly stepped: Stepped
+}
+
+export class BulkChanges {
+  readonly #store: Store
+  readonly #walks: Walks<Walk>
+  readonly #betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
+
+  /** `betweenLetters`: runs work while no dead letter is on its way. */
+  constructor(store: Store, betweenLetters: <T>(work: () => Promise<T>) => Promise<T>) {
+    this.#store = store
+    this.#walks = new Walks(store.broker.clock, REST_MS, () => store.table.size)
+    this.#betweenLetters = betweenLetters
+  }
+
+  dropOld(): void {
+    this.#walks.dropOld()
+  }
+
+  async step(step: Step): Promise<Stepped> {
+    const store = this.#store
+    const { clock } = store.broker
+    let since = store.schedule.held.end
+    const test = jobTestOf(step.wanted.filter)
+    const run = await store.write(transaction => this.#begin(transaction, step, test))
+    const { walk, stepped } = run
+    const stopAt = { ms: clock.monotonic() + STEP.ms, job: Math.min(walk.size, walk.next + STEP.jobs) }
+    try {
+      for (let goesOn = step.boundary !== undefined; goesOn; ) {
+        await this.#betweenLetters(() => store.write(transaction => this.#takeSome(transaction, run)))
+        // The other queues of the node have their turn meanwhile.
+        await store.confirmed(since)
+        since = store.schedule.held.end
+        const leftovers = stepped.followUps.length + stepped.leftLetters.length
+        goesOn = walk.next < stopAt.job && clock.monotonic() < stopAt.ms && leftovers < STEP.leftovers
+      }
+      if (step.boundary === undefined) await store.confirmed(since)
+    } catch (error) {
+      // It has passed jobs whose changes may not be stored.
+      this.#walks.delete(step.id)
+      throw error
+    }
+    if (walk.next === walk.size) this.#walks.delete(step.id)
+    return { ...stepped, left: walk.size - walk.next, spared: walk.spared, relatives: walk.relatives }
+  }
+
+  /** In a transaction, so that the table has all requests that have come before. */
+  #begin({ counters }: Transaction, step: Step, test: JobTest | null): Run {
+    const boundary = step.boundary ?? { offset: this.#store.schedule.held.end, sequence: counters.lastTurn }
+    const known = step.boundary && this.#walks.get(step.id)
+    const walk = known ?? this.#walks.set(step.id, this.#select(step.wanted, test))
+    const stepped = {
+      boundary,
+      tally: step.tally,
+      left: 0,
+      spared: 0,
+      relatives: [],
+      followUps: [],
+      leftLetters: [],
+    }
+    return { ...step, boundary, test, walk, stepped }
+  }
+
+  #select(wanted: Wanted, test: JobTest | null): Walk {
+    const { phases, takesQueued, takesLettered, lettersSince, adoptedSince } = wanted
+    const hasQueued = takesQueued || adoptedSince !== undefined
+    const parts = partsOf(this.#store, { phases, hasQueued, hasLettered: takesLettered, lettersSince })
+    // A parent that heard of its children's end first would fail or run.
+    parts.sort((a, b) => Number(b.list === 'blocked') - Number(a.list === 'blocked'))
+    const isWanted = keyTestOf(this.#store, test?.keyHash, adoptedSince)
+    const selection = new Selection(
+      this.#store,
+      wanted.freesIds ? [...parts, { list: 'notes' }] : parts,
+      isWanted,
+    )
+    return { selection, size: selection.size, next: 0, spared: 0, tally: {}, relatives: [] }
+  }
+
+  async #takeSome(transaction: Transaction, run: Run): Promise<void> {
+    const { walk, stepped } = run
+    const name = `dmq bulk ${run.id}`
+    const tally = run.isDryRun ? walk.tally : laterOf(run.tally, await transaction.note(name))
+    const end = Math.min(walk.size, walk.next + JOBS_AT_ONCE)
+    for (; walk.next < end && !transaction.isHalfFull; walk.next++) {
+      const selected = walk.selection.at(walk.next)
+      let taken: Phase | null = null
+      const fits = await transaction.ifItFits(async () => {
+        if (selected.part.list === 'notes') await freeId(transaction, selected, run)
+        else taken = await take(transaction, selected, run)
+      })
+      if (!fits && !transaction.isEmpty) break
+      if (fits && taken !== null) tally[taken as Phase] = (tally[taken as Phase] ?? 0) + 1
+    }
+    stepped.tally = tally
+    stepped.followUps.push(...transaction.followUps.splice(0))
+    stepped.leftLetters.push(...transaction.leftLetters.splice(0))
+    if (transaction.isEmpty) return
+    transaction.setNote(name, {
+      name,
+      value: JSON.stringify(tally),
+      expiresAt: transaction.now + REST_MS,
+      sortKey: null,
+    })
+  }
+}
+
+/** The caller's tally lacks a step whose response was lost. */
+function laterOf(given: Tally, stored: StoredNote | undefined): Tally {
+  return { ...given, ...(stored && JSON.parse(stored.value)) }
+}
+
+/** Resolves with the phase in which the job is to be counted. Null: it is not. */
+async function take(transaction: Transaction, { id, part }: Selected, run: Run): Promise<Phase | null> {
+  const { store } = transaction
+  const { wanted, boundary, test, walk } = run
+  const status = await transaction.statusAt(store.table.get(id))
+  if (status === undefined) return null
+  const phase = phaseOfStatus(status, transaction.now, part.waitsForKey === true)
+  const verdict = verdictOn(status, phase, wanted, {
+    boundary,
+    hasLetterTopic: store.rules.letterTopic !== null,
+  })
+  if (verdict === 'left' || !(await matches(transaction, status, test))) return null
+  if (verdict === 'spared') {
+    walk.spared += 1
+    return null
+  }
+  if (wanted.action !== 'retry') noteRelatives(walk.relatives, status)
+  const isChanged = run.isDryRun || (await change(transaction, status, wanted))
+  return isChanged && verdict === 'taken' ? phase : null
+}
+
+async function matches(transaction: Transaction, status: Status, test: JobTest | null): Promise<boolean> {
+  if (test === null || (test.isOnlyKey && status.keyHash === test.keyHash)) return true
+  return test(searchedIn(status, await transaction.record(status.dataAt)))
+}
+
+async function change(transaction: Transaction, status: Status, wanted: Wanted): Promise<boolean> {
+  const { length } = transaction.leftLetters
+  let isChanged = true
+  if (wanted.action === 'retry') {
+    const resets = status.list === 'failed' ? ['attempts' as const] : []
+    isChanged = (await move(transaction, status, { id: status.id, resets })).error === undefined
+  } else {
+    leaveLetter(transaction, status)
+    const isPurge = wanted.action === 'purge' && wanted.filter === undefined
+    await carryOut(transaction, status, { type: 'remove', isSilent: isPurge, takesParent: isPurge })
+  }
+  // The caller would search the whole dead-letter queue for a letter that is not there.
+  if (!isLettered(status, wanted)) transaction.leftLetters.length = length
+  return isChanged
+}
+
+/** A job that was sent since the purge began keeps its id. */
+async function freeId(
+  transaction: Transaction,
+  { id }: Selected,
+  { boundary, isDryRun }: Run,
+): Promise<void> {
+  const row = isDryRun ? undefined : transaction.store.table.get(id)
+  const record = row && (await transaction.record(row.offset))
+  if (record?.value == null || !hasKind(record, 'note')) return
+  const note: StoredNote = JSON.parse(record.value.toString())
+  if (note.addedAt === undefined || note.expiresAt === null) return
+  const holder = await transaction.status(note.value)
+  if (holder === undefined || wasThereAt(holder, boundary.offset)) transaction.setNote(note.name, null)
+}

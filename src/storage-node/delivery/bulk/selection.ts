@@ -1,0 +1,106 @@
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import type { IdHash } from '../../queues/due-table.ts'
+import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
+import type { DelayedPart, List, RowTest } from '../../queues/tracked/status-table.ts'
+import { areKeysKnown } from '../tracked/keys/old-keys.ts'
+import type { Store } from '../tracked/store.ts'
+
+/** Rows of one list. `waitsForKey`: they could run but for their keys. */
+export type Part = {
+  readonly list: List | DelayedPart
+  readonly isWanted?: RowTest
+  readonly waitsForKey?: boolean
+}
+
+export type Selected = { readonly id: IdHash; readonly part: Part }
+
+/**
+ * The ids of some rows at one moment. Whoever walks through it meets each of those jobs once, however they move between the lists.
+ * It takes 16 bytes for each.
+ */
+export class Selection {
+  readonly size: number
+  readonly #parts: readonly { readonly part: Part; readonly ids: Float64Array }[]
+
+  /** `isWanted`: for the rows of all parts. */
+  constructor({ table }: Store, parts: readonly Part[], isWanted: RowTest, max = Number.POSITIVE_INFINITY) {
+    let size = 0
+    this.#parts = parts.map(part => {
+      const own = part.isWanted
+      const test: RowTest =
+        own === undefined
+          ? isWanted
+          : (keyHash, sortKey, turn, offset) =>
+              isWanted(keyHash, sortKey, turn, offset) && own(keyHash, sortKey, turn, offset)
+      const ids = table.idsIn(part.list, test, max - size)
+      size += ids.length / 2
+      return { part: { list: part.list, waitsForKey: part.waitsForKey === true }, ids }
+    })
+    this.size = size
+  }
+
+  at(index: number): Selected {
+    let at = 2 * index
+    for (const { part, ids } of this.#parts) {
+      if (at < ids.length) return { id: [ids[at]!, ids[at + 1]!], part }
+      at -= ids.length
+    }
+    throw new RangeError(`a selection of ${this.size} jobs has none at ${index}`)
+  }
+}
+
+/** Returns a test for the rows that were written since an offset, which passes over most jobs with other keys. */
+export function keyTestOf(store: Store, wanted: number | undefined, since = 0): RowTest {
+  // Release 0.6 has stored rows without the hashes of their keys.
+  const alsoWanted = areKeysKnown(store) ? wanted : 0
+  return (keyHash, _sortKey, _turn, offset) =>
+    offset >= since && (wanted === undefined || keyHash === wanted || keyHash === alsoWanted)
+}
+
+/** `hasQueued`: with the jobs whose records lie in the topic. `hasLettered`: with the dead jobs that the dead-letter queue has. */
+export type Meant = {
+  readonly phases: readonly Phase[]
+  readonly hasQueued: boolean
+  readonly hasLettered: boolean
+  readonly lettersSince?: number | undefined
+}
+
+/** Returns the parts of the table that have the jobs of these phases, in the order in which a list shows them. */
+export function partsOf(store: Store, meant: Meant): Part[] {
+  const { phases, hasQueued } = meant
+  const has = (phase: Phase): boolean => phases.includes(phase)
+  const isDirect: RowTest = (_keyHash, _sortKey, turn) => (marksIn(turn) & MARKS.direct) > 0
+  // Where keys matter, a job waits for its retry in the topic.
+  const isInTopic = hasQueued && (has('available') || has('blocked') || has('retrying'))
+  const parts: (Part | false)[] = [
+    has('running') && { list: 'active', ...(!hasQueued && { isWanted: isDirect }) },
+    isInTopic && { list: 'waiting' },
+    isInTopic && { list: 'offered' },
+    ...runnableParts(store, has('available'), has('blocked')),
+    has('blocked') && { list: 'blocked' },
+    has('retrying') && { list: 'retrying' },
+    has('scheduled') && { list: 'scheduled' },
+    has('dead') && deadPart(store, meant),
+    has('completed') && { list: 'completed' },
+  ]
+  return parts.filter(part => part !== false)
+}
+
+/** To remove an available job makes the next one of its key available. So the key is asked now, and not when the job has its turn. */
+function runnableParts({ keys: { lanes } }: Store, hasAvailable: boolean, hasBlocked: boolean): Part[] {
+  const lists = ['ready', 'prioritized'] as const
+  lanes?.wake()
+  if (lanes === null || hasAvailable === hasBlocked) return hasAvailable ? lists.map(list => ({ list })) : []
+  const isBlocked = lanes.blockedTest()
+  const isWanted: RowTest = (keyHash, sortKey, turn) => isBlocked(keyHash, sortKey, turn) === hasBlocked
+  return lists.map(list => ({ list, isWanted, waitsForKey: hasBlocked }))
+}
+
+function deadPart({ rules }: Store, { hasLettered, lettersSince = 0 }: Meant): Part {
+  if (hasLettered || rules.letterTopic === null) return { list: 'failed' }
+  return {
+    list: 'failed',
+    isWanted: (_keyHash, failedAt, turn) =>
+      failedAt < lettersSince || (marksIn(turn) & (MARKS.noDeadLetter | MARKS.letterDue)) > 0,
+  }
+}

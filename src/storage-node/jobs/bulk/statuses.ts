@@ -1,0 +1,144 @@
+// The stages for the jobs that have a status. The leader of their schedule selects and changes them.
+
+import { DmqError } from '../../../shared/base/errors.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
+import { PHASES, PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { Stepped } from '../../delivery/bulk/bulk-changes.ts'
+import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
+import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { statusesNotServed } from '../faults.ts'
+import { type Bulk, count, hasAll, IN_TOPIC, type Stage } from './bulk.ts'
+
+/** Lets the leader select the jobs that are there now. Resolves with their number. */
+export async function selectStatuses(bulk: Bulk, facts: ScheduleFacts): Promise<number> {
+  return select(bulk, facts, await wantedFirst(bulk))
+}
+
+export const changeStatuses: Stage = async bulk =>
+  bulk.cursor.leader === undefined || step(bulk, await wantedFirst(bulk))
+
+/** A record may have got a status after the leader has selected its jobs, and before the stage of the topic has come to it. */
+export const changeAdopted: Stage = async bulk => {
+  const { action, dropsRanges, isDryRun, cursor, access, topics } = bulk
+  const { isDirect, tracksAll } = shareRulesOf(access.node.image.cluster, topics.queue)
+  const droppedBefore = dropsRanges ? cursor.ends : undefined
+  if (
+    action === 'retry' ||
+    isDryRun ||
+    cursor.ends === undefined ||
+    !(isDirect || tracksAll || droppedBefore)
+  )
+    return true
+  const phases = bulk.phases.filter(phase => !dropsRanges || phase !== 'dead')
+  const adopted = { adoptedSince: Math.max(0, cursor.scheduleEnd), ...(droppedBefore && { droppedBefore }) }
+  return selectAndStep(bulk, { ...wantedOf(bulk), phases, ...adopted })
+}
+
+/** The jobs that have died during a purge of dead jobs have just lost their dead letters, but for those that died in the last moment. */
+export const purgeLateDead: Stage = async bulk =>
+  !(bulk.dropsRanges && bulk.phases.includes('dead')) ||
+  selectAndStep(bulk, { ...wantedOf(bulk), phases: ['dead'] }, true)
+
+function wantedOf(bulk: Bulk): Wanted {
+  const { action, phases, filter, test, dropsRanges } = bulk
+  // A purge takes the available and the blocked records of the topic as one range.
+  const isRange =
+    dropsRanges && !phases.includes('running') && phases.includes('available') === phases.includes('blocked')
+  return {
+    action,
+    phases: [...phases],
+    ...(test !== null && { filter: filter! }),
+    takesQueued: action !== 'retry' && (isRange || hasAll(bulk, IN_TOPIC)),
+    takesLettered: dropsRanges,
+  }
+}
+
+async function wantedFirst(bulk: Bulk): Promise<Wanted> {
+  const lettersSince = bulk.phases.includes('dead') ? await bulk.sources.statuses.lettersSince() : undefined
+  return {
+    ...wantedOf(bulk),
+    ...(lettersSince !== undefined && { lettersSince }),
+    freesIds: bulk.dropsRanges && hasAll(bulk, PHASES_OF.unfinished),
+  }
+}
+
+async function selectAndStep(bulk: Bulk, wanted: Wanted, dropsLetters = false): Promise<boolean> {
+  if (bulk.cursor.leader !== undefined) return step(bulk, wanted, dropsLetters)
+  return (await select(bulk, await scheduleFactsOf(bulk), wanted)) === 0
+}
+
+/** Throws if the queue has a schedule whose leader does not answer. */
+export async function scheduleFactsOf({ access, topics, sources }: Bulk): Promise<ScheduleFacts> {
+  const facts = await access.peers.retry(async () => {
+    const told = await sources.statuses.facts()
+    return told.schedule?.count === null && statusesOf(access.node.image, topics.queue) !== null
+      ? UNKNOWN
+      : told
+  })
+  if (facts !== UNKNOWN) return facts
+  throw statusesNotServed(statusesOf(access.node.image, topics.queue)!, 'COORDINATOR_NOT_AVAILABLE')
+}
+
+async function select(bulk: Bulk, { tracked, leader }: ScheduleFacts, wanted: Wanted): Promise<number> {
+  const { access, topics, cursor, isDryRun = false } = bulk
+  const schedule = statusesOf(access.node.image, topics.queue)
+  if (schedule === null || tracked === undefined) return 0
+  if (leader?.selectsJobs === false)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the node that leads ${schedule.name} runs an older release, which cannot change many jobs safely. Upgrade that node, and try again`,
+    )
+  const id = access.jobs.tracked.newCall()
+  const { boundary, left } = await ask(bulk, schedule, { id, wanted, isDryRun, tally: {} })
+  if (left > 0) cursor.leader = { id, boundary, tally: {} }
+  bulk.done.left = left
+  return left
+}
+
+/** `dropsLetters`: a purge of all dead jobs has dropped the dead letters already, and must see to later ones. */
+async function step(bulk: Bulk, wanted: Wanted, dropsLetters = !bulk.dropsRanges): Promise<boolean> {
+  const { access, topics, sources, cursor, done, isDryRun = false } = bulk
+  const place = cursor.leader!
+  const schedule = statusesOf(access.node.image, topics.queue)
+  if (schedule === null) throw new DmqError('UNKNOWN_GROUP', `the schedule of ${topics.queue} was deleted`)
+  const { tally, left, spared, relatives, followUps, leftLetters } = await ask(bulk, schedule, {
+    ...place,
+    wanted,
+    isDryRun,
+  })
+  // Nothing else tells the queue of these, so a failure must not make the caller repeat the step. Workers pass over such records.
+  await access.jobs.tracked.followUp(topics.queue, followUps)
+  // Single records are found only in a queue with one topic.
+  if (leftLetters.length > 0 && topics.topics.length === 1) {
+    const taken = await (dropsLetters
+      ? sources.statuses.dropLeftLetters(leftLetters)
+      : sources.statuses.finishRecords(leftLetters))
+    if (wanted.takesLettered) count(bulk, 'dead', taken)
+  }
+  done.left = left
+  done.relatives = relatives
+  // A new leader begins a dry run again, so only its last response counts.
+  if (left > 0 && isDryRun) return false
+  for (const phase of PHASES) count(bulk, phase, (tally[phase] ?? 0) - (place.tally[phase] ?? 0))
+  place.tally = tally
+  if (left > 0) return false
+  done.spared += spared
+  delete cursor.leader
+  return true
+}
+
+async function ask(
+  { access }: Bulk,
+  schedule: Topic,
+  request: Parameters<Bulk['access']['jobs']['tracked']['changeMany']>[1],
+): Promise<Stepped> {
+  const stepped = await access.jobs.tracked.changeMany(schedule, request)
+  if (stepped !== UNKNOWN) return stepped
+  throw statusesNotServed(
+    schedule,
+    request.boundary === undefined ? 'COORDINATOR_NOT_AVAILABLE' : 'COMMIT_TIMEOUT',
+  )
+}
