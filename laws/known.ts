@@ -1,77 +1,11 @@
 // The faults that the laws find, and that are not fixed yet. Each excuses only its own situation. Whoever fixes one deletes it here.
 
-import type { Act, Job } from './history.ts'
+import type { Job } from './history.ts'
 import type { Excuse } from './judge/excuses.ts'
 import { type Facts, NEVER } from './judge/facts.ts'
-import type { Found } from './judge/judge.ts'
-
-function actIn({ events }: Found): Act | undefined {
-  return events.find(event => event.type === 'act')
-}
-
-function isOddKey(key: string | null | undefined): boolean {
-  return key === '' || (key?.length ?? 0) > 1_000
-}
 
 function isInFlow(facts: Facts, job: Job): boolean {
   return job.parent !== null || facts.childrenOf(job).length > 0
-}
-
-/** A purge of one key, or a removal or retry by a filter. Its client goes through the states, one after the other. */
-function isWalk(act: Act | undefined): boolean {
-  return act !== undefined && (act.scope.key !== undefined || /job (remove|retry)$/.test(act.call))
-}
-
-const PURGES_AND_LISTS: Record<string, Excuse> = {
-  'a purge by a filter misses jobs that change their state': {
-    clauses: ['purgeTakesAll', 'bulkTakesItsStates', 'countOfRemovalIsTrue'],
-    applies: (breach, { world }) =>
-      isWalk(actIn(breach)) && (!actIn(breach)!.isStill || world.settings.ratePerKey !== undefined),
-  },
-  'a list misses or repeats jobs that change their state': {
-    clauses: ['listHasEachJobOnce'],
-    applies: ({ events: [listing] }) => listing?.type === 'listing',
-  },
-  'a purge counts before it works': {
-    clauses: ['countOfRemovalIsTrue'],
-    applies: (breach, { world }) =>
-      /purge$/.test(actIn(breach)!.call) && (!actIn(breach)!.isStill || world.has.flows),
-  },
-  'a purge goes by the clocks of senders': {
-    clauses: ['purgeTakesAll', 'bulkTakesItsStates', 'countOfRemovalIsTrue'],
-    applies: (breach, { world, sends }) =>
-      world.has.clocksOff &&
-      /purge$/.test(actIn(breach)!.call) &&
-      sends.some(({ job }) => job.way === 'record' || job.way === 'bullmq'),
-  },
-  'a purge of an undefined key takes all jobs': {
-    clauses: ['refusalHasItsCause'],
-    applies: breach => actIn(breach)?.mustFail === true,
-  },
-  'an empty or long key cannot be managed': {
-    clauses: ['refusalHasItsCause', 'settingsStay', 'everyKeyIsListed'],
-    applies: (breach, { world }) =>
-      breach.clause !== 'refusalHasItsCause'
-        ? isOddKey(breach.jobs[0]!.key)
-        : world.keys.some(isOddKey) && /\bkey\b/.test(actIn(breach)?.refusal?.message ?? ''),
-  },
-  'a job whose id is taken while it dies gets two dead letters, and is counted twice': {
-    clauses: ['countsAgree'],
-    applies: ({ text }, facts) =>
-      /has \d+ dead jobs, and the list \d+$/.test(text) &&
-      facts.jobs.some(job => (job.isIdShared || job.way === 'cron') && facts.mayHaveDied(job, NEVER)),
-  },
-  'a refused removal has dropped the dead letter': {
-    clauses: ['refusalChangesNothing', 'noJobIsLost', 'deadJobStays', 'vanishedJobStaysAway'],
-    harmsJobs: true,
-    applies: ({ jobs }, facts) =>
-      facts.acts.some(
-        act =>
-          /AUTHORIZATION/.test(act.refusal?.code ?? '') &&
-          act.effect === 'remove' &&
-          jobs.includes(facts.targetOf(act)!),
-      ),
-  },
 }
 
 const FLOWS: Record<string, Excuse> = {
@@ -180,4 +114,4 @@ const KEYS: Record<string, Excuse> = {
   },
 }
 
-export const KNOWN: Readonly<Record<string, Excuse>> = { ...PURGES_AND_LISTS, ...FLOWS, ...KEYS }
+export const KNOWN: Readonly<Record<string, Excuse>> = { ...FLOWS, ...KEYS }

@@ -34,7 +34,7 @@ import { LetterSource } from './sources/letter-source.ts'
 import { ScheduleSource } from './sources/schedule-source.ts'
 import { StatusSource } from './sources/status-source.ts'
 import { TopicSource } from './sources/topic-source.ts'
-import { mergedList } from './merged-list.ts'
+import { listJobs } from './whole-list.ts'
 
 /**
  * The jobs of one queue, for one request. Tracking decides what is remembered of a job, and never where it is found: whoever
@@ -111,7 +111,7 @@ export class QueueJobs {
   }
 
   list(request: ListRequest): Promise<FoundPage> {
-    return mergedList(this.#sources, request, this.#access.clock)
+    return listJobs(this.#access, this.topics, this.#sources, request)
   }
 
   /** Lists what the topics have. A first page of all partitions also has the jobs of a direct queue, for programs that know no other list. */

@@ -44,6 +44,8 @@ export class TrackedClient {
   readonly #readers = new Map<string, WaitingLine>()
   #isStopped = false
 
+  readonly listUnfinished
+  readonly compareListed
   readonly #change
   readonly #changeMany
   readonly #begin
@@ -83,6 +85,8 @@ export class TrackedClient {
         await direct.intake.roundEnded()
       return bulkChanges.step(step)
     })
+    this.listUnfinished = this.#call(messages.listUnfinishedStatuses, ({ lists }, asked) => lists.page(asked))
+    this.compareListed = this.#call(messages.compareListed, async ({ lists }, asked) => lists.compare(asked))
     this.#take = this.#call(messages.takeJobs, ({ direct }, request, left) =>
       direct.take(left ? { ...request, left } : request),
     )

@@ -25,6 +25,7 @@ import type { TimesByQueue } from '../../queues/job-times.ts'
 import type { Family } from '../../queues/tracked/family.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
 import { BulkChanges } from '../bulk/bulk-changes.ts'
+import { Lists } from '../bulk/lists.ts'
 import { type DirectParts, DirectQueue } from '../direct/direct-queue.ts'
 import type { FlowsParts } from '../flows/flows.ts'
 import { Flows } from '../flows/flows.ts'
@@ -102,6 +103,7 @@ export class TrackedJobs {
   readonly direct: DirectQueue
   readonly flows: Flows
   readonly bulkChanges: BulkChanges
+  readonly lists: Lists
   readonly present = new PresentClients()
   readonly dispatcher: Dispatcher
   readonly reconciler: Reconciler
@@ -137,6 +139,7 @@ export class TrackedJobs {
       dropLetters: all => parts.flows.dropLetters(this.store.queue, all),
     })
     this.bulkChanges = new BulkChanges(this.store, work => this.direct.letters.between(work))
+    this.lists = new Lists(this.store)
     this.jobSchedulers = new JobSchedulers(this.store)
     this.reconciler = new Reconciler(this.store)
     this.dispatcher = new Dispatcher(this.store, parts.writer, this.reconciler)
@@ -436,6 +439,7 @@ export class TrackedJobs {
   async #keepUp(): Promise<number> {
     const { store } = this
     this.bulkChanges.dropOld()
+    this.lists.dropOld()
     if (!store.schedule.isOurs || store.table.size === 0) return Number.POSITIVE_INFINITY
     await this.#afterRequest()
     while (await expire(store));
