@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
+import * as bullmq from 'bullmq'
 import { until } from '../../harness/until.ts'
-import { HOUR_MS, QUIETLY, Scene, untilAborted } from './scene.ts'
+import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { Application } from '../bullmq/application.ts'
+import { HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
 let scene: Scene
 before(async () => {
@@ -37,3 +40,24 @@ for (const [what, settings, options] of [
         VALUES,
       )
     })
+
+test("BullMQ's moveToWait puts a job first, unless it has a group, whose order holds", async t => {
+  const { urls } = scene.cluster
+  const newQueues = { direct: true }
+  const app = new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs, newQueues }))
+  t.after(() => app.close())
+  for (const [name, opts, expected] of [
+    ['loose', {}, [2, 1, 3]],
+    ['grouped', { group: { id: 'ada' } }, [1, 2, 3]],
+  ] as const) {
+    await app.queue(name).addBulk([1, 2, 3].map(data => ({ name, data, opts })))
+    const worker = app.worker(name, null)
+    const taken = [await worker.getNextJob('token'), await worker.getNextJob('token')]
+    for (const job of taken) await job.moveToWait('token')
+    const waiting = await scene.connect().queue(name).jobs({ state: 'available' })
+    assert.deepEqual(
+      waiting.map(({ value }) => value),
+      expected,
+    )
+  }
+})

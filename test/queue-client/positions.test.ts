@@ -2,9 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
+import * as bullmq from 'bullmq'
 import { runDmq } from '../../harness/cli.ts'
+import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
+import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { Reject } from '../../src/clients/queue-library/index.ts'
+import { Application } from '../bullmq/application.ts'
 import { HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
 let scene: Scene
@@ -127,4 +131,22 @@ test('a record that a direct queue has taken in is found and removed by its part
     (await queue.jobs()).map(({ value }) => value),
     [1],
   )
+})
+
+test('a record that has failed at a worker of BullMQ, and has left no status or dead letter, is not told as done', async t => {
+  const { urls } = scene.cluster
+  const newQueues = { direct: true }
+  const app = new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs, newQueues }))
+  t.after(() => app.close())
+  await app.queue('forgetful').waitUntilReady()
+  await scene.cluster.produce('forgetful', { value: '{}' })
+  const fails = () => Promise.reject(new bullmq.UnrecoverableError('no database'))
+  const worker = app.worker('forgetful', fails, { removeOnFail: { count: 0 } })
+  await new Promise(resolve => worker.on('failed', resolve))
+  const url = `${urls[0]}/api/v1/storage/queues/forgetful/outcomes?jobs=0:0`
+  const outcome = await until('it is finished', async () => {
+    const [{ outcome }] = (await ask('GET', url)).body.jobs
+    return outcome !== 'unfinished' && outcome
+  })
+  assert.equal(outcome, 'unknown')
 })

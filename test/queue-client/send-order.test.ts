@@ -80,3 +80,19 @@ test('send order: the signal of a job that waits behind a plain one ends it at o
   await Promise.all([first, last])
   assert.deepEqual(await run(queue, 2), [1, 3])
 })
+
+test('send order: jobs that wait behind a plain one count towards the 128 MiB that may wait', async () => {
+  const queue = scene.connect().queue<string>(await scene.newQueue({ direct: true }))
+  const abort = new AbortController()
+  const value = 'x'.repeat(2 ** 20)
+  const plain = queue.send('plain')
+  const behind = Array.from({ length: 129 }, () =>
+    failureOf(queue.send(value, { name: 'large', signal: abort.signal })),
+  )
+  abort.abort()
+  assert.deepEqual(
+    (await Promise.all(behind)).map(({ code }) => code),
+    [...Array(128).fill('ABORTED'), 'OVERLOADED'],
+  )
+  await Promise.all([plain, queue.send('small', { name: 'small' })])
+})

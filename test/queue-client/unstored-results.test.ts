@@ -3,8 +3,11 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { runDmq } from '../../harness/cli.ts'
-import type { QueueError } from '../../src/clients/queue-library/index.ts'
-import { failureOf, QUIETLY, Scene } from './scene.ts'
+import { ask } from '../../harness/http.ts'
+import { InnerCluster } from '../../harness/inner-cluster.ts'
+import { until } from '../../harness/until.ts'
+import { connect, type QueueError } from '../../src/clients/queue-library/index.ts'
+import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
 before(async () => {
@@ -81,4 +84,32 @@ test('a node that cannot be told why a result is missing still completes the job
   scene.connect({ urls: relay.url }).queue(name).work(circular, QUIETLY)
   for (const value of [1, 2]) assert.equal(await queue.result(await queue.send(value)), undefined)
   assert.equal(relay.seen.filter(({ body }) => body.includes('resultOther')).length, 2)
+})
+
+test('an acknowledgement with both a result and why there is none, or with neither, is refused', async () => {
+  const name = await scene.newQueue({ direct: true })
+  const queue = scene.connect().queue(name)
+  const id = await queue.send(1)
+  const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${name}`
+  const { receipt } = await until(
+    'the job is received',
+    async () => (await ask('POST', `${url}/receive`, { worker: 'w' })).body.records?.[0],
+  )
+  for (const outcome of [{}, { result: '1', resultError: 'too large' }]) {
+    const { status, body } = await ask('POST', `${url}/acknowledge`, { complete: [{ receipt, ...outcome }] })
+    assert.equal(status, 400)
+    assert.match(body.error.message, /give either result or resultError/)
+  }
+  assert.equal((await queue.job(id))!.phase, 'running')
+})
+
+test('why a result is missing is stored only from level 21 on', async () => {
+  await using cluster = await InnerCluster.start(1, {}, { level: 20 })
+  const urls = cluster.storage.map(({ url }) => url)
+  await using connection = connect({ urls, timeoutMs: PATIENTLY.withinMs })
+  const queue = await connection.createQueue('mails', { direct: true })
+  queue.work(circular, QUIETLY)
+  const id = await queue.send(1)
+  await until('it has completed', async () => (await queue.job(id))?.phase === 'completed')
+  assert.equal((await queue.job(id))!.resultError, undefined)
 })
