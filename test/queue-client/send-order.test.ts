@@ -96,3 +96,47 @@ test('send order: jobs that wait behind a plain one count towards the 128 MiB th
   )
   await Promise.all([plain, queue.send('small', { name: 'small' })])
 })
+
+for (const direct of [true, false])
+  test(`send order: a job that follows a cancel of its id stays ahead of later jobs (direct: ${direct})`, async () => {
+    const queue = scene.connect().queue<number>(await scene.newQueue({ direct, order: 'key' }))
+    const send = (value: number, id: string) => queue.send(value, { id, key: 'account' })
+    // The first round finds out whether the queue is direct.
+    for (const id of ['a', 'b']) {
+      await Promise.all([queue.cancel(id), send(1, id), send(2, `after ${id}`)])
+      assert.deepEqual(await run(queue, 2), [1, 2])
+    }
+  })
+
+test('send order: cancels and delayed jobs of one id share their requests in a plain queue', async () => {
+  const name = await scene.newQueue({ direct: false })
+  const relay = await scene.relay()
+  const queue = scene.connect({ urls: relay.url }).queue<number>(name)
+  const pairs = Array.from({ length: 50 }, (_, i) => [
+    queue.cancel('a'),
+    queue.send(i, { id: 'a', delayMs: HOUR_MS }),
+  ])
+  await Promise.all(pairs.flat())
+  assert.equal(relay.seen.filter(({ body }) => body !== '').length, 1)
+  assert.deepEqual(await scene.valuesIn(name), [49])
+})
+
+test('send order: calls that have waited behind one which found no cluster fail with it, and a signal ends their wait', async () => {
+  const name = await scene.newQueue({ direct: true })
+  const relay = await scene.relay()
+  relay.fate = () => 'hold'
+  const queue = scene.connect({ urls: relay.url, timeoutMs: 300 }).queue<number>(name)
+  const abort = new AbortController()
+  const calls = [
+    queue.cancel('a'),
+    queue.send(1, { id: 'a', name: 'aborted', signal: abort.signal }),
+    queue.send(2, { id: 'a', name: 'behind a cancel' }),
+    queue.cancel('a'),
+  ].map(failureOf)
+  abort.abort()
+  assert.equal((await Promise.race(calls)).code, 'ABORTED')
+  for (const { code, message, mayBeStored } of await Promise.all(calls.slice(2))) {
+    assert.deepEqual([code, mayBeStored], ['UNREACHABLE', false])
+    assert.match(message, /^it has waited for an earlier call, and is not stored/)
+  }
+})

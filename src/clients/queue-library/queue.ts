@@ -18,6 +18,7 @@ import { Sender, type SendResult } from './sender.ts'
 import { SingleJobs } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
 import { childListOf, descendantsOf } from './tracked/children.ts'
+import type { Earlier } from './tracked/id-order.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { TrackedJobs } from './tracked/tracked-jobs.ts'
 import type {
@@ -139,7 +140,16 @@ export class JobQueue<Value> implements Queue<Value> {
   async cancel(id: string): Promise<void> {
     const line = cancelLine(checkedName('the id', id))
     this.#requireRoom('cancel')
-    outcomeOf(await this.#calls.idOrder.run(id, 'cancel', () => this.#senders.cancel.send(line)))
+    const { idOrder, isDirect } = this.#calls
+    const since = performance.now()
+    const cancel = async ({ before, hasTracked }: Earlier): Promise<SendResult> => {
+      // The sender of plain delayed jobs keeps their order with cancels, and needs no wait for that.
+      const result = hasTracked ? null : await this.#senders.later.send(line)
+      if (result !== null && !this.#isToldDirect(result)) return result
+      await before
+      return this.#calls.afterWait(since, () => this.#senders.cancel.send(line))
+    }
+    outcomeOf(await idOrder.run(id, 'cancel', isDirect, earlier => this.#calls.watched(cancel(earlier))))
   }
 
   #requireRoom(way: Way | 'cancel'): void {
@@ -151,16 +161,25 @@ export class JobQueue<Value> implements Queue<Value> {
     const { sendOrder, idOrder, sender } = this.#calls
     if (job.tracking !== null && !job.isIdChosen && sendOrder.isEmpty) return sender.send(line, signal)
     const place = sendOrder.enter()
-    const send = (): Promise<SendResult> =>
+    const send = ({ before }: Partial<Earlier> = {}): Promise<SendResult> =>
       job.tracking === null
-        ? this.#sendPlain(place, job, line, signal)
-        : this.#sendTracked(place, line, signal)
-    return job.isIdChosen ? idOrder.run(job.id, 'add', send) : send()
+        ? this.#sendPlain(place, job, line, signal, before)
+        : this.#sendTracked(place, line, signal, before, performance.now())
+    return job.isIdChosen ? idOrder.run(job.id, 'add', job.tracking !== null, send) : send()
   }
 
-  #sendTracked(place: Place, line: string, signal: AbortSignal | undefined): Promise<SendResult> {
-    const { sendOrder, sender } = this.#calls
-    return sendOrder.inTurn(place, line, signal, () => sender.send(line, signal))
+  /** It keeps its place while it waits for a cancel of its id. */
+  #sendTracked(
+    place: Place,
+    line: string,
+    signal: AbortSignal | undefined,
+    before: Earlier['before'],
+    since: number,
+  ): Promise<SendResult> {
+    const calls = this.#calls
+    const send = (): Promise<SendResult> =>
+      calls.watched(calls.afterWait(since, () => calls.sender.send(line, signal)))
+    return calls.sendOrder.inTurn(place, { length: line.length, signal, before }, send)
   }
 
   async #sendPlain(
@@ -168,18 +187,24 @@ export class JobQueue<Value> implements Queue<Value> {
     job: CheckedJob,
     line: string,
     signal: AbortSignal | undefined,
+    before: Earlier['before'],
   ): Promise<SendResult> {
     let result = await this.#senders[wayOf(job)].send(line, signal)
-    if (typeof result !== 'string' && result.code === 'QUEUE_IS_DIRECT') {
-      this.#calls.noteDirect(true)
+    if (this.#isToldDirect(result))
       try {
-        return this.#sendTracked(place, jobLine(asTracked(job)), signal)
+        return this.#sendTracked(place, jobLine(asTracked(job)), signal, before, performance.now())
       } catch (error) {
         result = error as QueueError
       }
-    }
+    this.#calls.noteResult(result)
     this.#calls.sendOrder.leave(place)
     return result
+  }
+
+  #isToldDirect(result: SendResult): boolean {
+    const isDirect = typeof result !== 'string' && result.code === 'QUEUE_IS_DIRECT'
+    if (isDirect) this.#calls.noteDirect(true)
+    return isDirect
   }
 
   async sendMany(

@@ -1,6 +1,12 @@
 import { AbortWatch } from './abort-watch.ts'
 
-type Waiting = { readonly length: number; readonly signal: AbortSignal | undefined; readonly go: () => void }
+/** `length`: of its line. `before`: it waits for this too. */
+type Wait = {
+  readonly length: number
+  readonly signal: AbortSignal | undefined
+  readonly before: Promise<unknown> | undefined
+}
+type Waiting = Wait & { isReady: boolean; readonly go: () => void }
 
 /** A send among the others of its queue. `waiting` null: it is not ready to be sent as a tracked job. */
 export type Place = { waiting: Waiting | null; hasLeft: boolean; next: Place | null }
@@ -32,7 +38,7 @@ export class SendOrder {
 
   leave(place: Place): void {
     this.#release(place)
-    while (this.#first !== null && (this.#first.hasLeft || this.#first.waiting !== null)) {
+    while (this.#first !== null && (this.#first.hasLeft || this.#first.waiting?.isReady)) {
       const first = this.#first
       this.#first = first.next
       this.#release(first)
@@ -40,12 +46,18 @@ export class SendOrder {
   }
 
   /** Calls `send` when all earlier sends have left, or when the signal aborts: `send` then fails at once. */
-  inTurn<T>(place: Place, line: string, signal: AbortSignal | undefined, send: () => Promise<T>): Promise<T> {
+  inTurn<T>(place: Place, wait: Wait, send: () => Promise<T>): Promise<T> {
+    const { length, signal, before } = wait
     return new Promise(resolve => {
-      place.waiting = { length: line.length, signal, go: () => resolve(send()) }
-      this.waitingLength += line.length
-      if (place === this.#first) this.leave(place)
-      else if (signal !== undefined) this.#signals.add(signal, place)
+      const waiting = { length, signal, before, isReady: before === undefined, go: () => resolve(send()) }
+      place.waiting = waiting
+      this.waitingLength += length
+      if (waiting.isReady && place === this.#first) return this.leave(place)
+      if (signal !== undefined) this.#signals.add(signal, place)
+      void before?.then(() => {
+        waiting.isReady = true
+        if (place === this.#first) this.leave(place)
+      })
     })
   }
 

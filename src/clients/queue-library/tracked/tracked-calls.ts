@@ -15,7 +15,7 @@ import { QueueError } from '../errors.ts'
 import { changeLine } from '../job-lines.ts'
 import type { Nodes } from '../nodes.ts'
 import { SendOrder } from '../send-order.ts'
-import { type Patience, Sender } from '../sender.ts'
+import { type Patience, Sender, type SendResult } from '../sender.ts'
 import { IdOrder } from './id-order.ts'
 
 /** A short wait, because a node that has gone silent is noticed only after it. */
@@ -35,6 +35,7 @@ export class TrackedCalls {
   readonly #params: { readonly groupId: string }
   #directUntil = 0
   #knowsFlows = false
+  #outage: { readonly at: number; readonly error: QueueError } | null = null
 
   constructor(nodes: Nodes, queue: string) {
     this.#nodes = nodes
@@ -54,6 +55,26 @@ export class TrackedCalls {
 
   noteDirect(isDirect: boolean): void {
     this.#directUntil = isDirect ? performance.now() + DIRECT_MS : 0
+  }
+
+  /** For each call that later ones may wait for. */
+  noteResult(result: SendResult): SendResult {
+    if (typeof result === 'string') this.#outage = null
+    else if (isOutage(result)) this.#outage = { at: performance.now(), error: result }
+    return result
+  }
+
+  watched(sending: Promise<SendResult>): Promise<SendResult> {
+    return sending.then(result => this.noteResult(result))
+  }
+
+  /** Sends, unless the call has spent its time behind one that found no cluster. Each in a line would else wait for `timeoutMs` again. */
+  afterWait(since: number, send: () => Promise<SendResult>): Promise<SendResult> {
+    const outage = this.#outage
+    if (outage === null || outage.at - since < this.#nodes.timeoutMs / 2) return send()
+    const { code, message } = outage.error
+    const text = `it has waited for an earlier call, and is not stored. That call has failed: ${message.replace(/^it has waited .* has failed: /, '')}`
+    return Promise.resolve(new QueueError(code, text, { mayBeStored: false, cause: outage.error }))
   }
 
   /** Resolves with what the cluster has said, also if that is a refusal. Throws if it has said nothing. */

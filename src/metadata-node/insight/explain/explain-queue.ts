@@ -6,6 +6,7 @@ import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
+import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FoundJob, OldestJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
@@ -14,6 +15,7 @@ import { type Finding, finding } from './finding.ts'
 /** Jobs or a scheduler that are later than this are a finding. */
 export const LATE_MS = 60_000
 const PARTITIONS_TOLD = 5
+const LINES_TOLD = 3
 const KEY_LENGTH = 100
 
 export type KnownQueue = {
@@ -21,6 +23,8 @@ export type KnownQueue = {
   readonly image: Image
   /** Null: there are none, or they are not known. */
   readonly jobs: OldestJobs | null
+  /** Why they are not known. */
+  readonly whyUnknown?: string | undefined
   /** Scheduled jobs that the topic refuses. */
   readonly refused: readonly { readonly id: Content; readonly reason: string }[]
   readonly ofFlows?: readonly Finding[]
@@ -72,7 +76,11 @@ export function explainQueue(
           }),
         ]),
   ]
-  const told = `queue ${shownName(queue)} has ${counted(queue.lag, 'unfinished job')}, and nothing holds it up`
+  const told = `queue ${shownName(queue)} has ${counted(queue.lag, 'unfinished job')}, ${
+    known.whyUnknown === undefined
+      ? 'and nothing holds it up'
+      : `and nothing is known to hold it up. But its oldest jobs were not looked at: ${known.whyUnknown}`
+  }`
   const first = findings.length === 0 ? [finding('HEALTHY', told)] : findings
   return jobs?.oldest == null ? first : [...first, oldestJob(jobs.oldest, jobs.isSure, queue)]
 }
@@ -339,16 +347,24 @@ export function contentText(content: Content): string {
 
 function blockingKeys({ queue, jobs }: KnownQueue): Finding[] {
   const perKey = queue.settings?.maxRunningPerKey ?? 1
-  return (jobs?.lineHeads ?? []).flatMap(head => {
-    const { longestLine } = queue.partitions.find(one => nameOf(one) === nameOf(head)) ?? {}
-    if (longestLine == null) return []
-    const key = head.record?.key == null ? 'one key' : `the key ${contentText(head.record.key)}`
-    const first = `${jobText(head)} comes first: ${stateText(head, queue)}`
-    return finding('KEY_BLOCKS', `${counted(longestLine.jobs, 'job')} of ${nameOf(head)} wait for ${key}`, {
-      because: [finding('OLDEST_JOB', first)],
-      remedy: `jobs with one key run ${perKey === 1 ? 'one' : perKey} at a time. Fix what holds up the first, or give them finer keys`,
+  const lines = queue.partitions.filter(({ longestLine }) => (longestLine?.jobs ?? 0) >= BLOCKED_MIN)
+  return lines
+    .sort((a, b) => b.longestLine!.jobs - a.longestLine!.jobs)
+    .slice(0, LINES_TOLD)
+    .map(partition => {
+      const head = jobs?.lineHeads.find(one => nameOf(one) === nameOf(partition))
+      const key = head?.record?.key == null ? 'one key' : `the key ${contentText(head.record.key)}`
+      return finding(
+        'KEY_BLOCKS',
+        `${counted(partition.longestLine!.jobs, 'job')} of ${nameOf(partition)} wait for ${key}`,
+        {
+          because: head
+            ? [finding('OLDEST_JOB', `${jobText(head)} comes first: ${stateText(head, queue)}`)]
+            : [],
+          remedy: `jobs with one key run ${perKey === 1 ? 'one' : perKey} at a time. Fix what holds up the first, or give them finer keys`,
+        },
+      )
     })
-  })
 }
 
 export function unwrittenLetters(queue: QueueRow, fault: string | null): Finding[] {

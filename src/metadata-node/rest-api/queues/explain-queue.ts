@@ -26,7 +26,8 @@ export async function findingsOfQueue(
   const queue = await queueOf(context, groupId, caller)
   const asking = requestOf(routes.showOldestJobsAtStorage, { params: { groupId } })
   // A storage node of 0.7 does not know the route.
-  const jobs = queue.lag === 0 ? null : await unlessRefused(askAbout(context, groupId, asking, caller))
+  const asked = queue.lag === 0 ? null : await askAbout(context, groupId, asking, caller).catch(refusalIn)
+  const [jobs, whyUnknown] = asked instanceof DmqError ? [null, asked.message] : [asked, undefined]
   const schedule = queue.schedule?.refused
     ? requestOf(routes.showSchedule, { params: { topic: queue.schedule.topic } })
     : null
@@ -39,7 +40,7 @@ export async function findingsOfQueue(
   ]
   const ofKeys = keyFindings(queue, await knownKeysOf(context, queue, caller))
   const findings = explainQueue(
-    { queue, image, jobs, refused, ofFlows, ofKeys, now: context.clock.epoch() },
+    { queue, image, jobs, whyUnknown, refused, ofFlows, ofKeys, now: context.clock.epoch() },
     (topic, id) =>
       image.topic(topic)?.rows[id] === undefined
         ? []
@@ -62,6 +63,11 @@ export async function findingsOfQueue(
       [...new Set(readers)].filter(name => access.sees(onGroup('DESCRIBE', name))),
     )
   return silent.length > 0 ? findings : withOtherReaders(findings, queue, readers)
+}
+
+function refusalIn(error: unknown): DmqError {
+  if (error instanceof DmqError) return error
+  throw error
 }
 
 function unlessRefused<T>(asking: Promise<T>): Promise<T | null> {

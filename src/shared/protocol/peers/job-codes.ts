@@ -12,8 +12,11 @@ export const REOPEN_RESULTS = ['reopened', 'deleted', 'unknown'] as const
 export const MOVE_RESULTS = ['moved', 'missing', 'unknown', 'changed'] as const
 /** What an operator does with one job. */
 export const JOB_ACTIONS = ['retry', 'remove'] as const
-/** `tooMany`: the partition remembers no further removed job that it has not met. `unchanged` is told only to a request with `counts`. */
-export const CHANGE_RESULTS = ['changed', 'tooMany', 'unknown', 'unchanged'] as const
+/**
+ * `tooMany`: the partition remembers no further removed job that it has not met.
+ * Only a request with `counts` is told the last two. `wasRunning`: it is removed, and a worker over HTTP had it.
+ */
+export const CHANGE_RESULTS = ['changed', 'tooMany', 'unknown', 'unchanged', 'wasRunning'] as const
 export const FINISHED_RESULTS = ['finished', 'unfinished', 'unknown'] as const
 /** `duplicate`: its id is taken. `noRoom`: the schedules of the leader are full. */
 export const PUT_RESULTS = ['stored', 'duplicate', 'noRoom', 'unknown'] as const

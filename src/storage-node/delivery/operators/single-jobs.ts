@@ -45,7 +45,11 @@ export function serveSingleJobs(delivery: Delivery): void {
           own.map(({ offset }) => offset),
         ),
     )
-    return { results: counts ? results : results.map(one => (one === 'unchanged' ? 'changed' : one)) }
+    return {
+      results: counts
+        ? results
+        : results.map(one => (one === 'unchanged' || one === 'wasRunning' ? 'changed' : one)),
+    }
   })
 
   peers.serve(messages.dropJobs, async ({ group, state, ends: items }) => {

@@ -21,7 +21,8 @@ export function changeJob(
   const wasJob =
     job?.state === 'acquired' ? isLockOfJob(job) : job?.state === 'dead' || !partition.isFinished(offset)
   if (partition.remove(offset) === 'tooMany') return 'tooMany'
-  return wasJob ? 'changed' : 'unchanged'
+  if (!wasJob) return 'unchanged'
+  return job?.state === 'acquired' && !job.owner.isSession ? 'wasRunning' : 'changed'
 }
 
 /** False if the job was removed while it runs, or if a direct queue is giving it a status, which then stands for it. */

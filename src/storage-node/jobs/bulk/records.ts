@@ -2,6 +2,7 @@
 
 import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { DyingJobs } from '../../../shared/protocol/peers/queue-messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { phasesOfRecords, recordStateOf } from '../../../shared/protocol/rest/older-words.ts'
@@ -127,5 +128,9 @@ async function changePlain(bulk: Bulk, all: readonly Found[]): Promise<void> {
     isDryRun || all.length === 0
       ? []
       : await changeAt(access, topics, action === 'retry' ? action : 'remove', positions)
-  for (const [i, { job }] of all.entries()) if (results[i] !== 'unchanged') count(bulk, job.phase as Phase)
+  // Where all jobs are tracked, one that has begun since it was listed has a status now. The next stage counts that.
+  const { tracksAll } = shareRulesOf(access.node.image.cluster, topics.queue)
+  for (const [i, { job }] of all.entries())
+    if (results[i] !== 'unchanged' && !(tracksAll && results[i] === 'wasRunning'))
+      count(bulk, job.phase as Phase)
 }

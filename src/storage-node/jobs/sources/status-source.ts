@@ -3,6 +3,7 @@ import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { LEADERS_SELECT_JOBS, QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LeftLetter, ListedStatus } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
@@ -22,7 +23,7 @@ import { runHeaderIn } from '../../delivery/runs/run-record.ts'
 import { reachFault } from '../../delivery/tracked/children.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
-import { isDirect } from '../../queues/tracked/attempt.ts'
+import { isAt, isDirect } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import { type ExpiredLetters, LetterExpiry } from '../dead/expired-letters.ts'
 import { errorOf, statusesNotServed } from '../faults.ts'
@@ -232,26 +233,33 @@ export class StatusSource implements JobSource {
     if (id === null || record === null) return undefined
     const position = { partition: job.partition!, offset: job.offset! }
     const runId = runIdIn(record.headers, position)
-    // Another job may have had its id. A leader of 0.7 tells no run ids.
-    for (const candidate of [idBeside(id, position), id]) {
-      const [found] = await this.find({ id: candidate }, newLookup(), schedule)
-      const status = found?.job.status
-      if (
-        status !== undefined &&
-        (status.runId === undefined ? status.addedAt === record.timestamp : status.runId === runId)
-      )
-        return found
-    }
-    return undefined
+    // Another job may have had its id.
+    const ids = [idBeside(id, position), id].filter(
+      one => one !== '' && one.length <= TRACKED_LIMITS.idLength,
+    )
+    if (schedule === null || ids.length === 0) return undefined
+    const listed = await this.#access.jobs.tracked.list(schedule, {
+      which: { ids },
+      valueBytes: VALUE_BYTES.found,
+    })
+    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    const hasOwnRunId =
+      id === `${position.partition}-${position.offset}` ||
+      record.headers.some(({ name }) => name === SCHEDULE_HEADERS.runId)
+    const own = listed.jobs.find(({ status, origin }) => {
+      // A leader of 0.7 tells no run ids.
+      if (status.runId === undefined) return status.addedAt === record.timestamp
+      // Records that bring only an id share their run id.
+      return status.runId === runId && (hasOwnRunId || isAt(position, origin))
+    })
+    return own && this.listedOf(schedule, own)
   }
 
   /** To be called when the record of a job is removed. A direct queue may have taken it in since it was found. */
   async removeIfTakenIn({ job }: Found): Promise<void> {
-    if (job.id === null || !shareRulesOf(this.#access.node.image.cluster, this.#topics.queue).isDirect) return
-    for (const id of idsOf(job))
-      for (const found of await this.find({ id }, newLookup()))
-        if (found.job.status!.addedAt === job.record?.timestamp && found.job.status!.finishedAt === null)
-          await this.act(found, 'remove')
+    if (!shareRulesOf(this.#access.node.image.cluster, this.#topics.queue).isDirect) return
+    const found = await this.ofRecord(job)
+    if (found?.job.status?.finishedAt === null) await this.act(found, 'remove')
   }
 
   /** Only the queue knows of the other jobs with its key. */
@@ -354,7 +362,7 @@ export class StatusSource implements JobSource {
     const positions = unfinished.map(({ partition, offset }) => ({ topicId: topic.id, partition, offset }))
     const results = await this.#access.jobs.leaders.change(this.#topics.queue, 'remove', positions)
     if (results.includes(UNKNOWN)) throw statusesNotServed(topic, 'COMMIT_TIMEOUT')
-    return results.filter(result => result === 'changed').length
+    return results.filter(result => result !== 'unchanged').length
   }
 }
 
