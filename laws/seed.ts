@@ -28,7 +28,7 @@ export type Plan = { readonly seed: number; readonly world: World; readonly step
 
 const STEP_MS_MAX = 600_000
 const STEP_COUNT = { least: 15, most: 45 }
-/** Each round at the end lets the backoffs and delays of one more level of a flow pass. */
+/** Each round at the end lets the backoffs and delays of one more level of a flow pass. So many may finish no job. */
 const ROUNDS_MAX = 30
 
 export function planOf(seed: number): Plan {
@@ -104,6 +104,7 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
     await stage.ask('Queue.setKey', () => queue.setKey(key!, { isPaused: false, resets: true }))
 
   let progressAt = performance.now()
+  let leastLeft = Number.POSITIVE_INFINITY
   for (let round = 0; round < ROUNDS_MAX && performance.now() < progressAt + patienceMs; ) {
     const { begun } = workers
     await stage.catchUp()
@@ -117,7 +118,9 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
     if (left.some(({ state }) => state !== 'available')) {
       await scene.leap(left.some(({ state }) => state === 'scheduled') ? 1.1 * DELAY_MS : 1.3 * HOUR_MS)
       progressAt = performance.now()
-      round += 1
+      // Under order by key, each round may let only one job of a backlog fail and come again.
+      if (left.length >= leastLeft) round += 1
+      leastLeft = Math.min(leastLeft, left.length)
     }
   }
   await stage.standStill({ isEnd: true })

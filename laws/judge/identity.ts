@@ -23,10 +23,16 @@ function* noJobIsLost(facts: Facts): Iterable<true | Breach> {
 
 function mayBeGone(facts: Facts, job: Job, { at }: Standstill): boolean {
   if (facts.mayBeRemoved(job, at)) return true
-  // The law on dead jobs says for how long those stay.
-  return facts.mayHaveDied(job, at)
-    ? !facts.keepsStatus(job)
-    : facts.mayHaveSucceeded(job, at) && !facts.keepsStatus(job)
+  // A dead job that has lost its status still has its dead letter. BullMQ's have none.
+  const mayLackLetter =
+    job.keepsNothing ||
+    job.isIdShared ||
+    facts.runsOf(job).some(({ library }) => library === 'bullmq') ||
+    facts.childrenOf(job).length > 0
+  return (
+    !facts.keepsStatus(job) &&
+    (facts.mayHaveSucceeded(job, at) || (mayLackLetter && facts.mayHaveDied(job, at)))
+  )
 }
 
 function* runIdStays(facts: Facts): Iterable<true | Breach> {

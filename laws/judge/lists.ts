@@ -87,7 +87,8 @@ function* cronOutcomeAgrees(facts: Facts): Iterable<true | Breach> {
       if (runs.some(run => run.dueAt === undefined)) continue
       const own = runs.filter(run => run.dueAt === dueAt)
       const mayBeRemoved = facts.acts.some(
-        ({ effect, asked }) => (effect === 'remove' || effect === 'cancel') && asked < standstill.at,
+        ({ effect, queue, scope: { id = name }, asked }) =>
+          effect === 'remove' && queue === 'main' && id.startsWith(name) && asked < standstill.at,
       )
       const job = own[0] && facts.job(own[0].job)
       const hasSucceeded = job !== undefined && facts.mayHaveSucceeded(job, standstill.at)

@@ -3,7 +3,7 @@
 
 import type { Job, Sent } from '../history.ts'
 import { staysDirect } from '../world.ts'
-import { type Facts, NEVER } from './facts.ts'
+import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
 export const ORDER: Law = {
@@ -35,7 +35,7 @@ function inOrder(facts: Facts): Job[] {
 
 function* keyRunsInOrder(facts: Facts): Iterable<true | Breach> {
   const { settings, kind } = facts.world
-  if (settings.order === undefined || facts.haveLocksEnded(0, NEVER)) return
+  if (settings.order === undefined) return
   const keyed = inOrder(facts).filter(({ key }) => key !== null)
   for (const jobs of Map.groupBy(keyed, ({ key }) => key).values()) {
     /** Of the jobs so far, the one with the latest begin: among all, and among those without a status. */
@@ -47,7 +47,8 @@ function* keyRunsInOrder(facts: Facts): Iterable<true | Breach> {
       // On a topic, a job with a status is acknowledged before its record is written.
       const isPlain = kind !== 'direct' && !job.asksForStatus
       const earlier = isPlain ? latestPlain : latest
-      if (earlier !== undefined)
+      // A worker whose lock has ended may still begin its job.
+      if (earlier !== undefined && !facts.haveLocksEnded(facts.sendOf(earlier.job).asked, earlier.begun))
         yield earlier.begun < runs[0]!.begun ||
           breach(`${job.name} has overtaken ${earlier.job.name}`, [job, earlier.job])
       const own = { job, begun: runs.at(-1)!.begun }

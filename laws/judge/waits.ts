@@ -35,10 +35,15 @@ function* explanationNamesAJob(facts: Facts): Iterable<true | Breach> {
   for (const [standstill, jobs, { explained }] of closeLooks(facts)) {
     const due = jobs.filter(isDue)
     if (due.length > 0)
-      yield due.some(({ id }) => explained.text.includes(`"${id}"`)) ||
-        /offset \d+ of/.test(explained.text) ||
+      yield due.some(({ id }) => [`"${id}"`, nameOf(id)].some(name => explained.text.includes(name))) ||
         breach(`${due.length} jobs wait, and none is named: ${explained.text}`, [], standstill)
   }
+}
+
+/** A record without an id of its own is named by its position. */
+function nameOf(id: string | null): string {
+  const [, partition, offset] = /^(\d+)-(\d+)$/.exec(id ?? '') ?? []
+  return offset === undefined ? `"${id}"` : `offset ${offset} of main-${partition}`
 }
 
 function* explanationHasTheCause(facts: Facts): Iterable<true | Breach> {

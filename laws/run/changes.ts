@@ -436,7 +436,7 @@ const SETTINGS: Steps = {
             { isPaused: true },
             { isPaused: false },
             { maxJobs: 2 },
-            { maxRunning: 2 },
+            { maxRunning: scene.world.settings.order === undefined ? 2 : 1 },
             { resets: true },
           ]),
         ),

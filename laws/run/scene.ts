@@ -5,7 +5,7 @@ import { runCommand } from '../../harness/cli.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { type Connection, connect, type Queue } from '../../src/clients/queue-library/index.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
-import type { Event, History, Job, Refusal, Tick } from '../history.ts'
+import type { Event, Job, Refusal, Tick } from '../history.ts'
 import { HOUR_MS, QUEUES, type World } from '../world.ts'
 
 /** The queue of a second team, which sends little and has no worker. */
@@ -67,10 +67,6 @@ export class Scene {
       ...this.#optionsOf('admin'),
       newQueues: { direct: world.kind === 'direct' },
     }) as never
-  }
-
-  get history(): History {
-    return { world: this.world, events: this.events }
   }
 
   tick(): Tick {

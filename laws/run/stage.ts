@@ -116,8 +116,9 @@ export class Stage {
         views: Object.fromEntries(views),
       }
       const after = await this.#settle()
+      // Counts that never come to rest are judged too, and break the law on lists.
       const ruling =
-        after === before || isLastTry
+        after === before || performance.now() > end + 4 * this.#patienceMs
           ? ruled(judge({ world: scene.world, events: [...scene.events, look] }), KNOWN)
           : null
       before = after

@@ -258,10 +258,13 @@ export class Workers {
           }
         // BullMQ itself throws on that, as it does on Redis.
         if (deed === 'returnsCycle') return { ...(await this.#endingOf(deed)), outcome: 'failed' }
-        if (deed === 'postpones') {
-          await own.moveToDelayed(Date.now() + HOUR_MS, own.token)
-          return { outcome: 'postponed', end: throwing(new bullmq.DelayedError()) }
-        }
+        // The move frees its slot, so the run has ended before it.
+        if (deed === 'postpones')
+          return {
+            outcome: 'postponed',
+            end: () =>
+              own.moveToDelayed(Date.now() + HOUR_MS, own.token).then(throwing(new bullmq.DelayedError())),
+          }
         if (
           deed !== 'holdsKey' ||
           job.way !== 'bullmq' ||

@@ -179,3 +179,43 @@ test('order by key holds through a backoff and refuses priorities, which a limit
   )
   await (await newQueue({ maxRunningPerKey: 1 })).send(1, { key: 'k', priority: 1, attempts: 50 })
 })
+
+test('purge refuses a key that is undefined, and a list takes that for no filter', async () => {
+  const queue = await newQueue()
+  await send(queue, 'acme', 2)
+  for (const state of [undefined, 'completed'] as const)
+    await assert.rejects(queue.purge({ state, key: undefined }), {
+      code: 'INVALID_ARGUMENT',
+      message: /^key is undefined/,
+    })
+  assert.equal((await queue.jobs({ key: undefined })).length, 2)
+})
+
+test('each key that a send accepts can be listed, paused and purged', async () => {
+  const queue = await newQueue({ fair: true })
+  const keys = ['', 'k'.repeat(1_500), 'ü'.repeat(20_000)]
+  for (const key of [...keys, `${keys[2]}!`, undefined]) await send(queue, key, 2)
+  for (const key of keys) {
+    assert.equal((await queue.jobs({ key })).length, 2)
+    await queue.setKey(key, { isPaused: true })
+    const { blocked, limitedBy } = await queue.key(key)
+    assert.deepEqual([blocked, limitedBy], [2, 'paused'])
+    assert.match((await dmq('queue', 'purge', queue.name, '--key', key)).out, /^2 unfinished jobs/)
+  }
+  assert.equal((await queue.jobs({ key: keys[1] }))[0]!.key, keys[1])
+  for (const key of keys) assert.equal(await queue.purge({ key }), 2)
+  assert.equal((await queue.counts()).available, 4)
+})
+
+test('while a worker runs the jobs of a key with a rate, a list has each once, and a purge leaves none', async () => {
+  const queue = await newQueue({ fair: true, ratePerKey: '1000/s', attempts: 100 })
+  const ids = await send(queue, 'acme', 1_200)
+  let runs = 0
+  const worker = queue.work(() => Promise.reject(new Error(`run ${++runs}`)), { concurrency: 8, ...QUIETLY })
+  await until('it runs', async () => runs > 0)
+  const listed = await Array.fromAsync(queue.jobs({ key: 'acme' }), ({ id }) => id)
+  assert.deepEqual(listed.sort(), ids.sort())
+  assert.equal(await queue.purge({ key: 'acme' }), 1_200)
+  await worker.stop()
+  assert.deepEqual(await queue.jobs({ state: 'all' }), [])
+})

@@ -150,3 +150,16 @@ test('a record that has failed at a worker of BullMQ, and has left no status or 
   })
   assert.equal(outcome, 'unknown')
 })
+
+test('records that bring the same id are told apart by their positions', async () => {
+  const name = await scene.newQueue({ direct: true, backoff: 'fixed', backoffMs: HOUR_MS })
+  const queue = scene.connect().queue(name)
+  const positions = await scene.cluster.produce(
+    name,
+    ...['1', '2'].map(value => ({ headers: { 'dmq-job-id': 'x' }, value })),
+  )
+  queue.work(() => Promise.reject(new Error('not now')), QUIETLY)
+  await until('both are retrying', async () => (await queue.counts()).retrying === 2)
+  assert.deepEqual([await queue.remove(positions[1]!), await queue.remove(positions[1]!)], [true, false])
+  assert.equal((await queue.job(positions[0]!))!.value, 1)
+})

@@ -207,6 +207,7 @@ class WholeList {
       await this.#access.jobs.tracked.listUnfinished({
         topicId: schedule.id,
         id: cursor.id,
+        page: cursor.page,
         from: isFirst ? null : Number(cursor.after ?? 0),
         limit,
         valueBytes: valueBytesFor(this.#request),

@@ -82,6 +82,7 @@ export const listUnfinishedStatuses = toSchedule(
   'tracked-list-unfinished',
   {
     id: Type.String(),
+    page: number,
     from: Nullable(number),
     limit: number,
     valueBytes: number,

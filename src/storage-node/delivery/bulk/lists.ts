@@ -44,7 +44,7 @@ export class Lists {
   }
 
   compare({ id, page, asked, shown }: Asked<typeof messages.compareListed>): boolean[] | 'lost' {
-    const list = this.#all.get(id) ?? (page === 0 ? this.#all.set(id, new List()) : null)
+    const list = this.#listOf({ id, page })
     if (list === null) return 'lost'
     if (shown !== undefined) list.shown.note(shown, page)
     return asked.map(traces => list.shown.has(traces, page))
@@ -73,10 +73,14 @@ export class Lists {
     return { boundary, jobs, next: next < selection.size ? next : null }
   }
 
+  #listOf({ id, page }: Pick<PageAsked, 'id' | 'page'>): List | null {
+    return this.#all.get(id) ?? (page === 0 ? this.#all.set(id, new List()) : null)
+  }
+
   async #selected(asked: PageAsked): Promise<Selected | null> {
     // One more tells whether there are others.
     if (asked.from === null) return this.#select(asked, asked.limit + 1)
-    const list = this.#all.get(asked.id) ?? (asked.from === 0 ? this.#all.set(asked.id, new List()) : null)
+    const list = this.#listOf(asked)
     if (list !== null && asked.from === 0) list.selected ??= await this.#select(asked)
     return list?.selected ?? null
   }

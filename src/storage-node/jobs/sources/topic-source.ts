@@ -9,7 +9,7 @@ import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-j
 import type { JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { rangesIn } from '../../delivery/operators/coordinator-side.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
-import type { JobAction } from '../../delivery/workers/leaders.ts'
+import type { ChangeResult, JobAction } from '../../delivery/workers/leaders.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import type { Range } from '../../topics/records-from.ts'
 import { rangesFrom } from '../../topics/records-from.ts'
@@ -319,14 +319,14 @@ export class TopicSource implements JobSource {
 
   async act(found: Found, action: JobAction): Promise<Acted> {
     const { phase } = found.job
-    const change = (): Promise<unknown> =>
+    const change = (): Promise<ChangeResult[]> =>
       changeAt(this.#records, this.#topics, action, [positionOf(found.source, found)])
     if (action === 'remove') {
       if (phase === 'done') return 'unchanged'
       // A retry that ended halfway has left these, and a redrive would bring the job back.
       if (found.letters.length > 0) await this.#letters.drop(found)
-      await change()
-      return 'changed'
+      // It may have died since it was found, and then has a dead letter.
+      return (await change())[0] === 'unchanged' ? 'moved' : 'changed'
     }
     const isResumed = await this.#letters.finishRetry(found)
     if (phase === 'dead') return 'moved'
