@@ -163,3 +163,12 @@ test('records that bring the same id are told apart by their positions', async (
   assert.deepEqual([await queue.remove(positions[1]!), await queue.remove(positions[1]!)], [true, false])
   assert.equal((await queue.job(positions[0]!))!.value, 1)
 })
+
+test('dmq job send says so if a job of a direct queue has the id', async () => {
+  const name = await scene.newQueue({ direct: true })
+  await scene.connect().queue(name).send(1, { id: 'x' })
+  assert.equal(
+    await dmq('job', 'send', name, '--value', '2', '--id', 'x'),
+    'nothing was sent: the id x is taken\n',
+  )
+})

@@ -130,13 +130,20 @@ export async function writeRecords(
     writer.close()
   }
 
-  const { written } = writer
-  const id = written === 1 ? scheduled?.lastId : undefined
+  const duplicates = adder?.duplicates ?? 0
+  const written = writer.written - duplicates
+  const id = writer.written === 1 ? scheduled?.lastId : undefined
   const done = scheduled !== null ? 'scheduled for' : noun === 'job' ? 'sent to' : 'written to'
-  session.print(
-    { written, id },
-    () =>
-      `${counted(written, noun)} ${done} ${topic}${id === undefined ? '' : `, with the id ${printable(id)}`}`,
+  const withId = id === undefined ? '' : `, with the id ${printable(id)}`
+  const taken =
+    duplicates === 0
+      ? ''
+      : `\nnot sent, since unfinished jobs have the same ids: ${counted(duplicates, noun)}`
+  const isDuplicate = written === 0 && duplicates === 1
+  session.print({ written, id, ...(duplicates > 0 && { duplicates, isDuplicate }) }, () =>
+    isDuplicate && id !== undefined
+      ? `nothing was sent: the id ${printable(id)} is taken`
+      : `${counted(written, noun)} ${done} ${topic}${withId}${taken}`,
   )
 }
 

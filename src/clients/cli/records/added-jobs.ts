@@ -20,6 +20,8 @@ const { id: ID, key: KEY, delay: DELAY, deliverAt: DELIVER_AT } = SCHEDULE_HEADE
 
 /** Adds the records that were made for the topic of a queue, or for its schedule, as tracked jobs. */
 export class JobAdder {
+  /** The lines that were not stored, since unfinished jobs have their ids. */
+  duplicates = 0
   readonly #writer: ChangeWriter
   readonly #flags: ScheduleFlags
 
@@ -35,6 +37,7 @@ export class JobAdder {
     const results = outcome.results.map(({ error }, i) =>
       error ? { error: { ...error, line: i + 1 } } : { partition: NO_PARTITION, offset: -1 },
     )
+    this.duplicates += outcome.results.filter(({ duplicateOf }) => duplicateOf !== undefined).length
     return { ...outcome, results }
   }
 
