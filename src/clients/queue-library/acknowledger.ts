@@ -1,4 +1,3 @@
-import { verdictWithoutResult } from './tracked/reports.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, AcknowledgeBody } from '../../shared/protocol/rest/job-schemas.ts'
@@ -8,6 +7,7 @@ import { unstoredResultReason } from '../../shared/protocol/rest/tracked-limits.
 import { QueueError, textOf } from './errors.ts'
 import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
 import { isTooLarge, RequestSize } from './request-size.ts'
+import { verdictWithoutResult } from './tracked/reports.ts'
 import type { Verdict } from './verdicts.ts'
 
 /** With two, a request that waits for a missing leader does not hold up all others. */

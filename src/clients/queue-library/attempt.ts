@@ -82,7 +82,14 @@ export class Attempt<Value> {
       const running = traceAttempt(this.#job, handler)
       // Progress that the handler has not awaited must arrive before the end of its attempt.
       if (reports !== undefined)
-        this.#end(verdictOf(await Promise.resolve(running).finally(() => reports.sent), queue, this.record, reportOwn))
+        this.#end(
+          verdictOf(
+            await Promise.resolve(running).finally(() => reports.sent),
+            queue,
+            this.record,
+            reportOwn,
+          ),
+        )
       else {
         await running
         this.#end({ type: 'accept' })

@@ -185,9 +185,15 @@ export class Results {
   }
 }
 
-function resultOf(id: string, { result = null, resultError }: JobStatus | JobEvent): string | null | QueueError {
+function resultOf(
+  id: string,
+  { result = null, resultError }: JobStatus | JobEvent,
+): string | null | QueueError {
   if (resultError === undefined) return result
-  return new QueueError('RESULT_NOT_STORED', `the job ${shown(id)} has completed, but its result was not stored: ${resultError}`)
+  return new QueueError(
+    'RESULT_NOT_STORED',
+    `the job ${shown(id)} has completed, but its result was not stored: ${resultError}`,
+  )
 }
 
 function failure(id: string, reason = ''): QueueError {

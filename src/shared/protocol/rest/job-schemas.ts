@@ -1,9 +1,8 @@
-import { ResultError } from './tracked-schemas.ts'
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { JOBS_MAX, QUEUES_MAX } from './job-limits.ts'
 import { recordContent } from './record-schemas.ts'
-import { JobStatus, RateWindow, Result } from './tracked-schemas.ts'
+import { JobStatus, RateWindow, Result, ResultError } from './tracked-schemas.ts'
 
 /** What workers and storage nodes say to each other. */
 const closed = { additionalProperties: false }
@@ -34,10 +33,17 @@ const many = { maxItems: JOBS_MAX }
 const outcomes = {
   accept: Type.Optional(Type.Array(Receipt, { ...many, description: 'these jobs are done' })),
   complete: Type.Optional(
-    Type.Array(Type.Object({ receipt: Receipt, result: Type.Optional(Result), resultError: Type.Optional(ResultError) }, closed), {
-      ...many,
-      description: 'the same for tracked jobs, with their results. A child whose result cannot be stored fails, and any other job completes without it',
-    }),
+    Type.Array(
+      Type.Object(
+        { receipt: Receipt, result: Type.Optional(Result), resultError: Type.Optional(ResultError) },
+        closed,
+      ),
+      {
+        ...many,
+        description:
+          'the same for tracked jobs, with their results. A child whose result cannot be stored fails, and any other job completes without it',
+      },
+    ),
   ),
   renew: Type.Optional(Type.Array(Receipt, { ...many, description: 'their locks begin again' })),
   release: Type.Optional(
@@ -177,8 +183,7 @@ export const ReceivedJob = Type.Object({
   ),
   resultBytesMax: Type.Optional(
     Type.Integer({
-      description:
-        'a larger result is not stored. Only a tracked job has it, from metadata.version 20 on',
+      description: 'a larger result is not stored. Only a tracked job has it, from metadata.version 20 on',
     }),
   ),
   status: Type.Optional(Type.Object(JobStatus.properties, { description: 'only a tracked job has one' })),

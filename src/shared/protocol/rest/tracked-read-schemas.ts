@@ -1,11 +1,10 @@
 // Reading tracked jobs: their lists, their counts and their events.
 
-import { ResultError } from './tracked-schemas.ts'
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
 import { AnyState, Fields, flag, NoteName, object, optional, time, whole } from './tracked-fields.ts'
 import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
-import { JobStatus, Priority, Result, TrackedId } from './tracked-schemas.ts'
+import { JobStatus, Priority, Result, ResultError, TrackedId } from './tracked-schemas.ts'
 
 const span = {
   from: optional(whole('the number to skip')),

@@ -35,9 +35,12 @@ function walk(seed: number): Safety['counts'] {
   try {
     for (let step = 0; step < STEPS; step++) storm.step()
   } catch (error) {
-    throw new Error(`replay with: SEED=${seed} node --test test/unit/metadata-node/raft/storm.storms.test.ts`, {
-      cause: error,
-    })
+    throw new Error(
+      `replay with: SEED=${seed} node --test test/unit/metadata-node/raft/storm.storms.test.ts`,
+      {
+        cause: error,
+      },
+    )
   }
   return storm.safety.counts
 }
