@@ -342,7 +342,7 @@ groups:
           summary: The schedule {{ $labels.topic }} has been skipping runs of repeating jobs for two hours.
           runbook: dmq cron list, with the name of its queue, counts them. A run is skipped while the one before is unfinished.
       - alert: DmqQueueJobsDead
-        expr: (max by (queue) (dmq_queue_jobs{state="dead"}) > 0) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
+        expr: (max by (queue) (dmq_queue_jobs{state="dead"} - ignoring (state) dmq_queue_cancelled_jobs) > 0) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 1m
         labels: { severity: warning }
         annotations:

@@ -9,26 +9,6 @@ function isInFlow(facts: Facts, job: Job): boolean {
 }
 
 const FLOWS: Record<string, Excuse> = {
-  'a redrive runs cancelled flows': {
-    clauses: ['cancelledFlowStaysDead', 'vanishedJobStaysAway'],
-    harmsJobs: true,
-    applies: ({ jobs: [job] }, facts) =>
-      facts
-        .retriesOf(job!)
-        .some(act => act.scope.id === undefined && facts.cancelOf(job!, act.asked) !== undefined),
-  },
-  "a parent of BullMQ runs without the children that DMQ's commands have taken": {
-    clauses: ['parentBeginsAfterChildren'],
-    harmsJobs: true,
-    applies: ({ jobs: [parent, child] }, facts) =>
-      parent!.way === 'bullmq' && facts.removalsOf(child!).length > 0,
-  },
-  'a worker of dmq-queue runs a parent of BullMQ that a child has failed': {
-    clauses: ['parentBeginsAfterChildren'],
-    harmsJobs: true,
-    applies: ({ jobs: [parent] }, facts) =>
-      parent!.way === 'bullmq' && facts.runsOf(parent!).some(({ library }) => library === 'dmq-queue'),
-  },
   'a child that is added again gets another runId': {
     clauses: ['runIdStays'],
     applies: ({ jobs: [job] }, facts) => job!.parent !== null && facts.mayBeRetried(job!, 0, NEVER),

@@ -1,37 +1,14 @@
 // Flows, as a program and an operator use them.
 
 import assert from 'node:assert/strict'
-import { after, afterEach, before, test } from 'node:test'
-import { runDmq } from '../../harness/cli.ts'
+import { test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { type NewChild, type Queue, Reject, WaitFor } from '../../src/clients/queue-library/index.ts'
 import { FLOW_LIMITS } from '../../src/shared/protocol/rest/flow-limits.ts'
-import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
+import { flowScene, phaseOf, untilPhase, untilStates } from './flow-scene.ts'
+import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, untilAborted } from './scene.ts'
 
-let scene: Scene
-before(async () => {
-  scene = await Scene.start({ brokers: 2 })
-})
-afterEach(() => scene.clear())
-after(() => scene?.[Symbol.asyncDispose]())
-
-const dmq = async (...args: string[]) =>
-  (await runDmq(scene.cluster.restUrl, '', [...args, '--timeout', '120s'])).out
-
-async function newQueues(options = {}): Promise<[Queue<any>, Queue<any>]> {
-  const connection = scene.connect()
-  const names = await Promise.all(
-    [{}, options].map(own => scene.newQueue({ kind: 'direct', attempts: 1, ...own })),
-  )
-  return [connection.queue(names[0]!), connection.queue(names[1]!)]
-}
-
-const phaseOf = async (queue: Queue<any>, id: string) => (await queue.job(id))?.phase
-const untilPhase = (queue: Queue<any>, id: string, phase: string | undefined) =>
-  until(`${id} is ${phase}`, async () => (await phaseOf(queue, id)) === phase)
-const statesOf = async (queue: Queue<any>, id: string) => (await queue.children(id)).map(({ state }) => state)
-const untilStates = (queue: Queue<any>, id: string, states: string[]) =>
-  until(`the children are ${states}`, async () => `${await statesOf(queue, id)}` === `${states}`)
+const { shared, dmq, newQueues } = flowScene()
 
 test('a parent is blocked until its children have finished, and gets their results in the order of definition', async () => {
   const [reports, pages] = await newQueues()
@@ -127,7 +104,7 @@ test('the handler of a later root does not get the child of an earlier one with 
   await parents.send('earlier', { id: 'root' })
   await untilPhase(steps, 'taken', 'available')
   await parents.purge({ state: 'blocked' })
-  await scene.cluster.advance(1)
+  await shared.scene.cluster.advance(1)
   await parents.send('later', { id: 'root' })
   assert.match((await failureOf(parents.result('root'))).message, /another job of .* has its id/)
 })
@@ -145,14 +122,14 @@ const FAILURES: Record<string, (queue: Queue<any>) => Promise<unknown>> = {
   'is purged': queue => queue.purge({ state: 'available' }),
   'is refused by the schema of its worker': async ({ name }) => {
     const parse = () => assert.fail('not the expected shape')
-    scene
+    shared.scene
       .connect()
       .queue(name, { parse })
       .work(() => {}, QUIETLY)
   },
   'returns too much': async queue => void queue.work(() => 'x'.repeat(600_000), QUIETLY),
   async 'loses its lock'(queue) {
-    const asked = await fetch(`${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/receive`, {
+    const asked = await fetch(`${shared.scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/receive`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ max: 10, lockMs: 1_000 }),
@@ -173,8 +150,8 @@ for (const [what, fail] of Object.entries(FAILURES))
     for (const id of rules) await untilStates(parents, id, ['failed', 'unfinished'])
     assert.deepEqual(await Promise.all(rules.map(id => phaseOf(parents, id))), Object.values(PARENT_AFTER))
 
-    await scene.clear()
-    const [again, other] = [parents, steps].map(({ name }) => scene.connect().queue(name))
+    await shared.scene.clear()
+    const [again, other] = [parents, steps].map(({ name }) => shared.scene.connect().queue(name))
     other!.work(() => {})
     for (const id of ['ignore', 'wait']) await other!.retry(`later-${id}`)
     await untilPhase(again!, 'ignore', 'available')
@@ -218,7 +195,7 @@ test('a failed child that is not kept never counts as a success, and a retry of 
     ['blocked', 'removed'],
   )
 
-  await scene.cluster.advance(HOUR_MS)
+  await shared.scene.cluster.advance(HOUR_MS)
   assert.match(
     await dmq('explain', 'queue', parents.name),
     /waits for the job with the id .* which has failed and is gone: .*once/,
@@ -245,7 +222,7 @@ test('a failure climbs the tree, and one retry of the root runs only the failed 
   await untilStates(upper, 'root', ['completed', 'failed'])
   await untilStates(upper, 'bad', ['completed', 'failed'])
   assert.match((await upper.job('root'))!.reason!, /its child "bad" .* its child "broken" .*boom/s)
-  assert.equal((await scene.cluster.deadLetters(upper.name, { atLeast: 2, ...PATIENTLY })).length, 2)
+  assert.equal((await shared.scene.cluster.deadLetters(upper.name, { atLeast: 2, ...PATIENTLY })).length, 2)
   const tree = (await dmq('job', 'show', upper.name, 'root')).split('FLOW')[1]!
   assert.deepEqual(
     tree
@@ -332,7 +309,7 @@ test('a parent whose children have finished goes ahead of those that wait, and i
   const children = [{ queue: steps, value: 0 }]
   await parents.send('parent', { id: 'parent', children })
   await parents.send('delayed', { id: 'delayed', children, delayMs: HOUR_MS })
-  await scene.cluster.advance(2 * HOUR_MS)
+  await shared.scene.cluster.advance(2 * HOUR_MS)
   steps.work(() => {})
   await untilPhase(parents, 'parent', 'available')
   await untilPhase(parents, 'delayed', 'scheduled')
@@ -371,7 +348,7 @@ test('a flow that is larger than one write is stored whole, with large results',
 
 test('a flow beyond a limit, or for a queue that cannot take it, is refused and leaves nothing', async () => {
   const [parents, steps] = await newQueues()
-  const onTopic = await scene.newQueue({ kind: 'tracked' })
+  const onTopic = await shared.scene.newQueue({ kind: 'tracked' })
   const endless: any = { value: 0 }
   endless.children = [endless]
   const deep = Array.from({ length: FLOW_LIMITS.levels }).reduce<NewChild>(
@@ -395,7 +372,7 @@ test('a flow beyond a limit, or for a queue that cannot take it, is refused and 
     const sending = parents.send(0, { id: 'root', children: [{ queue: steps, value: 'first' }, ...children] })
     assert.match((await failureOf(sending)).message, expected)
   }
-  const ofTopic = scene.connect().queue(onTopic)
+  const ofTopic = shared.scene.connect().queue(onTopic)
   assert.match(
     (await failureOf(ofTopic.send(0, { children: [{ queue: steps, value: 0 }] }))).message,
     /--direct/,
@@ -411,7 +388,7 @@ test('a deleted queue holds its parents up, which the explanation says, and they
     new RegExp(`flows wait for the queue ${steps.name}`).test(await dmq('explain', 'queue', parents.name)),
   )
   assert.equal(await phaseOf(parents, id), 'blocked')
-  await scene.cluster.createQueue(steps.name, { direct: true })
+  await shared.scene.cluster.createQueue(steps.name, { direct: true })
   steps.work(({ value }) => value)
   parents.work(async job => (await job.children())[0]!.result)
   assert.equal(await parents.result(id), 'step')

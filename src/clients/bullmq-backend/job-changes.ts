@@ -32,7 +32,14 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
   /** On Redis, jobs that are moved together wait among those without a priority, and a parent runs without its failed children. */
   async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
     const asOnRedis = await ifKnown({ skipsPriority: true, leavesChildren: true })
-    return (await link.change('manage', { moveAll: { ...given, ...asOnRedis } })).count! > 0 ? 1 : 0
+    // Cancelled jobs stay, and BullMQ keeps no cursor. If they fill a whole page, each of its calls would meet only those.
+    for (let from = 0; ; ) {
+      const { ids, count, passed } = await link.change('manage', {
+        moveAll: { ...given, ...asOnRedis, from },
+      })
+      if (count === 0 || ids!.length > 0) return count! > 0 ? 1 : 0
+      from = passed!
+    }
   }
 
   return {

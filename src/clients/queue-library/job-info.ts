@@ -35,6 +35,7 @@ export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
     progress: parsed(status?.progress ?? null) ?? null,
     result: parsed(status?.result ?? null) ?? null,
     ...(status?.resultError !== undefined && { resultError: status.resultError }),
+    ...(status?.isCancelled && { isCancelled: true }),
     failures: status?.failures ?? null,
     ...(job.state === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
     ...(status?.parent && { parent: { queue: status.parent.queue, id: status.parent.id } }),

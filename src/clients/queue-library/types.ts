@@ -330,6 +330,8 @@ export type JobInfo<Value> = {
   readonly priority: number | null
   readonly progress: unknown
   readonly result: unknown
+  /** Only a dead job whose flow was cancelled has it. No redrive runs such a job, and `retry` does. */
+  readonly isCancelled?: true
   /** Only a job has it that has completed without its result: why that could not be stored. */
   readonly resultError?: string
   /** The last ten, the oldest first. */

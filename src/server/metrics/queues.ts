@@ -1,5 +1,6 @@
 import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
 import { phaseCountsOf } from '../../shared/protocol/rest/older-words.ts'
+import { cancelledIn } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Jobs } from '../../storage-node/delivery/jobs.ts'
@@ -89,6 +90,11 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
     'dmq_queue_oldest_blocked_seconds',
     'Age of the oldest job that waits for another with its key; 0: there is none.',
     ({ oldestBlockedMs = 0 }) => oldestBlockedMs / 1_000,
+  )
+  ofEach(
+    'dmq_queue_cancelled_jobs',
+    'Dead jobs whose flows are cancelled. No redrive runs them.',
+    cancelledIn,
   )
   ofEach(
     'dmq_queue_held_jobs',

@@ -97,7 +97,7 @@ async function change(
 
 async function changeMany(session: Session, groupId: string, change: Change): Promise<void> {
   const { action, dryRun = false } = change
-  const { changed, spared, flows, staysDead } = await changeMatches(session, groupId, change)
+  const { changed, spared, cancelled, flows, staysDead } = await changeMatches(session, groupId, change)
   const lines = [
     `${counted(changed, 'job')} ${dryRun ? 'would be ' : ''}${DONE[action]}`,
     ...(spared === 0
@@ -106,14 +106,22 @@ async function changeMany(session: Session, groupId: string, change: Change): Pr
           `not removed: ${counted(spared, 'next job')} of job schedulers. dmq cron delete removes a scheduler`,
         ]),
     ...flowSentences(flows, printable),
-    ...stayingDeadLines(groupId, staysDead),
+    ...stayingDeadLines(groupId, { ...staysDead, cancelled }),
     ...(dryRun
       ? ['', action === 'retry' ? 'nothing was changed; without --dry-run they are retried' : UNCHANGED]
       : []),
   ]
   const dead = staysDead.deleted + staysDead.unusable + staysDead.idTaken
-  session.print({ changed, spared, staysDead: dead, ...(flows && { flows }), isDone: !dryRun }, () =>
-    lines.join('\n'),
+  session.print(
+    {
+      changed,
+      spared,
+      staysDead: dead,
+      ...(cancelled > 0 && { cancelled }),
+      ...(flows && { flows }),
+      isDone: !dryRun,
+    },
+    () => lines.join('\n'),
   )
 }
 

@@ -182,10 +182,17 @@ export function redrivenText(queue: string, redriven: Redriven): string {
 
 export function stayingDeadLines(
   queue: string,
-  { deleted, unusable, idTaken = 0 }: Pick<Redriven, 'deleted' | 'unusable' | 'idTaken'>,
+  {
+    deleted,
+    unusable,
+    idTaken = 0,
+    cancelled = 0,
+  }: Pick<Redriven, 'deleted' | 'unusable' | 'idTaken' | 'cancelled'>,
 ): string[] {
   const stay = (count: number): string => `${counted(count, 'job')} ${count === 1 ? 'stays' : 'stay'} dead`
   return [
+    cancelled > 0 &&
+      `${counted(cancelled, 'cancelled job')} left out. To run such a flow after all: dmq job retry ${shellWord(queue)} ID`,
     deleted > 0 &&
       `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
     idTaken > 0 &&

@@ -8,6 +8,7 @@ import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FoundJob, OldestJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { cancelledIn } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { type Finding, finding } from './finding.ts'
@@ -380,16 +381,13 @@ function letters({ queue, image }: KnownQueue): Finding[] {
 }
 
 export function deadJobs(queue: QueueRow): Finding[] {
-  if (!queue.dead) return []
+  const dead = (queue.dead ?? 0) - cancelledIn(queue)
+  if (dead <= 0) return []
   const remedy = `${command('job list', queue, ' --state dead')} shows why. When that is fixed: ${command('queue redrive', queue)}, or for one ${command('job retry', queue, ' ID')}. To drop them: ${command('queue purge', queue, ' --state dead')}`
   return [
-    finding(
-      'JOBS_DEAD',
-      `a queue has dead jobs: ${shownName(queue)} has ${counted(queue.dead, 'dead job')}`,
-      {
-        remedy,
-      },
-    ),
+    finding('JOBS_DEAD', `a queue has dead jobs: ${shownName(queue)} has ${counted(dead, 'dead job')}`, {
+      remedy,
+    }),
   ]
 }
 

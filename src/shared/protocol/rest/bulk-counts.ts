@@ -4,6 +4,7 @@ import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { BulkAction, Purged } from './bulk-schemas.ts'
 import { PHASES_OF, type Phase, type StateFilter } from './job-phases.ts'
 import { phaseCountsOf } from './older-words.ts'
+import { cancelledIn } from './queue-counts.ts'
 import type { PurgedState } from './queue-schemas.ts'
 import type { QueueView } from './queue-view-schemas.ts'
 
@@ -41,12 +42,13 @@ export function previewOf(
   takesDying: boolean,
 ): { readonly tally: Tally; readonly spared: number } {
   const counts = phaseCountsOf(queue)
-  const nextRuns: Tally = (action !== 'retry' && queue.ofStatuses?.nextRuns) || {}
+  const leftOut: Tally =
+    action === 'retry' ? { dead: cancelledIn(queue) } : (queue.ofStatuses?.nextRuns ?? {})
   const tally: Tally = {}
   let spared = 0
   for (const phase of ownPhasesOf(queue.name, queue.schedule?.topic, phases)) {
-    tally[phase] = Math.max(0, (counts[phase] ?? 0) - (nextRuns[phase] ?? 0))
-    spared += nextRuns[phase] ?? 0
+    tally[phase] = Math.max(0, (counts[phase] ?? 0) - (leftOut[phase] ?? 0))
+    spared += leftOut[phase] ?? 0
   }
   if (action !== 'purge') return { tally, spared }
   if (phases.includes('dead')) {

@@ -75,6 +75,9 @@ export const ChangedJobs = Type.Object({
   changed: count('the number of jobs that this request has retried or removed'),
   counts: Type.Optional(Type.Object(Purged.properties, { description: 'the same by their states' })),
   spared: count('the next jobs of job schedulers of BullMQ, which are not removed'),
+  cancelled: Type.Optional(
+    count('cancelled jobs, which a retry leaves out. Only a retry by its id revives one'),
+  ),
   left: Type.Optional(count('how many jobs with a status are still to be looked at')),
   flows: Type.Optional(FlowsTouched),
   staysDead: Type.Optional(StayingDead),

@@ -10,6 +10,7 @@ export type ChangeSums = {
   readonly changed: number
   readonly counts: Purged
   readonly spared: number
+  readonly cancelled: number
   readonly left: number
   readonly flows?: FlowsTouched | undefined
   readonly staysDead: StayingDead
@@ -19,6 +20,7 @@ export const NOTHING_CHANGED: ChangeSums = {
   changed: 0,
   counts: { jobs: 0, scheduled: 0, dead: 0 },
   spared: 0,
+  cancelled: 0,
   left: 0,
   staysDead: { deleted: 0, unusable: 0, idTaken: 0, stalled: null },
 }
@@ -46,6 +48,7 @@ export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'>): Cha
     changed: sums.changed + page.changed,
     counts: sumOfPurged(sums.counts, page.counts ?? { ...NOTHING_CHANGED.counts, jobs: page.changed }),
     spared: sums.spared + page.spared,
+    cancelled: sums.cancelled + (page.cancelled ?? 0),
     left: page.left ?? 0,
     flows: page.flows ?? sums.flows,
     staysDead: {

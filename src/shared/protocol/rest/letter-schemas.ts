@@ -225,6 +225,7 @@ export const Redriven = Type.Object({
   repeated: count('second letters of one death, which were dropped'),
   deleted: count('letters that stay dead: their records are deleted. `append` sends them'),
   unusable: count('letters that stay dead: their records are deleted, and they cannot be sent'),
+  cancelled: Type.Optional(count('cancelled jobs, which stay dead. Only a retry by its id revives one')),
   idTaken: Type.Optional(count('unique jobs that stay dead: other jobs have their ids')),
   stalled: Nullable(Type.String({ description: 'why the redrive has ended early' })),
   next: Nullable(RedrivePlace),

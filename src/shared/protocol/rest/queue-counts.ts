@@ -45,6 +45,11 @@ export function phasesInSchedule({
   }
 }
 
+/** Counts the dead jobs whose flows are cancelled. They are no sign of trouble, and no redrive runs them. */
+export function cancelledIn({ ofStatuses }: Pick<QueueRow, 'ofStatuses'>): number {
+  return ofStatuses?.cancelled ?? 0
+}
+
 /** Returns what is told of a queue beside its counts by state. */
 export function figuresOf(
   partitions: readonly QueuePartition[],
@@ -109,7 +114,7 @@ export async function redriveAll(
     const done = await step(sums.next)
     for (const name of ['reopened', 'appended', 'repeated', 'deleted', 'unusable'] as const)
       sums[name] += done[name]
-    for (const name of ['dropped', 'idTaken'] as const)
+    for (const name of ['dropped', 'idTaken', 'cancelled'] as const)
       if (done[name] !== undefined) sums[name] = (sums[name] ?? 0) + done[name]
     sums.stalled = done.stalled
     sums.next = done.next

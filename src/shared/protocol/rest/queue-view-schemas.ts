@@ -137,6 +137,7 @@ export const StatusCounts = Type.Object(
   {
     retrying: count('in a backoff'),
     dead: count('that have failed, and have no dead letter'),
+    cancelled: Type.Optional(count('those of the dead whose flows are cancelled; left out: none')),
     oldestAvailableMs: count('how long the oldest has been available; 0: there is none'),
     nextRuns: Type.Object(
       {

@@ -187,7 +187,7 @@ async function change(transaction: Transaction, status: Status, wanted: Wanted):
   } else {
     leaveLetter(transaction, status)
     const isPurge = wanted.action === 'purge' && wanted.filter === undefined
-    await carryOut(transaction, status, { type: 'remove', isSilent: isPurge, takesParent: isPurge })
+    await carryOut(transaction, status, { type: 'remove', isSilent: isPurge, as: 'lost' })
   }
   // The caller would search the whole dead-letter queue for a letter that is not there.
   if (!isLettered(status, wanted)) transaction.leftLetters.length = length

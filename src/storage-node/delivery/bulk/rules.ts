@@ -4,7 +4,7 @@ import type { Boundary, Wanted } from '../../../shared/protocol/peers/bulk-messa
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { hasDeadLetter } from '../../queues/tracked/row-marks.ts'
-import { isFinished, isInBackoff, isInQueue, type Status } from '../../queues/tracked/status.ts'
+import { isCancelled, isFinished, isInBackoff, isInQueue, type Status } from '../../queues/tracked/status.ts'
 
 /** `waitsForKey`: for a job that could run otherwise. */
 export function phaseOfStatus(status: Status, now: number, waitsForKey: boolean): Phase {
@@ -28,7 +28,7 @@ export function wasThereAt({ dataAt, revision }: Status, offset: number): boolea
   return dataAt < offset || revision > 0
 }
 
-/** `spared`: a job scheduler of BullMQ would end without this job. `uncounted`: the caller counts its record or its dead letter. */
+/** `spared`: a job scheduler of BullMQ would end without this job; in a retry, it is cancelled. `uncounted`: the caller counts its record or its dead letter. */
 export type Verdict = 'taken' | 'uncounted' | 'spared' | 'left'
 
 export type Circumstances = { readonly boundary: Boundary; readonly hasLetterTopic: boolean }
@@ -43,6 +43,7 @@ export function verdictOn(
   const { action, phases, takesQueued, takesLettered, adoptedSince, droppedBefore } = wanted
   if (!phases.includes(phase) || !wasThereAt(status, boundary.offset)) return 'left'
   if (isInQueue(status) && !takesQueued && adoptedSince === undefined) return 'left'
+  if (action === 'retry' && isCancelled(status)) return 'spared'
   // A job that has failed again since its retry would be retried for ever.
   if (action === 'retry') return Math.abs(status.turn) <= boundary.sequence ? 'taken' : 'left'
   const hasLostRecord =

@@ -4,6 +4,7 @@ import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-m
 import type { ChangeError, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { ChildOrder, Link, Parent, Probe } from '../../queues/tracked/family.ts'
 import { isAddedAgain, mayAdopt, PROBE_HOPS_MAX } from '../../queues/tracked/family.ts'
+import { hasLostChildren } from '../../queues/tracked/parent-steps.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { isFinished } from '../../queues/tracked/status.ts'
 import { add } from '../tracked/add.ts'
@@ -121,7 +122,7 @@ async function meetAgain(
   isRetry = parent.round > before.parent.round,
 ): Promise<'done'> {
   const status = isRetry ? { ...before, parent } : before
-  if (isRetry && (status.list === 'failed' || status.list === 'blocked')) {
+  if (isRetry && (status.list === 'failed' || status.list === 'blocked') && !hasLostChildren(status)) {
     leaveLetter(transaction, status)
     const attempts = status.list === 'failed' ? 0 : status.attempts
     await carryOut(transaction, { ...status, attempts }, { type: 'move', dueAt: undefined })
@@ -149,14 +150,19 @@ export async function takeOrder(
     const name = reportName({ parent: { queue: from, token }, id })
     return (await transaction.row('report', name)) === undefined ? 'missing' : 'done'
   }
-  if (type === 'cancel' && status.children !== undefined) await cancel(transaction, status, reach)
+  if (type === 'cancel' && (status.children !== undefined || isFinished(status)))
+    await cancel(transaction, status, reach)
   else if (type === 'remove' || (!isFinished(status) && (type === 'cancel' || status.list !== 'active'))) {
     const hasOrder = status.children !== undefined
     if (hasOrder) giveOrder(transaction, status, type, reachFor(status, reach))
     leaveLetter(transaction, status)
     // A parent that is gone needs no report.
     const job = type === 'remove' ? { ...status, parent: undefined, children: undefined } : status
-    await carryOut(transaction, job, { type: 'remove', isSilent: false })
+    await carryOut(transaction, job, {
+      type: 'remove',
+      isSilent: false,
+      as: type === 'cancel' ? 'lost' : 'removed',
+    })
   }
   return 'done'
 }

@@ -1,8 +1,9 @@
-// What a parent makes of the word about a child.
+// Applies a child's outcome to its parent.
 
 import { tooLargeFor } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Report } from '../../queues/tracked/family.ts'
 import { isOfBullmq, linkAfter } from '../../queues/tracked/family.ts'
+import { isCancelled } from '../../queues/tracked/status.ts'
 import type { StoredLink } from '../tracked/flow-rows.ts'
 import { dropLink, linkName, putLink, withoutJobs, withResult } from '../tracked/flow-rows.ts'
 import { carryOut } from '../tracked/steps.ts'
@@ -28,7 +29,9 @@ export async function settleLink(transaction: Transaction, before: StoredLink, g
           reason: tooLargeFor(store.queue, 'the result for its parent', bytes, store.jobBytesMax),
         }
       : given
-  const after = linkAfter(before, word)
+  const found = await transaction.status(before.parentId)
+  const parent = found?.children?.number === before.family ? found : undefined
+  const after = linkAfter(before, word, parent !== undefined && isCancelled(parent))
   if (after === null) dropLink(transaction, before)
   else
     putLink(transaction, {
@@ -36,10 +39,9 @@ export async function settleLink(transaction: Transaction, before: StoredLink, g
       ...withResult(transaction, linkName(after), before, word.result),
     })
 
-  const parent = await transaction.status(before.parentId)
-  if (parent?.children?.number !== before.family) return
-  const wasLast = after === null && before.state === 'open' && parent.children.open === 1
+  if (parent === undefined) return
+  const wasLast = after === null && before.state === 'open' && parent.children!.open === 1
   if (word.takesParent && wasLast && parent.list === 'blocked' && isOfBullmq(before))
-    await carryOut(transaction, parent, { type: 'remove', isSilent: true, takesParent: true })
+    await carryOut(transaction, parent, { type: 'remove', isSilent: true, as: 'cleaned' })
   else await carryOut(transaction, parent, { type: 'linkChange', before, after })
 }

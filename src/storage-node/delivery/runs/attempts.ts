@@ -8,6 +8,7 @@ import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/track
 import type { RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import { tokenOf } from '../../queues/tracked/attempt.ts'
+import { isFailedByChild } from '../../queues/tracked/parent-steps.ts'
 import { beginRule, idBeside, isFinished, type Status, type Unsent } from '../../queues/tracked/status.ts'
 import { inQueue, stepTo, withdrawing, withNewRun } from '../../queues/tracked/step.ts'
 import { isKnownRun } from '../tracked/counters.ts'
@@ -68,6 +69,10 @@ async function beginRun(
     return 'accept'
   }
   if (rule === 'outdated') return 'unknown'
+  if (rule === 'begin' && isFailedByChild(status, window !== undefined)) {
+    await carryOut(transaction, status, { type: 'abort' })
+    return 'accept'
+  }
 
   const { heldMs, windowEnd } =
     rule === 'begin' && window !== undefined ? await enterWindow(transaction, window) : {}

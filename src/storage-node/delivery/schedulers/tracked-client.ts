@@ -180,7 +180,7 @@ export class TrackedClient {
     queue: string,
     body: ChangesBody,
     mayRepeat = body.client !== undefined,
-    more: Pick<RequestIn<typeof messages.changeTracked>, 'call' | 'faults' | 'reach'> = {},
+    more: Pick<RequestIn<typeof messages.changeTracked>, 'call' | 'faults' | 'reach' | 'by'> = {},
   ): Promise<Changed | Unknown> {
     const changed = await this.#change({ topicId, body, ...more }, mayRepeat ? undefined : 0)
     if (changed === UNKNOWN || changed.followUps.length === 0) return changed

@@ -168,11 +168,11 @@ export class TrackedJobs {
 
   async change(
     body: ChangesBody,
-    { call, faults, reach }: Pick<ChangeRequest, 'call' | 'faults' | 'reach'> = {},
+    { call, faults, reach, by }: Omit<ChangeRequest, 'body'> = {},
   ): Promise<Changed> {
     const { keyRoom } = this.flows
     const room = keyRoom.isNeededBy(body.changes) ? await keyRoom.take({ body, faults }) : undefined
-    const request = { body, call, faults, reach, room }
+    const request = { body, call, faults, reach, by, room }
     const loading = body.changes.some(({ add }) => add) ? this.store.keys.expected.load() : null
     if (loading !== null) await loading
     for (let tries = 1; ; tries++)

@@ -38,7 +38,9 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
   const nextRuns = (...lists: readonly JobList[]): number =>
     lists.reduce((sum, list) => sum + table.countMarked(list, MARKS.nextRun), 0)
   const retryingNextRuns = table.countMarked('delayed', MARKS.nextRun | MARKS.retrying)
+  const cancelled = table.countMarked('failed', MARKS.cancelled)
   const counts = {
+    ...(cancelled > 0 && { cancelled }),
     retrying: table.count('retrying'),
     dead:
       rules.letterTopic === null

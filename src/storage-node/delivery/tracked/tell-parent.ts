@@ -2,13 +2,11 @@
 
 import { tooLargeFor } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Parent } from '../../queues/tracked/family.ts'
+import type { Deletion } from '../../queues/tracked/life.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { isFinished } from '../../queues/tracked/status.ts'
 import { report } from './flow-rows.ts'
 import type { Transaction } from './transaction.ts'
-
-/** Why a job is deleted. `history`: its queue keeps no more, and nobody has asked for that. `cleaned`: with all of its state. */
-export type Deletion = 'removed' | 'cleaned' | 'history'
 
 /** True if the link to this job is open. */
 export function isAwaited(status: Status): boolean {
@@ -34,7 +32,7 @@ export async function reportDeletion(transaction: Transaction, status: Status, w
   await report(transaction, {
     id,
     parent: parent!,
-    outcome: why === 'history' ? 'lost' : 'removed',
+    outcome: why === 'lost' ? 'lost' : 'removed',
     reason: list === 'failed' ? failures?.at(-1)?.reason : 'it was removed',
     takesParent: (why === 'cleaned' && parent!.queue === transaction.store.queue) || undefined,
   })

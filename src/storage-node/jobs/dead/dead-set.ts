@@ -131,6 +131,7 @@ export class DeadSet {
     return {
       ...NOTHING_REDRIVEN,
       [drop ? 'dropped' : 'reopened']: done.tally.dead ?? 0,
+      ...(done.spared > 0 && { cancelled: done.spared }),
       next: cursor.leader === undefined ? place : { ...place, statuses: textOf(cursor.leader) },
     }
   }

@@ -69,10 +69,12 @@ export class LetterStatuses {
         action === 'retry' ? { move: { id, from: ['failed'], resets: ['attempts'] } } : { remove: { id } },
     )
     while (schedule !== null && changes.length > 0) {
-      const changed = await this.#records.jobs.tracked.change(schedule, this.#queue, { changes }, true)
+      const changed = await this.#records.jobs.tracked.change(schedule, this.#queue, { changes }, true, {
+        by: 'redrive',
+      })
       if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
-      for (const [i, { error }] of changed.results.entries())
-        if (error === undefined || error.code === 'WRONG_JOB_STATE')
+      for (const [i, { error, count }] of changed.results.entries())
+        if (error === undefined ? count !== 0 : error.code === 'WRONG_JOB_STATE')
           unchanged.delete(ids[ids.length - changes.length + i]!)
       changes = changes.slice(changed.results.length)
     }

@@ -316,7 +316,7 @@ export class StatusSource implements JobSource {
       this.#topics.queue,
       { changes: [change], ...ifJobs },
       true,
-      Array.isArray(reach) ? { reach } : {},
+      { by: 'command', ...(Array.isArray(reach) && { reach }) },
     )
     if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
     await ids?.confirm()

@@ -31,6 +31,8 @@ export type Family = Readonly<Record<ChildState, number>> & {
   readonly deliverAt?: number | undefined
   /** True: not all of its failed links are open again yet. */
   readonly isRetrying?: true | undefined
+  /** True: its last cancel has kept all links. Release 0.7 dropped those of BullMQ. */
+  readonly keepsLinks?: true | undefined
   /** The child for which its attempt is to fail. */
   readonly failure?: ChildName | undefined
 }
@@ -72,7 +74,7 @@ export type Link = ChildName & {
   readonly order?: ChildOrder | undefined
 }
 
-/** `open`: it has been retried. `lost`: its queue has not taken it or not kept it, and nobody has asked for that. */
+/** `open`: it has been retried. `removed`: by a call for which BullMQ's rules hold. `lost`: it is gone in any other way. */
 export type Outcome = 'open' | 'completed' | 'failed' | 'removed' | 'lost' | 'detached'
 export type Report = { readonly outcome: Outcome; readonly reason?: string | undefined }
 
@@ -112,13 +114,17 @@ export function childCount({ open, completed, ignored, failed }: Family): number
   return open + completed + ignored + failed
 }
 
-/** Null: the parent goes on as if it had never had this child. */
-export function linkAfter<Own extends Link>(link: Own, { outcome, reason = '' }: Report): Own | null {
+/** Null: the parent goes on as if it had never had this child. `isCancelled`: a retry of the parent will need the link. */
+export function linkAfter<Own extends Link>(
+  link: Own,
+  { outcome, reason = '' }: Report,
+  isCancelled = false,
+): Own | null {
   assert(link.state !== 'leaving', 'only a link with a parent takes a report')
   if (outcome === 'open' || outcome === 'completed')
     return { ...link, state: outcome, reason: undefined, isGone: undefined }
-  if (outcome === 'detached' || (outcome === 'removed' && isOfBullmq(link)) || link.ifFailed === 'drop')
-    return null
+  const isDropped = (outcome === 'removed' && isOfBullmq(link)) || link.ifFailed === 'drop'
+  if (outcome === 'detached' || (isDropped && !isCancelled)) return null
   const state = link.ifFailed === 'wait' ? 'open' : link.ifFailed === 'failParent' ? 'failed' : 'ignored'
   return { ...link, state, reason, isGone: outcome !== 'failed' || undefined }
 }

@@ -3,8 +3,8 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { isDirect } from './attempt.ts'
 import { finishedDirectly } from './direct-steps.ts'
-import { type Family, familyAfter, isOfBullmq, type Link } from './family.ts'
-import { type Blocked, isFinished, type Status, stateOf } from './status.ts'
+import { childCount, type Family, familyAfter, isOfBullmq, type Link } from './family.ts'
+import { type Blocked, CANCELLED, isCancelled, isFinished, type Status, stateOf } from './status.ts'
 import {
   finished,
   first,
@@ -91,4 +91,25 @@ export function aborted(status: Status, reason: string, wantsLetter: boolean, mo
     moment.now,
   )
   return withdrawing(status, finishedDirectly(finished(failed, 'failed', moment), wantsLetter, moment))
+}
+
+/** A job that is dead already loses its dead letter, or a redrive would run it. */
+export function cancelled(status: Status, moment: Moment): Step {
+  assert(status.list !== 'completed', 'a completed job is not cancelled')
+  const children = status.children && { ...status.children, keepsLinks: true as const }
+  const job = { ...status, children, worker: undefined }
+  if (!isFinished(job)) return aborted(job, CANCELLED, false, moment)
+  return stepTo({ ...withFailure(job, CANCELLED, moment.now), position: undefined, isLetterDue: undefined })
+}
+
+/** True if release 0.7 has cancelled this parent of BullMQ, and dropped links. A retry would run it without those children. */
+export function hasLostChildren(status: Status): boolean {
+  const { children } = status
+  if (children === undefined || !isOfBullmq(children) || children.keepsLinks) return false
+  return isCancelled(status) && childCount(children) < children.next
+}
+
+/** True if a child has failed the job, so that its handler must not begin. A worker of BullMQ gets such a job, and fails it itself. */
+export function isFailedByChild({ children }: Status, isWorkerOfBullmq: boolean): boolean {
+  return children?.failure !== undefined && !(isWorkerOfBullmq && isOfBullmq(children))
 }

@@ -3,29 +3,31 @@
 // Release 0.6 reads the same rows, and they have no spare number. So the marks are the fraction of a row's turn, which keeps its order.
 
 import { isAt } from './attempt.ts'
-import { isFinished, isLockedDirectly, type Status } from './status.ts'
+import { isCancelled, isFinished, isLockedDirectly, type Status } from './status.ts'
 
 export const MARKS = {
   /** Delayed and failed jobs have it, unless release 0.6 has stored them. */
-  known: 1,
+  known: 4,
   /** A delayed job is in a backoff. */
-  retrying: 2,
+  retrying: 8,
   /** A failed job has no dead letter. Marks of different lists share their bits. */
-  noDeadLetter: 2,
+  noDeadLetter: 8,
   /** An active job has a direct lock. */
-  direct: 2,
+  direct: 8,
   /** A ready job has come from the topic. */
-  takenIn: 2,
+  takenIn: 8,
   /** A direct queue has yet to write the dead letter of a failed job. */
-  letterDue: 4,
+  letterDue: 16,
   /** A job scheduler of BullMQ waits for an unfinished job. */
-  nextRun: 4,
+  nextRun: 16,
   /** A note reserves the id of a unique job. Those that release 0.7 has stored lack it. */
-  reservesId: 1,
+  reservesId: 4,
+  /** A failed job without a dead letter has one of these two, unless release 0.7 has stored it. That release rounds them away. */
+  cancelled: 1,
+  notCancelled: 2,
 } as const
-
 /** Each set of marks is less than this. */
-export const MARK_SETS = 8
+export const MARK_SETS = 32
 
 /** True if its queue was told that it is dead. A worker may ask for no dead letter, and a job that never had a record has none. */
 export function hasDeadLetter({ position, ended }: Status): boolean {
@@ -41,11 +43,8 @@ function marksOf(status: Status): number {
   if (status.list === 'active') return isLockedDirectly(status) ? MARKS.direct : 0
   if (status.list === 'ready') return status.origin === undefined ? 0 : MARKS.takenIn
   if (status.list !== 'failed') return 0
-  return (
-    MARKS.known |
-    (hasDeadLetter(status) ? 0 : MARKS.noDeadLetter) |
-    (status.isLetterDue ? MARKS.letterDue : 0)
-  )
+  if (hasDeadLetter(status)) return MARKS.known | (status.isLetterDue ? MARKS.letterDue : 0)
+  return MARKS.known | MARKS.noDeadLetter | (isCancelled(status) ? MARKS.cancelled : MARKS.notCancelled)
 }
 
 export function marksIn(turn: number): number {

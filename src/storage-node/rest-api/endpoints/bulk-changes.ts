@@ -48,6 +48,7 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
     ...(next !== null && left > 0 && { left }),
     ...(relatives.length > 0 && { flows }),
     ...(staysDead && { staysDead }),
+    ...(action === 'retry' && spared > 0 && { spared: 0, cancelled: spared }),
     next,
   }
 })

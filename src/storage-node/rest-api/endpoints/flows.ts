@@ -11,6 +11,7 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { unknownJob } from '../../delivery/tracked/steps.ts'
 import { errorOf, statusesNotServed } from '../../jobs/faults.ts'
 import { flowTreeOf } from '../../jobs/flow-tree.ts'
+import { dropLeftLetters } from '../../jobs/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
 import { reachOf } from '../queues/flow-checks.ts'
@@ -75,6 +76,7 @@ export const handleCancelFlow = storageEndpoint(
     if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
     const { error, count } = changed.results[0]!
     if (error !== undefined) throw errorOf(error)
+    if (changed.leftLetters !== undefined) await dropLeftLetters(context, queue, changed.leftLetters)
     return { isChanged: count! > 0 }
   },
 )

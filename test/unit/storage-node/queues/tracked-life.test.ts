@@ -130,7 +130,7 @@ test('absence completes a job only where share consumers leave no trace', () => 
 test('a job that is removed or moved withdraws its run, wherever that is', () => {
   const unsent = after(fresh, { type: 'add', dueAt: undefined })
   for (const command of [
-    { type: 'remove', isSilent: false },
+    { type: 'remove', isSilent: false, as: 'lost' },
     { type: 'move', dueAt: 5_000 },
   ] as const) {
     assert.equal(step(unsent, command).withdrawnRun, unsent.run)
