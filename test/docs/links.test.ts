@@ -88,7 +88,7 @@ test('every page that an earlier release names still exists', () => {
 })
 
 test('every source file that a page names exists', () => {
-  const files = projectFiles('{src,test,harness,simulator,referee,soak,bench,scripts}/**/*.ts').map(
+  const files = projectFiles('{src,test,harness,simulator,laws,referee,soak,bench,scripts}/**/*.ts').map(
     file => `/${file}`,
   )
   const missing = pages.flatMap(page =>
@@ -101,7 +101,7 @@ test('every source file that a page names exists', () => {
 
 test('every page that a message or a comment names exists, with the heading', () => {
   const files = projectFiles([
-    '{src,test,harness,simulator,referee,soak,bench,scripts}/**/*.ts',
+    '{src,test,harness,simulator,laws,referee,soak,bench,scripts}/**/*.ts',
     'docs/*.yml',
   ])
   for (const file of files)

@@ -1,9 +1,9 @@
-import { keyInRequest } from '../../shared/io/key-in-request.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checked } from './checks.ts'
 import type { QueueError } from './errors.ts'
 import { askAboutJobs, infoOf } from './job-info.ts'
+import { keyInRequest } from './key-in-request.ts'
 import {
   type FoundPage,
   type ListedQueue,

@@ -1,6 +1,5 @@
 // The keys of a direct queue.
 
-import { keyInRequest } from '../../shared/io/key-in-request.ts'
 import type { KeyView } from '../../shared/protocol/rest/key-schemas.ts'
 import { needsUpgrade } from '../../shared/protocol/rest/newer-settings.ts'
 import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
@@ -10,6 +9,7 @@ import { textIn } from './attempt.ts'
 import { checked, checkedKey } from './checks.ts'
 import { QueueError } from './errors.ts'
 import { askAboutJobs } from './job-info.ts'
+import { keyInRequest } from './key-in-request.ts'
 import type { Shared } from './queue.ts'
 import type { KeyFilter, KeyInfo, KeySettings } from './types.ts'
 

@@ -1,6 +1,5 @@
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
-import { keyInRequest } from '../../../shared/io/key-in-request.ts'
 import {
   KEY_ORDERS,
   type KeysAsked,
@@ -9,6 +8,7 @@ import {
 } from '../../../shared/protocol/rest/key-schemas.ts'
 import { keySettingsText, keyStopText } from '../../../shared/protocol/rest/key-text.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { keyInRequest } from '../../queue-library/key-in-request.ts'
 import { wholeNumber } from '../arguments.ts'
 import { keysNeedUpgrade } from '../queues/older-cluster.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'

@@ -1,8 +1,8 @@
 // The options that choose jobs.
 
 import { type Command, Option } from 'commander'
-import { keyInRequest } from '../../../shared/io/key-in-request.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { keyInRequest } from '../../queue-library/key-in-request.ts'
 
 export const STATE_WORDS = 'delayed: scheduled and retrying; active: running; failed: dead'
 

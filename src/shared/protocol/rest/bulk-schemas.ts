@@ -50,6 +50,7 @@ export const FlowsTouched = Type.Object(
           description: 'of up to three of the parents. It needs READ on their schedule',
         }),
       }),
+      { description: 'by their queues' },
     ),
     isWhole: Type.Boolean({ description: 'false: only some of the jobs were looked at so far' }),
   },
