@@ -2,17 +2,13 @@
 
 import type { Job } from './history.ts'
 import type { Excuse } from './judge/excuses.ts'
-import { type Facts, NEVER } from './judge/facts.ts'
+import type { Facts } from './judge/facts.ts'
 
 function isInFlow(facts: Facts, job: Job): boolean {
   return job.parent !== null || facts.childrenOf(job).length > 0
 }
 
 const FLOWS: Record<string, Excuse> = {
-  'a child that is added again gets another runId': {
-    clauses: ['runIdStays'],
-    applies: ({ jobs: [job] }, facts) => job!.parent !== null && facts.mayBeRetried(job!, 0, NEVER),
-  },
   'the next run of cron strands a dead flow': {
     clauses: ['redriveRunsAll'],
     applies: ({ jobs }, { world }) => jobs.length === 0 && world.has.flows,

@@ -1,7 +1,10 @@
 // What an outbox says of a row, and what the response does to a link.
 
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
+import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
+import { idHash } from '../schedule/id-hash.ts'
 import type { StoredLink, StoredReport } from '../tracked/flow-rows.ts'
 import {
   dropLink,
@@ -37,9 +40,21 @@ export async function itemOfLink(
     ...(parentBullmqQueue !== undefined && { bullmqQueue: parentBullmqQueue }),
     ...(branch !== undefined && { branch }),
   }
-  const jobs = withJobs && !isRenamed(store, link) ? await jobsOf(store, link) : undefined
+  const stored = withJobs && !isRenamed(store, link) ? await jobsOf(store, link) : undefined
+  const jobs = stored?.with(0, await withRunId(store, link, stored[0]!))
   const isOrphan = isOrphaned(store, link)
-  return { type: 'add', id, parent, ...(jobs && { jobs: [...jobs] }), ...(isOrphan && { isOrphan }) }
+  return { type: 'add', id, parent, ...(jobs && { jobs }), ...(isOrphan && { isOrphan }) }
+}
+
+/** A retry or a restore may add a child again. With a run id from a clock, its handler would take it for other work. */
+async function withRunId(store: Store, link: StoredLink, child: Descendant): Promise<Descendant> {
+  const parent = await store.statusAt(store.rowOf('status', link.parentId))
+  const above = parent?.children?.number === link.family ? runIdOfJob(parent) : link.token
+  const [hash] = idHash(Buffer.from(`${link.parentQueue} ${link.queue} ${above}`))
+  return {
+    ...child,
+    past: { attempts: 0, starts: 0, runId: `${link.id}@${hash.toString(36)}`, ...child.past },
+  }
 }
 
 /** The queues that the link of such a copy names belong to the original, whose children must not run once more. */
