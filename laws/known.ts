@@ -9,10 +9,6 @@ function isInFlow(facts: Facts, job: Job): boolean {
 }
 
 const FLOWS: Record<string, Excuse> = {
-  'the next run of cron strands a dead flow': {
-    clauses: ['redriveRunsAll'],
-    applies: ({ jobs }, { world }) => jobs.length === 0 && world.has.flows,
-  },
   'history that gives way takes dead flows': {
     clauses: ['redriveRunsAll', 'deadJobStays', 'singleJobIsChanged'],
     harmsJobs: true,

@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { until } from '../../harness/until.ts'
 import { Reject } from '../../src/clients/queue-library/index.ts'
+import { WaitFor } from '../../src/clients/queue-library/verdicts.ts'
 import { flowScene, untilPhase } from './flow-scene.ts'
 import { QUIETLY } from './scene.ts'
 
@@ -24,4 +26,59 @@ test('a child that is added again keeps its runId, and that of a flow which is s
     runIds.map(one => one === runIds[0]),
     [true, true, false],
   )
+})
+
+test('the next run of cron leaves a dead flow, which a redrive runs under its own id and runId', async () => {
+  const [billing, invoices] = await newQueues()
+  const closed: string[][] = []
+  let first: string | undefined
+  let isFixed = false
+  invoices.work(
+    ({ value }) => (value === first && !isFixed ? Promise.reject(new Reject('a bug')) : 'sent'),
+    QUIETLY,
+  )
+  billing.work(async job => {
+    first ??= job.runId
+    if (job.waits === 0) throw new WaitFor([{ queue: invoices, value: job.runId }])
+    closed.push([job.id, job.runId, `${(await job.children())[0]!.result}`])
+  })
+  await billing.repeat('hourly', {}, { every: '1h' })
+  await shared.scene.cluster.advance(3_600_000)
+  await untilDead(billing, 1)
+  await shared.scene.cluster.advance(3_600_000)
+  await untilPhase(billing, 'hourly', 'completed')
+  await billing.stopRepeating('hourly')
+
+  isFixed = true
+  await dmq('queue', 'redrive', invoices.name)
+  await until('the child has succeeded', async () => (await invoices.counts()).completed === 2)
+  assert.equal(await dmq('queue', 'redrive', billing.name), '1 job redriven\n')
+  await until('the dead run has ended', async () => closed.length === 2)
+  assert.deepEqual(closed[1], ['hourly', first, 'sent'])
+  await untilDead(billing, 0)
+})
+
+/** Lets the flow `p` die by its child `c`, and resolves with a function that sends it again. */
+async function deadFlow(upper: Queue<any>, lower: Queue<any>) {
+  const send = (value: string) => upper.send(value, { id: 'p', children: [{ queue: lower, id: 'c', value }] })
+  const worker = lower.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
+  await send('old')
+  for (const queue of [upper, lower]) await untilDead(queue, 1)
+  await worker.stop()
+  return () => send('new')
+}
+
+test('a dead flow whose ids are sent again is refused by name while they are taken, and its child is counted no more', async () => {
+  const [upper, lower] = await newQueues()
+  await (await deadFlow(upper, lower))()
+  await untilDead(lower, 0)
+  assert.match(
+    await dmq('queue', 'redrive', upper.name),
+    /1 job stays dead: a job with the same id is unfinished/,
+  )
+  lower.work(({ value }) => value)
+  upper.work(async job => (await job.children())[0]!.result)
+  assert.equal(await upper.result('p'), 'new')
+  assert.equal(await dmq('queue', 'redrive', upper.name), '1 job redriven\n')
+  assert.equal(await upper.result('p'), 'old')
 })

@@ -196,8 +196,8 @@ export function stayingDeadLines(
     deleted > 0 &&
       `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
     idTaken > 0 &&
-      `${stay(idTaken)}: a unique job with the same id is unfinished. To run such a job too, redrive again when that is finished`,
+      `${stay(idTaken)}: a job with the same id is unfinished. To run such a job too, redrive again when that is finished`,
     unusable > 0 &&
-      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes. To drop them: dmq queue purge ${shellWord(queue)} --state dead`,
+      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes, or they belong to flows that are no longer kept. To drop them: dmq queue purge ${shellWord(queue)} --state dead`,
   ].filter(line => line !== false)
 }

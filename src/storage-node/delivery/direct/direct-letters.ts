@@ -7,7 +7,8 @@ import type { Row } from '../../queues/tracked/status-table.ts'
 import { runRecord } from '../runs/run-record.ts'
 import { Routine } from '../schedule/routine.ts'
 import { type DeadLetters, type Death, LETTERS_AT_ONCE, LetterBatch } from '../shares/dead-letters.ts'
-import { forget, idsForLetter } from '../tracked/steps.ts'
+import { idsForLetter } from '../tracked/set-aside.ts'
+import { forget, strandLetter } from '../tracked/steps.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { isLetterDue } from '../tracked/upkeep.ts'
@@ -99,7 +100,10 @@ export class DirectLetters {
     await store.writeEach(dead, async (transaction, written) => {
       const status = await stillFailed(transaction, written)
       if (status === undefined) return
-      if (status.formerId !== undefined) return forget(transaction, status)
+      if (status.formerId !== undefined && !status.keepsFlow) {
+        strandLetter(transaction, status)
+        return forget(transaction, status)
+      }
       transaction.put({
         ...status,
         isLetterDue: undefined,

@@ -14,7 +14,8 @@ import { inQueue, stepTo, withdrawing, withNewRun } from '../../queues/tracked/s
 import { isKnownRun } from '../tracked/counters.ts'
 import { isOwnHeader } from '../tracked/own-headers.ts'
 import { enterWindow } from '../tracked/rate-window.ts'
-import { carryOut, dataRecord, forget, keepForLetter, keyHashOf, tellQueue } from '../tracked/steps.ts'
+import { replace } from '../tracked/set-aside.ts'
+import { carryOut, dataRecord, keyHashOf, tellQueue } from '../tracked/steps.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { viewOf } from '../tracked/views.ts'
 import { type RunHeader, runAt, runHeaderIn, settingsIn } from './run-record.ts'
@@ -119,8 +120,7 @@ async function adopt(
   if ((known !== undefined && !isFinished(known)) || (await transaction.status(beside))?.origin === run)
     return begin(transaction, { ...job, id: beside }, beginner)
   if (job.id.length > TRACKED_LIMITS.idLength || job.id === '' || !beginner.hasRoom()) return 'untracked'
-  if (known?.isLetterDue) await keepForLetter(transaction, known)
-  if (known !== undefined) await forget(transaction, known)
+  if (known !== undefined) await replace(transaction, known)
 
   const text = (name: string): string | undefined => {
     const value = record.headers.findLast(one => one.name === name)?.value

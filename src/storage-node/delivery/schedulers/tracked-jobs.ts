@@ -411,14 +411,16 @@ export class TrackedJobs {
 
   #written(transaction: Transaction): void {
     const { store } = this
-    const { followUps, events, trims } = transaction
+    const { followUps, events, trims, strandedLetters } = transaction
     for (const one of trims) this.#trims.set(`${one.list} ${one.count} ${one.ms}`, one)
     const hasFollowUps = followUps.length > 0
-    if (hasFollowUps || events.length > 0)
+    if (hasFollowUps || events.length + strandedLetters.length > 0)
       store.schedule.held.whenCommitted(store.schedule.held.end, isCommitted =>
         // Not within the commit.
         queueMicrotask(() => {
           if (isCommitted && hasFollowUps) this.#parts.followUp(store.queue, followUps)
+          if (isCommitted && strandedLetters.length > 0)
+            void this.#parts.flows.dropLetters(store.queue, strandedLetters)
           if (events.length > 0) this.#wakeReaders()
         }),
       )

@@ -10,11 +10,14 @@ import type { Change, ChangeResult } from '../../../shared/protocol/rest/tracked
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { settingsIn } from '../../delivery/runs/run-record.ts'
 import { isOwnHeader } from '../../delivery/tracked/own-headers.ts'
+import { idAside } from '../../delivery/tracked/set-aside.ts'
 import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { refusal } from '../../delivery/tracked/steps.ts'
 import { statusesNotServed } from '../faults.ts'
 import { jobIdOf, jobNameOf } from '../job-id.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { DeadJob } from './dead-ids.ts'
+import { isOfFlow } from './letter.ts'
 
 export type WholeLetter = DeadJob & { readonly key: Buffer | null; readonly value: Buffer | null }
 
@@ -34,13 +37,24 @@ export async function addAgain(
     const client = { id: jobs.tracked.newCall(), request: 1 }
     const changed = await jobs.tracked.change(schedule, queue, { changes, client })
     if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
-    results.push(...changed.results)
+    for (const result of changed.results) results.push(explained(result))
   }
   return results
 }
 
+function explained(result: ChangeResult): ChangeResult {
+  if (result.error?.code === 'JOB_ID_TAKEN') return { duplicateOf: 'id' }
+  if (result.error?.code !== 'UNKNOWN_JOB') return result
+  return refusal(
+    'UNKNOWN_JOB',
+    'this job belongs to a flow that is no longer kept, and cannot run without it. Send the flow again',
+  )
+}
+
 function changeOf({ letter, key, value, headers: stored }: WholeLetter, rules: ShareRules): Change {
   const all = stored.map(({ name, value }) => ({ name: name.toString(), value }))
+  if (isOfFlow({ headers: all }))
+    return { move: { id: idAside(jobIdOf(all, letter), letter), from: ['failed'], resets: ['attempts'] } }
   const name = jobNameOf(all)
   const headers = all
     .filter(header => !isLetterHeader(header) && !isOwnHeader(header.name))

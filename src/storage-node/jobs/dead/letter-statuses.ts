@@ -5,6 +5,7 @@ import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracke
 import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { runHeaderIn } from '../../delivery/runs/run-record.ts'
+import { idAside } from '../../delivery/tracked/set-aside.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import { isAt } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
@@ -13,6 +14,7 @@ import { jobIdOf } from '../job-id.ts'
 import type { JobAccess } from '../record-access.ts'
 import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { DeadJob } from './dead-ids.ts'
+import { isOfFlow } from './letter.ts'
 
 /** `failed`: with the ids of their statuses. `outdated`: their jobs have been retried since. The others have no status. */
 export type JudgedLetters<Job> = {
@@ -82,6 +84,11 @@ export class LetterStatuses {
   }
 }
 
+/** True if the status with this id is a dead flow whose own id another job has taken. */
+export function isSetAside(job: DeadJob, id: string): boolean {
+  return isOfFlow(job) && id !== jobIdOf(headersOf(job), job.letter)
+}
+
 function headersOf({ headers }: DeadJob): { readonly name: string; readonly value: Buffer | null }[] {
   return headers.map(({ name, value }) => ({ name: name.toString(), value }))
 }
@@ -95,6 +102,7 @@ function runHeaderOf(job: DeadJob): string | undefined {
 function idsOf(job: DeadJob): string[] {
   const id = jobIdOf(headersOf(job), job.letter)
   const ids = runHeaderOf(job) === undefined ? [id, idBeside(id, job.letter)] : [id]
+  if (isOfFlow(job)) ids.push(idAside(id, job.letter))
   return ids.filter(one => one !== '' && one.length <= TRACKED_LIMITS.idLength)
 }
 

@@ -2,6 +2,7 @@ import { isLetterHeader, LETTER_HEADERS } from '../../../shared/protocol/kafka/d
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobView, LetterView } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { FLOW_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobTest } from '../../delivery/tracked/job-filter.ts'
 import { jobIdOf, jobNameOf } from '../job-id.ts'
 
@@ -43,6 +44,15 @@ export function letterIn(queue: string, headers: Headers): Letter | null {
     death: text('death'),
     omitted: text('omitted'),
   }
+}
+
+/** The dead letter of a parent or a child lacks its flow, so only its status can run the job again. */
+export function isOfFlow({
+  headers,
+}: {
+  readonly headers: readonly { readonly name: string | Buffer }[]
+}): boolean {
+  return headers.some(({ name }) => name.toString() === FLOW_HEADER)
 }
 
 /** NaN: the letter does not tell. */

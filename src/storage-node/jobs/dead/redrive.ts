@@ -12,7 +12,7 @@ import type {
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
-import { FLOW_HEADER, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { asRedriven } from '../../delivery/runs/run-record.ts'
@@ -24,9 +24,8 @@ import type { JobAccess } from '../record-access.ts'
 import type { QueueTopics } from '../source.ts'
 import { addAgain } from './add-again.ts'
 import { DeadIds } from './dead-ids.ts'
-import type { LetterTest } from './letter.ts'
-import { type Letter, letterIn, letterTestOf } from './letter.ts'
-import { LetterStatuses } from './letter-statuses.ts'
+import { isOfFlow, type Letter, type LetterTest, letterIn, letterTestOf } from './letter.ts'
+import { isSetAside, LetterStatuses } from './letter-statuses.ts'
 import { repeatedIn } from './repeated-letters.ts'
 
 /** All redrives of a queue are one worker, so each can take over what one that was killed has left locked. */
@@ -174,7 +173,9 @@ export class Redrive {
   }
 
   /** Resolves with the letters whose jobs are in the queue again. */
-  async #revive(all: readonly Taken[], failed: ReadonlyMap<Taken, string>): Promise<Taken[]> {
+  async #revive(all: readonly Taken[], known: ReadonlyMap<Taken, string>): Promise<Taken[]> {
+    // A flow that was set aside has to take its id again, as a job without a status does.
+    const failed = new Map([...known].filter(([job, id]) => !isSetAside(job, id)))
     const meant = all.filter(({ letter }) => this.#asked.topics.includes(letter.topic))
     this.#done.unusable += all.length - meant.length
     const ids = new DeadIds(this.#records, this.#queue)
@@ -216,9 +217,7 @@ export class Redrive {
 
   /** Resolves with those that are added. */
   async #addAgain(all: readonly Taken[]): Promise<Taken[]> {
-    const whole = all.filter(
-      job => job.letter.omitted === null && !headersOf(job).some(({ name }) => name === FLOW_HEADER),
-    )
+    const whole = all.filter(job => job.letter.omitted === null || isOfFlow(job))
     this.#done.unusable += all.length - whole.length
     const results = await addAgain(this.#records, this.#queue, whole)
     return whole.filter((_, i) => {

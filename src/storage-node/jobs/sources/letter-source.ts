@@ -11,14 +11,14 @@ import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { LetterCount } from '../../delivery/operators/queues.ts'
 import { runHeaderIn } from '../../delivery/runs/run-record.ts'
+import { idAside } from '../../delivery/tracked/set-aside.ts'
 import type { JobAction, ReopenResult } from '../../delivery/workers/leaders.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
 import type { TopicRecord } from '../../topics/topic-record.ts'
 import { addAgain } from '../dead/add-again.ts'
 import { DeadIds } from '../dead/dead-ids.ts'
 import { deathsIn, SKEW_MS, searchDead } from '../dead/dead-jobs.ts'
-import type { Letter } from '../dead/letter.ts'
-import { deathTimeOf, letterIn, letterTestOf } from '../dead/letter.ts'
+import { deathTimeOf, isOfFlow, type Letter, letterIn, letterTestOf } from '../dead/letter.ts'
 import { countOwnLetters, isShared } from '../dead/own-letters.ts'
 import { countWrittenLetters } from '../dead/written-letters.ts'
 import { noRoom, unknownOutcome } from '../faults.ts'
@@ -211,7 +211,16 @@ export class LetterSource implements JobSource {
     if (action === 'retry')
       await (isDirect(found.letters[0]!.letter) ? this.#addAgain(found) : this.#reopen(found))
     await this.drop(found)
+    if (action === 'remove' && isOfFlow(found.letters[0]!)) await this.#removeAside(found)
     return 'changed'
+  }
+
+  async #removeAside({ job, letters: [dead] }: Found): Promise<void> {
+    const { queue, schedule } = this.#topics
+    if (schedule === null) return
+    const changes = [{ remove: { id: idAside(job.id!, dead!.letter) } }]
+    if ((await this.#records.jobs.tracked.change(schedule, queue, { changes }, true)) === UNKNOWN)
+      throw unknownOutcome(queue)
   }
 
   /**
@@ -229,7 +238,7 @@ export class LetterSource implements JobSource {
 
   async #addAgain({ letters: [dead] }: Found): Promise<void> {
     const { omitted } = dead!.letter
-    if (omitted !== null)
+    if (omitted !== null && !isOfFlow(dead!))
       throw new DmqError(
         'UNKNOWN_JOB',
         `this job is no longer kept, and its dead letter lacks it: ${omitted}`,

@@ -87,9 +87,9 @@ export async function changeMatches(
     spared > 0 && `Left, since they are the next runs of job schedulers: ${count(spared)}.`,
     cancelled > 0 && `Left out, since their flows are cancelled: ${count(cancelled)}.`,
     deleted > 0 && `Still dead, since their records are deleted: ${count(deleted)}.`,
-    idTaken > 0 && `Still dead, since unique jobs with the same ids are unfinished: ${count(idTaken)}.`,
+    idTaken > 0 && `Still dead, since jobs with the same ids are unfinished: ${count(idTaken)}.`,
     unusable > 0 &&
-      `Still dead, since their dead letters have no copy that the topic accepts: ${count(unusable)}.`,
+      `Still dead, since their dead letters have no copy that the topic accepts, or their flows are no longer kept: ${count(unusable)}.`,
     stalled !== null && `It has ended early: ${printable(stalled)}.`,
   ]
     .filter(Boolean)
