@@ -29,10 +29,7 @@ const FLOWS: Record<string, Excuse> = {
     applies: ({ jobs: [later, earlier] }, { world }) =>
       world.kind === 'direct' && earlier!.way === 'record' && later!.way !== 'record',
   },
-  'a dead letter that is written back never runs': {
-    clauses: ['noJobIsLost'],
-    applies: ({ jobs: [job] }) => job!.way === 'replay',
-  },
+
   'children do not pass the channel of sends': {
     clauses: ['traceIsPassedOn'],
     applies: ({ jobs: [job] }) => job!.parent !== null,

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { Reject } from '../../src/clients/queue-library/index.ts'
 import { WaitFor } from '../../src/clients/queue-library/verdicts.ts'
+import { isLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
 import { flowScene, untilPhase } from './flow-scene.ts'
 import { QUIETLY } from './scene.ts'
 
@@ -81,4 +82,45 @@ test('a dead flow whose ids are sent again is refused by name while they are tak
   assert.equal(await upper.result('p'), 'new')
   assert.equal(await dmq('queue', 'redrive', upper.name), '1 job redriven\n')
   assert.equal(await upper.result('p'), 'old')
+})
+
+async function writeBack({ name }: Queue<any>, isKept = (_header: string) => true) {
+  const { cluster } = shared.scene
+  for (const { key, value, headers } of await cluster.read(`dlq.${name}`))
+    await cluster.produce(name, {
+      key,
+      value,
+      headers: Object.fromEntries(Object.entries(headers).filter(([one]) => isKept(one))),
+    })
+}
+
+for (const [kind, what, isKept] of [
+  ['direct', 'all its headers', undefined],
+  ['direct', 'the headers of its job', (name: string) => !isLetterHeader({ name })],
+  ['tracked', 'all its headers', undefined],
+] as const)
+  test(`a dead letter that is written back to a ${kind} queue with ${what} becomes a job`, async () => {
+    const [, queue] = await newQueues({ kind })
+    const runIds: string[] = []
+    queue.work(({ runId }) => runIds.push(runId) === 1 && Promise.reject(new Reject('a bug')), QUIETLY)
+    const id = await queue.send(1)
+    await untilDead(queue, 1)
+    await writeBack(queue, isKept)
+    await untilPhase(queue, id, 'completed')
+    assert.deepEqual(runIds, [runIds[0], runIds[0]])
+  })
+
+test('the dead letter of a parent that is written back retries its flow, and is dead again if that is gone', async () => {
+  const [upper, lower] = await newQueues()
+  await deadFlow(upper, lower)
+  let runs = 0
+  upper.work(() => ++runs)
+  await writeBack(upper)
+  await untilPhase(lower, 'c', 'available')
+  await untilDead(upper, 0)
+  await upper.remove('p')
+  await writeBack(upper)
+  await untilDead(upper, 1)
+  assert.match((await upper.jobs({ state: 'dead' }))[0]!.reason!, /job in a flow/)
+  assert.equal(runs, 0)
 })

@@ -10,7 +10,8 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { RUN_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { RateWindow } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../broker/peer-client.ts'
-import { beginningAt, runHeaderIn } from '../delivery/runs/run-record.ts'
+import { rejectionOf } from '../delivery/runs/attempts.ts'
+import { beginningAt, runHeaderAmong, runHeaderIn } from '../delivery/runs/run-record.ts'
 import { idHash } from '../delivery/schedule/id-hash.ts'
 import { keyOf } from '../delivery/schedule/tracked-keys.ts'
 import { resultBytesMaxOf } from '../delivery/tracked/job-size.ts'
@@ -38,8 +39,7 @@ export type Taker = {
 }
 
 function runOf({ received }: Locked): string | null {
-  const value = received.headers.findLast(({ name }) => name === RUN_HEADER)?.value
-  return typeof value === 'string' ? value : null
+  return runHeaderAmong(received.headers)
 }
 
 export function hasRun({ headers }: ReceivedJob): boolean {
@@ -83,7 +83,7 @@ export async function beginTracked(
         passed.push({
           ...claim,
           type: result,
-          reason: 'its last attempt has failed; its status has the reason',
+          reason: rejectionOf(received.headers),
         })
       else passed.push({ ...claim, type: 'giveBack', delayMs: typeof result === 'object' ? 0 : UNDECIDED_MS })
     }

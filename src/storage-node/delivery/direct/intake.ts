@@ -7,14 +7,14 @@ import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.t
 import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { INTAKE_WORKER } from '../../../shared/protocol/rest/job-limits.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
-import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { TakenInBy } from '../../queues/consumer-ends.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
 import type { Active, Queued } from '../../queues/tracked/status.ts'
-import { begin } from '../runs/attempts.ts'
-import { beginningAt } from '../runs/run-record.ts'
+import { begin, rejectionOf } from '../runs/attempts.ts'
+import { beginningAt, runHeaderAmong } from '../runs/run-record.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
@@ -313,7 +313,7 @@ function acknowledgementOf(
   if (begun === 'accept') return { ...claim, type: 'accept', countsAs: 'none', takenInBy }
   const reason =
     begun === 'reject'
-      ? 'its last attempt has failed; its status has the reason'
+      ? rejectionOf(job.headers)
       : `the direct queue cannot take it in: it is too large for the schedule, or its id is empty or has over ${TRACKED_LIMITS.idLength} characters`
   return { ...claim, type: 'reject', reason }
 }
@@ -326,7 +326,7 @@ function beginningOf(job: DeliveredJob): Beginning {
     return typeof value === 'string' ? value : undefined
   }
   return {
-    ...beginningAt(job, text(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`, text(RUN_HEADER) ?? null),
+    ...beginningAt(job, text(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`, runHeaderAmong(headers)),
     record: { key: contentOf(job.key), value: contentOf(job.value), headers, timestamp },
   }
 }

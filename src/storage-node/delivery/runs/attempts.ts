@@ -4,18 +4,32 @@ import { firstCharacters } from '../../../shared/base/characters.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
-import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import {
+  FLOW_HEADER,
+  NAME_HEADER,
+  RUN_HEADER,
+  TRACKED_LIMITS,
+} from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import { tokenOf } from '../../queues/tracked/attempt.ts'
 import { isFailedByChild } from '../../queues/tracked/parent-steps.ts'
-import { beginRule, idBeside, isFinished, type Status, type Unsent } from '../../queues/tracked/status.ts'
+import { runIdOfJob } from '../../queues/tracked/run-id.ts'
+import {
+  beginRule,
+  idBeside,
+  isCancelled,
+  isFinished,
+  isInFlow,
+  type Status,
+  type Unsent,
+} from '../../queues/tracked/status.ts'
 import { inQueue, stepTo, withdrawing, withNewRun } from '../../queues/tracked/step.ts'
 import { isKnownRun } from '../tracked/counters.ts'
 import { isOwnHeader } from '../tracked/own-headers.ts'
 import { enterWindow } from '../tracked/rate-window.ts'
 import { replace } from '../tracked/set-aside.ts'
-import { carryOut, dataRecord, keyHashOf, tellQueue } from '../tracked/steps.ts'
+import { carryOut, dataRecord, keyHashOf, strandLetter, tellQueue } from '../tracked/steps.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { viewOf } from '../tracked/views.ts'
 import { type RunHeader, runAt, runHeaderIn, settingsIn } from './run-record.ts'
@@ -33,6 +47,8 @@ export type Beginner = {
 /** Decides whether the worker that has locked a record gets it. */
 export async function begin(transaction: Transaction, job: Beginning, beginner: Beginner): Promise<Begun> {
   if (beginner.wasTakenIn(job)) return 'accept'
+  if (job.run === null && job.record?.headers.some(({ name }) => name === FLOW_HEADER))
+    return retryInFlow(transaction, job)
   const header = job.run === null ? null : runHeaderIn(job.run)
   const run = runAt(job.run, job)
   const known = await transaction.status(job.id)
@@ -52,6 +68,24 @@ export async function begin(transaction: Transaction, job: Beginning, beginner: 
     return beginRun(transaction, status, job, beginner, known.revision)
   }
   return adopt(transaction, job, beginner, { run, header, known })
+}
+
+/** For the dead letter of a parent or a child that a client has written back. As a new job it would run without its flow. */
+async function retryInFlow(transaction: Transaction, { id, record }: Beginning): Promise<Begun> {
+  const status = await transaction.status(id)
+  const runId = record!.headers.findLast(({ name }) => name === SCHEDULE_HEADERS.runId)?.value
+  if (status === undefined || runIdOfJob(status) !== runId || !isInFlow(status)) return 'reject'
+  if (status.list !== 'failed' || isCancelled(status)) return 'accept'
+  strandLetter(transaction, status)
+  await carryOut(transaction, { ...status, attempts: 0 }, { type: 'move', dueAt: undefined })
+  return 'accept'
+}
+
+/** Returns the reason for the dead letter of a record that {@link begin} has rejected. */
+export function rejectionOf(headers: readonly { readonly name: string | Buffer }[]): string {
+  return headers.some(({ name }) => name.toString() === FLOW_HEADER)
+    ? 'it is the dead letter of a job in a flow, and that job is gone or has lost its id. Use dmq queue redrive, or send the flow again'
+    : 'its last attempt has failed; its status has the reason'
 }
 
 async function beginRun(
@@ -128,7 +162,11 @@ async function adopt(
   }
   const dueAt = Number(text(SCHEDULE_HEADERS.dueAt))
   // After a restore, the record may be all that is left of a tracked job.
-  const { priority = 0, attempts: attemptsMax, backoff } = settingsIn(job.run ?? '', transaction.store)
+  const {
+    priority = 0,
+    attempts: attemptsMax,
+    backoff,
+  } = settingsIn(job.run ?? text(RUN_HEADER) ?? '', transaction.store)
   const status: Unsent = {
     id: job.id,
     name: text(NAME_HEADER)?.slice(0, 1_000),

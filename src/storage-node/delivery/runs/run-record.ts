@@ -2,6 +2,7 @@
 
 import { validatorFor } from '../../../shared/http/validation.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
+import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
@@ -15,7 +16,7 @@ import {
 import { OwnSettings } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
-import type { Status } from '../../queues/tracked/status.ts'
+import { isInFlow, type Status } from '../../queues/tracked/status.ts'
 import { keyFault } from '../tracked/add.ts'
 
 /** `isFirst`: other queues on the topic take only this run. `isRedriven`: it is a dead letter that was sent as a new record. */
@@ -71,6 +72,20 @@ export function settingsIn(header: string, queue: { readonly rules: ShareRules }
   }
 }
 
+type Header = { readonly name: string; readonly value: unknown }
+const DEAD_MARK = ' dead'
+
+/**
+ * Returns the run header of a record in a queue's topic; null: it has none. A dead letter that a client has written back is a new job, and
+ * would pass for a repeat of the run that has died.
+ */
+export function runHeaderAmong(headers: readonly Header[]): string | null {
+  const at = headers.findLastIndex(({ name }) => name === RUN_HEADER)
+  const value = headers[at]?.value
+  if (typeof value !== 'string') return null
+  return value.endsWith(DEAD_MARK) || headers.findLastIndex(isLetterHeader) > at ? null : value
+}
+
 /** Returns the run that a record is. One that was not sent as a tracked job is named by its position. */
 export function runAt(header: string | null, { partition, offset }: Position): string {
   return header === null ? `@${partition}-${offset}` : runHeaderIn(header).run
@@ -86,12 +101,10 @@ export function runRecord(status: Status, data: KeyAndValue): KeyAndValue {
   const own = [
     {
       name: RUN_HEADER,
-      value: `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}${attemptsMarkOf(status)}${settingsMarkOf(status)}`,
+      value: `${run} ${addedAt} ${revision}${isNew ? ' first' : ''}${attemptsMarkOf(status)}${settingsMarkOf(status)}${status.list === 'failed' ? DEAD_MARK : ''}`,
     },
     ...jobHeadersOf(status),
-    ...(status.list === 'failed' && (status.parent ?? status.children)
-      ? [{ name: FLOW_HEADER, value: 'true' }]
-      : []),
+    ...(status.list === 'failed' && isInFlow(status) ? [{ name: FLOW_HEADER, value: 'true' }] : []),
     { name: SCHEDULE_HEADERS.id, value: status.formerId ?? id },
   ]
   return {
