@@ -29,11 +29,6 @@ const FLOWS: Record<string, Excuse> = {
     applies: ({ jobs: [later, earlier] }, { world }) =>
       world.kind === 'direct' && earlier!.way === 'record' && later!.way !== 'record',
   },
-
-  'children do not pass the channel of sends': {
-    clauses: ['traceIsPassedOn'],
-    applies: ({ jobs: [job] }) => job!.parent !== null,
-  },
 }
 
 const KEYS: Record<string, Excuse> = {

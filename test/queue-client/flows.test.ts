@@ -1,6 +1,8 @@
 // Flows, as a program and an operator use them.
 
 import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { tracingChannel } from 'node:diagnostics_channel'
 import { test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { type NewChild, type Queue, Reject, WaitFor } from '../../src/clients/queue-library/index.ts'
@@ -392,4 +394,38 @@ test('a deleted queue holds its parents up, which the explanation says, and they
   steps.work(({ value }) => value)
   parents.work(async job => (await job.children())[0]!.result)
   assert.equal(await parents.result(id), 'step')
+})
+
+test('all jobs of a flow pass the channel of sends in the context of their sender, and WaitFor is no error', async t => {
+  const [queue] = await newQueues()
+  const context = new AsyncLocalStorage<string>()
+  const errors: unknown[] = []
+  const subscribers = {
+    send: { start: ({ jobs }: any) => jobs.map(({ headers }: any) => (headers.from = context.getStore())) },
+    attempt: {
+      start(trace: any) {
+        const { handler } = trace
+        trace.handler = (job: any) => context.run(job.value, handler, job)
+      },
+      error: ({ error }: any) => errors.push(error),
+    },
+  }
+  for (const [name, own] of Object.entries(subscribers)) {
+    tracingChannel(`dmq.queue.${name}`).subscribe(own as never)
+    t.after(() => tracingChannel(`dmq.queue.${name}`).unsubscribe(own as never))
+  }
+  const senders: Record<string, unknown> = {}
+  queue.work(async job => {
+    senders[job.value] = job.headers.from
+    if (job.value !== 'root' || job.waits > 0) return
+    await job.addChildren([{ value: 'added' }])
+    throw new WaitFor([{ value: 'awaited' }])
+  })
+  await queue.result(
+    await context.run('request', () => queue.send('root', { children: [{ value: 'sent' }] })),
+  )
+  assert.deepEqual(
+    [senders, errors],
+    [{ root: 'request', sent: 'request', added: 'root', awaited: 'root' }, []],
+  )
 })

@@ -78,8 +78,14 @@ export class Attempt<Value> {
       this.#abort,
     )
     this.#job = jobOf(queue, this.record, value, this.#abort, reports ?? refusedReports(reportOwn), children)
+    let waited: Promise<void> | undefined
+    const waitFor = async (thrown: WaitFor): Promise<void> => {
+      await reports?.sent
+      if (!this.#isOver) waited ??= children.waitFor(thrown.children)
+      return waited
+    }
     try {
-      const running = traceAttempt(this.#job, handler)
+      const running = traceAttempt(this.#job, handler, waitFor)
       // Progress that the handler has not awaited must arrive before the end of its attempt.
       if (reports !== undefined)
         this.#end(
@@ -95,7 +101,7 @@ export class Attempt<Value> {
         this.#end({ type: 'accept' })
       }
     } catch (thrown) {
-      const waiting = thrown instanceof WaitFor && !this.#isOver ? children.waitFor(thrown.children) : null
+      const waiting = thrown instanceof WaitFor ? waitFor(thrown) : null
       const failure =
         waiting === null
           ? { error: thrown }
@@ -103,7 +109,7 @@ export class Attempt<Value> {
               () => null,
               error => ({ error }),
             )
-      // Its status has taken the end of the attempt, and passes over this one.
+      // `waitFor` has already ended the attempt, so the cluster ignores this release.
       if (failure === null) return void this.#end(GIVE_BACK)
       const { error } = failure
       // A handler that obeys its signal has not failed. If the lock has expired, the cluster has counted that.

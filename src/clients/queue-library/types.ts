@@ -671,7 +671,12 @@ export type RetryOptions = Delay & {
 /** The message of the tracing channel `dmq.queue.send`. A subscriber of `start` may add headers. */
 export type SendTrace = {
   readonly queue: string
-  readonly jobs: readonly { readonly id: string; readonly headers: Record<string, string> }[]
+  /** The descendants of a flow follow the jobs that are sent, and name their queues. */
+  readonly jobs: readonly {
+    readonly id: string
+    readonly queue?: string
+    readonly headers: Record<string, string>
+  }[]
   readonly error?: unknown
 }
 

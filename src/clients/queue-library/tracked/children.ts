@@ -12,6 +12,7 @@ import type {
 import { CHILDREN, checked, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
 import { addOf, checkedJob } from '../job-lines.ts'
+import { traceChildren } from '../tracing.ts'
 import type { Child, ChildList, NewChild } from '../types.ts'
 import { Retry } from '../verdicts.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
@@ -116,14 +117,18 @@ export class OwnChildren {
     const descendants = this.#descendantsOf(children)
     if (descendants.length === 0) return 0
     this.#mayHaveAny = true
-    return (await this.#change({ attach: { ...this.#attempt, descendants } })).count!
+    return (
+      await traceChildren(this.#queue, descendants, traced =>
+        this.#change({ attach: { ...this.#attempt, descendants: traced } }),
+      )
+    ).count!
   }
 
   /** Ends the attempt. */
   async waitFor(children: Iterable<NewChild>): Promise<void> {
-    await this.#change({
-      end: { ...this.#attempt, outcome: 'waiting', descendants: this.#descendantsOf(children) },
-    })
+    await traceChildren(this.#queue, this.#descendantsOf(children), descendants =>
+      this.#change({ end: { ...this.#attempt, outcome: 'waiting', descendants } }),
+    )
   }
 
   get #attempt(): { readonly id: string; readonly lock: number } {
