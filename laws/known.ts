@@ -1,29 +1,8 @@
 // The faults that the laws find, and that are not fixed yet. Each excuses only its own situation. Whoever fixes one deletes it here.
 
-import type { Job } from './history.ts'
 import type { Excuse } from './judge/excuses.ts'
-import type { Facts } from './judge/facts.ts'
-
-function isInFlow(facts: Facts, job: Job): boolean {
-  return job.parent !== null || facts.childrenOf(job).length > 0
-}
 
 const FLOWS: Record<string, Excuse> = {
-  'history that gives way takes dead flows': {
-    clauses: ['redriveRunsAll', 'deadJobStays', 'singleJobIsChanged'],
-    harmsJobs: true,
-    applies: ({ jobs }, facts) => facts.world.room !== null && jobs.every(job => isInFlow(facts, job)),
-  },
-  'children pass the limit of memory': {
-    clauses: ['shareHolds', 'neighbourHasRoom'],
-    applies: (_, facts) => facts.jobs.some(({ parent }) => parent !== null),
-  },
-  'an import on a full node never ends': {
-    clauses: ['handlerIsNotRepeatedForEver', 'allWorkEnds'],
-    harmsJobs: true,
-    applies: ({ jobs }, facts) =>
-      jobs.every(job => facts.runsOf(job).some(({ end }) => end?.refusal?.code === 'SCHEDULE_FULL')),
-  },
   'a send overtakes the records of its key': {
     clauses: ['keyRunsInOrder'],
     applies: ({ jobs: [later, earlier] }, { world }) =>

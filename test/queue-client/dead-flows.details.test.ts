@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { until } from '../../harness/until.ts'
-import { Reject } from '../../src/clients/queue-library/index.ts'
+import { type Queue, Reject } from '../../src/clients/queue-library/index.ts'
 import { WaitFor } from '../../src/clients/queue-library/verdicts.ts'
 import { isLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
 import { flowScene, untilPhase } from './flow-scene.ts'
@@ -86,7 +86,7 @@ test('a dead flow whose ids are sent again is refused by name while they are tak
 
 async function writeBack({ name }: Queue<any>, isKept = (_header: string) => true) {
   const { cluster } = shared.scene
-  for (const { key, value, headers } of await cluster.read(`dlq.${name}`))
+  for (const { key, value, headers } of await cluster.records(`dlq.${name}`))
     await cluster.produce(name, {
       key,
       value,

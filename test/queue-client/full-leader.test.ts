@@ -19,5 +19,6 @@ test('children for which the leader has no room cost their parent no attempt, un
       counts: false,
       delayMs: 5_000,
     })
+  assert.equal((await verdictAfter('NO_ROOM_FOR_CHILDREN'))!.type, 'reject')
   assert.equal((await verdictAfter('KEY_IS_FULL')) ?? null, null)
 })

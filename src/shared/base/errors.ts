@@ -168,6 +168,12 @@ export const ERRORS = {
     'The leader of a schedule has no room for another unique or repeating job.',
   ),
   KEY_IS_FULL: row(409, -1, false, 'The key of the job has as many unfinished jobs as its queue allows.'),
+  NO_ROOM_FOR_CHILDREN: row(
+    409,
+    -1,
+    false,
+    'A handler adds children for which the node has no memory, and to wait would not help.',
+  ),
   AMBIGUOUS_JOB: row(409, -1, false, 'Several unfinished or dead jobs have this id. Name one by its offset.'),
   QUEUE_IS_DIRECT: row(
     409,

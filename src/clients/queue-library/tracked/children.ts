@@ -14,11 +14,11 @@ import { invalid, QueueError } from '../errors.ts'
 import { addOf, checkedJob } from '../job-lines.ts'
 import { traceChildren } from '../tracing.ts'
 import type { Child, ChildList, NewChild } from '../types.ts'
-import { Retry } from '../verdicts.ts'
+import { Reject, Retry } from '../verdicts.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 import { parsed } from './tracked-jobs.ts'
 
-const FULL_MS = 5_000
+const FULL_MS = { first: 5_000, max: 300_000 }
 
 const PAGE = 500
 
@@ -150,8 +150,10 @@ export class OwnChildren {
     const result = await this.#calls.tryChange(change, 'waits', this.#abort.signal)
     if (result.error === undefined) return result
     const cause = new QueueError(result.error.code, result.error.message)
+    if (cause.code === 'NO_ROOM_FOR_CHILDREN') throw new Reject(cause.message, { cause })
+    const delayMs = Math.min(FULL_MS.first * 2 ** (result.count ?? 0), FULL_MS.max)
     // The job is not at fault, and must free its slot for those whose ends make room.
     const isFull = cause.code === 'KAFKA_STORAGE_ERROR' || cause.code === 'SCHEDULE_FULL'
-    throw isFull ? new Retry(cause.message, { delayMs: FULL_MS, counts: false, cause }) : cause
+    throw isFull ? new Retry(cause.message, { delayMs, counts: false, cause }) : cause
   }
 }

@@ -20,8 +20,11 @@ import type { Staging } from './staging.ts'
 
 /** The session of a queue that has been silent for so long is forgotten. No request is on its way for that long. */
 const SESSION_MS = 7 * 86_400_000
-/** The children of a flow may pass the node's limit by so many rows, or links could fill the node and wait for ever. */
-const SPARE_ROWS = 1_000
+/**
+ * The children of a flow may pass their queue's limit by so many rows, or links could fill the node and wait for ever. Those that are parents
+ * get only half, so the jobs for which they wait always get in.
+ */
+const SPARE_ROWS = { ofChild: 1_000, ofParent: 500 }
 
 type Carried = Omit<RequestIn<typeof messages.carryFlows>, 'topicId'>
 type Session = { readonly session: string; readonly sequence: number }
@@ -78,7 +81,11 @@ export class Inbox {
           if (verdicts !== NO_VERDICTS) transaction.markerVerdicts = verdicts
           if (!(await enter(transaction, request))) return { result: null, letters: [] }
           const before = transaction.leftLetters.length
-          const means = { noRoom: roomCheck(transaction, SPARE_ROWS), staged }
+          const isParent = item.type === 'add' && (item.jobs?.length ?? 0) > 1
+          const means = {
+            noRoom: roomCheck(transaction, isParent ? SPARE_ROWS.ofParent : SPARE_ROWS.ofChild),
+            staged,
+          }
           const result = await this.#takeOne(transaction, from, item, means)
           return { result, letters: transaction.leftLetters.splice(before) }
         },
@@ -120,7 +127,9 @@ export class Inbox {
               branch: branchBelow(above),
               children: undefined,
             }
-      await staging.with({ descendants, parent, spareRows: SPARE_ROWS }, staged => takeEach([item], staged))
+      await staging.with({ descendants, parent, spareRows: SPARE_ROWS.ofParent }, staged =>
+        takeEach([item], staged),
+      )
     }
     await takeEach(small)
   }

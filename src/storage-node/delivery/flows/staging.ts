@@ -2,11 +2,19 @@ import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { Soon } from '../../../shared/base/soon.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { endRule } from '../../queues/tracked/status.ts'
 import { unlessNotNow } from '../schedule/not-now.ts'
-import type { NewParent, Staged } from '../tracked/children.ts'
-import { asParent, familyFor, linksTo, makeWayFor } from '../tracked/children.ts'
+import {
+  asParent,
+  familyFor,
+  linksTo,
+  makeWayFor,
+  type NewParent,
+  newRowsOf,
+  type Staged,
+} from '../tracked/children.ts'
 import type { StoredLink } from '../tracked/flow-rows.ts'
 import {
   dropLink,
@@ -84,8 +92,8 @@ export class Staging {
       const found = await parentOf(transaction)
       if (found === undefined || store.broker.writeFault !== null) return undefined
       // It counts as the change does. If that found room for links that are not staged, it would refuse them as too large.
-      const rows = descendants.filter(({ under }) => under === undefined).length + Number(!('list' in found))
-      if (this.#room() + spareRows < rows) return undefined
+      const rows = newRowsOf(store, 'list' in found ? found : null, descendants)
+      if (rows > 0 && this.#room() + spareRows < rows + rowsBelow(descendants)) return undefined
       const parent = 'list' in found ? await asParent(transaction, found, bullmqQueue) : found
       const before = familyFor(transaction, parent)
       const links = linksTo(transaction, parent, before, descendants)

@@ -6,6 +6,7 @@ export type History = {
   readonly completed: number
   readonly failed: number
   readonly extraFailed: number
+  readonly links: number
 }
 /** At most `count` jobs of a list go, the oldest first. */
 export type Eviction<Owner> = {
@@ -24,8 +25,9 @@ export function evictionsOf<Owner extends History>(all: readonly Owner[], idsMax
   const beyond = ({ size }: History): number => Math.max(0, size - share)
   const each = (list: Eviction<Owner>['list'], countOf: (owner: Owner) => number): Eviction<Owner>[] =>
     largestFirst.map(owner => ({ owner, list, count: countOf(owner) })).filter(({ count }) => count > 0)
+  // Links go with their parents. While completed jobs are left, any link may be theirs.
   const failedBeyond = (one: History): number =>
-    Math.max(0, Math.min(one.failed, beyond(one) - one.completed))
+    Math.max(0, Math.min(one.failed, beyond(one) - one.completed - (one.completed > 0 ? one.links : 0)))
   return [
     ...each('completed', one => Math.min(one.completed, beyond(one))),
     ...each('failed', failedBeyond),

@@ -3,6 +3,8 @@ import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/sched
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
+import type { StatusTable } from '../../queues/tracked/status-table.ts'
+import { countRunnable } from '../direct/next-jobs.ts'
 import { evictionsOf, type History } from '../schedule/history-rules.ts'
 import { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetParts } from '../schedule/target-writer.ts'
@@ -78,17 +80,26 @@ export class Schedules {
     return rest
   }
 
-  roomOf({ size }: ScheduleLeader): number {
+  roomOf(schedule: ScheduleLeader): number {
+    return Math.max(0, this.#balanceOf(schedule))
+  }
+
+  #balanceOf({ size }: ScheduleLeader): number {
     return roomLeft(this.jobsMax, size, Math.max(0, this.jobsMax - this.room - size))
   }
 
   /** If a schedule lacks room for so many ids, the schedules here first drop finished jobs. */
   async makeRoom(schedule: ScheduleLeader, ids: number): Promise<void> {
     const { clock } = this.#broker
-    const isNeeded = (): boolean => this.roomOf(schedule) < ids
+    const lacking = (): number => ids - this.#balanceOf(schedule)
     const end = clock.monotonic() + timeoutOf(clock, MAKE_ROOM_MS)
-    while (isNeeded() && clock.monotonic() >= this.#searchesAgainAt && clock.monotonic() < end) {
-      this.#freeing ??= this.#free(isNeeded).finally(() => {
+    while (
+      ids > 0 &&
+      lacking() > 0 &&
+      clock.monotonic() >= this.#searchesAgainAt &&
+      clock.monotonic() < end
+    ) {
+      this.#freeing ??= this.#free(lacking).finally(() => {
         this.#freeing = null
       })
       if (!(await within(this.#freeing, end - clock.monotonic(), clock, false))) return
@@ -96,20 +107,29 @@ export class Schedules {
   }
 
   /** Resolves with whether that was enough. */
-  async #free(isNeeded: () => boolean): Promise<boolean> {
+  async #free(lacking: () => number): Promise<boolean> {
+    const isNeeded = (): boolean => lacking() > 0
     const { clock } = this.#broker
     const began = clock.monotonic()
     const ids = this.#schedulers.values().reduce((sum, { schedule }) => sum + schedule.idsUntilDone.size, 0)
     for (const { markers } of [...this.#schedulers.values()]) await markers.free(isNeeded)
-    const histories = [...this.#schedulers.values()].map(historyOf)
-    for (const { owner, list, count } of evictionsOf(histories, this.jobsMax)) {
-      const dropped = (await owner.scheduler.trackedIfAny?.evict(list, count, isNeeded)) ?? 0
-      if (dropped > 0) this.#onEviction?.(owner.scheduler.schedule.targetName, list, dropped)
-    }
+    // The first pass shows which links have belonged to completed jobs.
+    if ((await this.#evict(lacking)) > 0 && isNeeded()) await this.#evict(lacking)
     if (!isNeeded()) return true
     // Senders that are refused must not keep the node searching.
     if (ids > QUICK_SEARCH_IDS) this.#searchesAgainAt = clock.monotonic() + 4 * (clock.monotonic() - began)
     return false
+  }
+
+  /** Resolves with the number of jobs that have given way. */
+  async #evict(lacking: () => number): Promise<number> {
+    let all = 0
+    for (const { owner, list, count } of evictionsOf([...this.all].map(historyOf), this.jobsMax)) {
+      const dropped = (await owner.scheduler.trackedIfAny?.evict(list, count, lacking)) ?? 0
+      if (dropped > 0) this.#onEviction?.(owner.scheduler.schedule.targetName, list, dropped)
+      all += dropped
+    }
+    return all
   }
 
   /** Returns the scheduler of a partition, which may still be loading. Null: it is no schedule that this node runs. */
@@ -126,7 +146,9 @@ export class Schedules {
       broker: this.#broker,
       target: this.#target,
       renew: () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
-      room: () => this.roomOf(schedule),
+      room: () => this.#balanceOf(schedule),
+      passingRows: () =>
+        [...this.all].reduce((sum, one) => sum + passingRowsOf(one.schedule.tracked.table), 0),
       followUp: this.#followUp,
       times: this.#times,
       flows: this.#flows,
@@ -192,6 +214,12 @@ function historyOf(scheduler: Scheduler): History & { readonly scheduler: Schedu
     size,
     completed: tracked.table.count('completed'),
     failed: tracked.table.count('failed'),
+    links: tracked.table.count('links'),
     extraFailed: scheduler.trackedIfAny?.extraFailed ?? 0,
   }
+}
+
+function passingRowsOf(table: StatusTable): number {
+  const parents = table.count('completed') + table.count('blocked')
+  return countRunnable(table) + table.count('retrying') + parents + (parents > 0 ? table.count('links') : 0)
 }

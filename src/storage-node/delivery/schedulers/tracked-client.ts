@@ -11,9 +11,10 @@ import type {
   ReadAnswer,
   ReadBody,
 } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
-import type { ChangesBody } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChangesBody, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, type SlotKind, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
 import type { Stepped } from '../bulk/bulk-changes.ts'
 import type { AskForRoom } from '../flows/key-room.ts'
 import type { Carry } from '../flows/outbox.ts'
@@ -73,7 +74,7 @@ export class TrackedClient {
     this.#change = this.#call(messages.changeTracked, async (tracked, request) => {
       const adds = request.body.changes.reduce(
         (sum, { add, attach, end }) =>
-          sum + Number(add !== undefined) + ((add ?? attach ?? end)?.descendants?.length ?? 0),
+          sum + Number(add !== undefined) + rowsOf((add ?? attach ?? end)?.descendants),
         0,
       )
       const { schedule } = tracked.store
@@ -100,7 +101,7 @@ export class TrackedClient {
       messages.carryFlows,
       async ({ flows, store }, request) => {
         const adds = request.items.reduce(
-          (sum, item) => sum + (item.type === 'add' ? (item.jobs?.length ?? 0) : 0),
+          (sum, item) => sum + (item.type === 'add' ? rowsOf(item.jobs) : 0),
           0,
         )
         if (adds > 0) await schedules.makeRoom(store.schedule, adds)
@@ -344,4 +345,10 @@ export class TrackedClient {
     this.#isStopped = true
     for (const line of this.#readers.values()) line.wakeAll()
   }
+}
+
+function rowsOf(descendants: readonly Descendant[] | undefined): number {
+  return descendants === undefined
+    ? 0
+    : descendants.filter(({ under }) => under === undefined).length + rowsBelow(descendants)
 }

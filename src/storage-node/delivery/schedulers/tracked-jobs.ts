@@ -71,6 +71,8 @@ const RECONCILE_MS = { min: 20, max: 2_000 }
 /** How often a request begins at once if plain jobs take its ids meanwhile. After that its sender repeats it. */
 const TRIES = 4
 const EVICTIONS_SHOWN_MS = 3_600_000
+/** Completed jobs give way by so many rows at least, or each send on a full node would wait for a write of its own. */
+const COMPLETED_EVICTED_MIN = 2_000
 
 export type TrackedParts = {
   readonly broker: Broker
@@ -82,8 +84,9 @@ export type TrackedParts = {
   readonly flows: Pick<FlowsParts, 'carry' | 'flush' | 'askForRoom'> & {
     readonly dropLetters: (queue: string, all: readonly LeftLetter[]) => Promise<void>
   }
-  /** For how many more rows the node has room. */
+  /** For how many more rows the queue has room. It is negative beyond its limit. */
   readonly room: () => number
+  readonly passingRows: () => number
   /** Tells the queue what no request waits for. */
   readonly followUp: (queue: string, all: readonly FollowUp[]) => void
 }
@@ -123,6 +126,7 @@ export class TrackedJobs {
     this.store = new Store(schedule, {
       broker,
       recent: parts.recent,
+      passingRows: parts.passingRows,
       beforeAppend: transaction => this.direct.handOut(transaction),
       written: transaction => this.#written(transaction),
     })
@@ -241,17 +245,16 @@ export class TrackedJobs {
   #roomCheck(transaction: Transaction, spareRows = 0): RoomCheck {
     const { broker } = this.#parts
     let room: number | undefined
-    return isNew => {
+    return (rows, rowsLater = 0) => {
       if (broker.writeFault !== null) return refusal('KAFKA_STORAGE_ERROR', broker.writeFault)
       room ??= this.#parts.room() + spareRows
-      if (!isNew) return null
-      if (transaction.newRows < room) {
-        transaction.newRows += 1
+      if (rows === 0 || transaction.newRows + rows + rowsLater <= room) {
+        transaction.newRows += rows
         return null
       }
       return refusal(
         'SCHEDULE_FULL',
-        `the leader of the schedule of ${this.store.queue} has no room for another tracked job, and forgets no unfinished one. Let workers catch up, ${this.store.rules.isDirect ? '' : 'send jobs without tracking, '}or raise its --memory`,
+        `the leader of the schedule of ${this.store.queue} has no room for ${rows + rowsLater > 1 ? `the ${rows + rowsLater} jobs and links of this flow` : 'another tracked job'}, and forgets no unfinished one. Let workers catch up, ${this.store.rules.isDirect ? '' : 'send jobs without tracking, '}or raise its --memory`,
       )
     }
   }
@@ -268,7 +271,7 @@ export class TrackedJobs {
       (transaction, i): Soon<Begun> => {
         // The asking node has not heard yet that the queue is direct. It gives the record back, and the intake gets it.
         if (this.store.rules.isDirect) return 'unknown'
-        const hasRoom = (): boolean => this.#roomCheck(transaction)(true) === null
+        const hasRoom = (): boolean => this.#roomCheck(transaction)(1) === null
         return begin(transaction, jobs[i]!, { worker, window, times, hasRoom, wasTakenIn })
       },
       (i, begun) => (results[i] = begun),
@@ -321,7 +324,7 @@ export class TrackedJobs {
     const { store } = this
     const since = store.schedule.held.end
     const isSet = await store.write(transaction =>
-      setKey(transaction, body, () => this.#roomCheck(transaction)(true) === null),
+      setKey(transaction, body, () => this.#roomCheck(transaction)(1) === null),
     )
     const view = isSet ? await viewOfKey(store, body) : 'noRoom'
     await store.confirmed(since)
@@ -374,12 +377,15 @@ export class TrackedJobs {
   }
 
   /** Removes up to `count` finished jobs while capacity is needed, the oldest first. Resolves with how many have gone. */
-  async evict(list: Trim['list'], count: number, isNeeded: () => boolean): Promise<number> {
+  async evict(list: Trim['list'], count: number, lacking: () => number): Promise<number> {
     const { store } = this
     const kept = store.table.count(list) - count
     let dropped = 0
-    for (let last = 1; last > 0 && isNeeded(); dropped += last)
-      last = await unlessNotNow(trim(store, { list, count: kept }, HISTORY_MS_MIN), 0)
+    for (let last = 1; last > 0 && lacking() > 0; dropped += last) {
+      const rows = Math.max(lacking(), list === 'completed' ? COMPLETED_EVICTED_MIN : 0)
+      last = await unlessNotNow(trim(store, { list, count: kept }, HISTORY_MS_MIN, 0, rows), 0)
+      await this.flows.ordersDone()
+    }
     if (dropped > 0) {
       const before = this.#recentlyEvicted ?? { completed: 0, failed: 0 }
       this.#evicted = {

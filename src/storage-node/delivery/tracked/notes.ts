@@ -12,7 +12,7 @@ export function note(
   { name, value, forMs, sortKey }: ChangeOf<'note'>,
   noRoom: RoomCheck,
 ): ChangeResult {
-  const refused = value === null ? null : noRoom(transaction.store.rowOf('note', name) === undefined)
+  const refused = value === null ? null : noRoom(Number(transaction.store.rowOf('note', name) === undefined))
   if (refused !== null) return refused
   const expiresAt = forMs === undefined || sortKey !== undefined ? null : transaction.now + forMs
   transaction.setNote(name, value === null ? null : { name, value, expiresAt, sortKey: sortKey ?? null })
@@ -24,7 +24,7 @@ export function publish(
   { event, fields = {} }: ChangeOf<'publish'>,
   noRoom: RoomCheck,
 ): ChangeResult {
-  const refused = fieldsFault('event', fields) ?? noRoom(false)
+  const refused = fieldsFault('event', fields) ?? noRoom(0)
   if (refused !== null) return refused
   transaction.emit({ event, fields })
   return { cursor: `${transaction.counters.lastEvents + 1}-${transaction.events.length - 1}` }

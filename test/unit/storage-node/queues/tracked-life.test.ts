@@ -195,14 +195,18 @@ test('ranges of offsets have what a set has, through cuts and copies, and forget
 
 test('a full node drops history beyond a share first, and never the failed jobs within one', () => {
   const all = [
-    { name: 'small', size: 50, completed: 30, failed: 20, extraFailed: 0 },
-    { name: 'large', size: 150, completed: 10, failed: 90, extraFailed: 0 },
-    { name: 'backlog', size: 100, completed: 0, failed: 5, extraFailed: 0 },
+    { name: 'small', size: 50, completed: 30, failed: 20, extraFailed: 0, links: 0 },
+    { name: 'large', size: 150, completed: 10, failed: 90, extraFailed: 0, links: 0 },
+    { name: 'backlog', size: 100, completed: 0, failed: 5, extraFailed: 0, links: 0 },
   ]
   const evictions = () =>
     evictionsOf(all, 300).map(({ owner, list, count }) => `${count} ${list} of ${owner.name}`)
   const usual = ['10 completed of large', '40 failed of large', '30 completed of small']
   assert.deepEqual(evictions(), usual)
+
+  all[1]!.links = 40
+  assert.deepEqual(evictions(), ['10 completed of large', '30 completed of small'])
+  all[1]!.links = 0
 
   all[0]!.extraFailed = 7
   all[1]!.extraFailed = 45

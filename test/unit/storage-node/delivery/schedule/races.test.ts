@@ -42,6 +42,7 @@ async function start(t: TestContext) {
     broker: brokers.broker(1),
     recent: new RecentRecords(2 ** 20),
     beforeAppend() {},
+    passingRows: () => 0,
     written() {},
   })
   const markers = new Markers(brokers.broker(1), schedule, () => false)
@@ -151,6 +152,7 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     target: { send: none, newProducerId: none },
     renew() {},
     isRoomShort: () => false,
+    passingRows: () => 0,
     room: () => 0,
     followUp() {},
     times: new TimesByQueue(),
