@@ -2,14 +2,6 @@
 
 import type { Excuse } from './judge/excuses.ts'
 
-const FLOWS: Record<string, Excuse> = {
-  'a send overtakes the records of its key': {
-    clauses: ['keyRunsInOrder'],
-    applies: ({ jobs: [later, earlier] }, { world }) =>
-      world.kind === 'direct' && earlier!.way === 'record' && later!.way !== 'record',
-  },
-}
-
 const KEYS: Record<string, Excuse> = {
   'a full key refuses the end of a job of BullMQ': {
     clauses: ['successIsConfirmed', 'nothingRunsWithoutAWorker'],
@@ -57,4 +49,4 @@ const KEYS: Record<string, Excuse> = {
   },
 }
 
-export const KNOWN: Readonly<Record<string, Excuse>> = { ...FLOWS, ...KEYS }
+export const KNOWN: Readonly<Record<string, Excuse>> = KEYS

@@ -648,6 +648,6 @@ test('an eviction ends at a job whose removal does not fit into a write, and doe
   await it.scene.advance(HOUR_MS / 30)
   // Without a limit, a loop that makes no progress would never let this test fail.
   let rounds = 0
-  const dropped = await tracked.evict('completed', 1, () => ++rounds < 100)
+  const dropped = await tracked.evict('completed', 1, () => Number(++rounds < 100))
   assert.equal(dropped, (await queue.status(id)) === null ? 1 : 0)
 })

@@ -204,6 +204,19 @@ export class JobTable {
     return this.#lines.isFull(key)
   }
 
+  lastWithKey(key: number): Job | undefined {
+    return this.job(this.#lines.last(key) ?? -1)
+  }
+
+  /** Returns the next job with the key of this one, if it waits for nothing else. */
+  following(offset: number): number | undefined {
+    const next = this.#lines.following(this.state.keyOf(offset), offset) ?? -1
+    const job = this.job(next)
+    return job?.state === 'available' && job.dueAt <= this.#now && !this.#passedOver.has(next)
+      ? next
+      : undefined
+  }
+
   suspectsHeldBy(consumer: Consumer): HeldSuspects {
     let held = NO_SUSPECTS
     for (const offset of this.#heldSuspects) {

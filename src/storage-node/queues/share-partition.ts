@@ -70,9 +70,16 @@ export class Grant {
   /** The last job that it has made, and the job before that. Neighbours with one history share the new job too. */
   made: { readonly from: Job; readonly job: AcquiredJob } | null = null
 
+  /** In a direct queue: the records that it has got, and behind which another with their key may wait. */
+  readonly heads: number[] = []
+
   constructor(owner: LockOwner, suspects: HeldSuspects) {
     this.owner = owner
     this.suspects = suspects
+  }
+
+  holds(job: Job | undefined): boolean {
+    return job?.state === 'acquired' && job.owner === this.owner
   }
 }
 
@@ -209,6 +216,16 @@ export class SharePartition {
     return this.#room > 0 ? Math.min(ready, this.state.progress.nextOffset) : ready
   }
 
+  /** The same within one acquisition. A direct queue stores the records of one in their order, so it may get many of one key. */
+  nextIn(grant: Grant): number {
+    for (const { heads } = grant; heads.length > 0 && this.freeLocks > 0; heads.pop()) {
+      const head = heads.at(-1)!
+      const next = grant.holds(this.#table.job(head)) ? this.#table.following(head) : undefined
+      if (next !== undefined) return next
+    }
+    return this.nextFor(grant.suspects)
+  }
+
   get freeLocks(): number {
     const { isPaused, locksMax, runningMax } = this.rules
     return isPaused ? 0 : Math.min(this.#allowance, (runningMax || locksMax) - this.#table.acquired.size)
@@ -251,8 +268,10 @@ export class SharePartition {
     if (freeLocks <= 0) return NO_OFFER
     const fresh = Math.min(this.#room, Math.max(0, end - this.state.progress.nextOffset))
     const { count = 0, limit = 0 } = this.#table.readySuspects(end) ?? {}
+    const ready = this.#table.readyCount(end)
+    const met = ready > 0 && this.rules.isDirect ? this.state.jobs.size - this.#table.acquired.size : ready
     return {
-      ordinary: Math.min(freeLocks, this.#table.readyCount(end) + fresh),
+      ordinary: Math.min(freeLocks, met + fresh),
       suspects: Math.min(freeLocks, count),
       suspectLimit: limit,
     }
@@ -287,7 +306,8 @@ export class SharePartition {
         'new records are met in their order, and no finished one again',
       )
       this.#advance({ nextOffset: offset + 1 })
-      if (key !== 0 && this.#table.isKeyBusy(key)) {
+      const isBusy = key !== 0 && this.#table.isKeyBusy(key)
+      if (isBusy && !(this.rules.isDirect && grant.holds(this.#table.lastWithKey(key)))) {
         this.#table.set(offset, NEW_JOB, key)
         return 'blocked'
       }
@@ -295,6 +315,7 @@ export class SharePartition {
 
     const job = this.#locked(from ?? NEW_JOB, grant, now)
     this.#table.set(offset, job, from === undefined ? key : undefined)
+    if (from !== undefined && this.rules.isDirect) grant.heads.push(offset)
     // In a direct queue a record is only taken in. The leader of the schedule counts its attempts.
     this.#counters.delivered += Number(!this.rules.isDirect)
     if (sentAt > 0 && !this.rules.isDirect)

@@ -112,6 +112,8 @@ const LogFacts = Type.Object({
   unfinishedMax: Nullable(Type.Number({ description: 'null: the leader has not loaded the group' })),
   letterFault: Nullable(Text),
   idleWorkers: Type.Optional(Type.Array(Text)),
+  /** Of an ordered direct queue: the offsets that it may not have taken in. They end with the log, committed or not. */
+  backlog: Type.Optional(Type.Object({ first: Offset, end: Offset })),
 })
 export type LogFacts = Static<typeof LogFacts>
 

@@ -22,6 +22,7 @@ import { type Acknowledgement, askFinished, type JobPosition, type Leaders } fro
 import type { Receiver } from '../workers/receiver.ts'
 import { type End, type Entry, IntakeRow } from './intake-row.ts'
 import { findLost, type Lost, reopenLost } from './lost-jobs.ts'
+import { TopicBarriers } from './topic-barriers.ts'
 
 /** It pauses while so many of its jobs could run. So the backlog of a topic takes no memory. */
 export const TAKEN_IN_MAX = 1_000
@@ -51,6 +52,7 @@ export type IntakeParts = {
  */
 export class Intake {
   readonly routine: Routine
+  readonly barriers: TopicBarriers
   readonly #parts: IntakeParts
   readonly #left = new Ending()
   #row: IntakeRow | null = null
@@ -70,6 +72,7 @@ export class Intake {
 
   constructor(parts: IntakeParts) {
     this.#parts = parts
+    this.barriers = new TopicBarriers(parts.store)
     this.routine = new Routine(parts.store.broker.clock, () => this.#run())
     // An earlier leader may have left records locked.
     if (parts.store.rowOf('intake') !== undefined) this.routine.runWithin(0)
@@ -77,6 +80,7 @@ export class Intake {
 
   stop(): void {
     this.routine.stop()
+    this.barriers.routine.stop()
     this.#left.end()
     this.#looked.resolve()
   }
@@ -167,6 +171,7 @@ export class Intake {
       const jobs = await this.#receive(target, wanted, waitMs)
       this.#state = jobs.length === 0 ? 'waiting' : 'busy'
       const isTaken = jobs.length === 0 || (await this.#takeInOrGiveBack(target, jobs))
+      await this.barriers.tookIn()
       this.#tellLooked()
       if (!isTaken) return RETRY_MS
       waitMs = jobs.length === 0 ? WAIT_MS : 0
@@ -216,7 +221,11 @@ export class Intake {
 
   #receive({ id: topicId }: Topic, max: number, waitMs: number): Promise<DeliveredJob[]> {
     const { store, receiver } = this.#parts
+    const { awaited } = this.barriers
+    // Records that wait behind a barrier must leave room for those that lift it.
+    const isCrowded = awaited.length > 0 && (store.keys.lanes?.sums.stoppedTakenIn ?? 0) > PASSED_MAX / 2
     return receiver().receive({
+      ...(isCrowded && { partitions: [...awaited] }),
       group: store.queue,
       topicId,
       worker: INTAKE_WORKER,
@@ -257,6 +266,7 @@ export class Intake {
       times: times(),
       hasRoom: () => true,
       wasTakenIn: await this.takenIn(),
+      turnOf: await this.barriers.turns(),
     }
     const results = new Map<DeliveredJob, Begun>()
     const left = jobs.slice(0, Math.max(0, room))
@@ -270,6 +280,11 @@ export class Intake {
         transaction.reserve(row.bytesWith(left.length))
         do {
           const job = left[0]!
+          // The rest is given back, and comes again when its barrier knows the partition.
+          if (beginner.turnOf(job) === null) {
+            left.length = 0
+            break
+          }
           let begun: Begun = 'untracked'
           const fits = await transaction.ifItFits(
             async () => (begun = await begin(transaction, beginningOf(job), beginner)),

@@ -40,6 +40,8 @@ export type Beginner = {
   readonly window: RateWindow | undefined
   readonly times: JobTimes
   readonly hasRoom: () => boolean
+  /** Returns the sequence number that is kept for a record, if one is. */
+  readonly turnOf?: (job: Beginning) => number | null | undefined
   /** True if the record has had its status, whose job may be finished and gone by now. */
   readonly wasTakenIn: (job: Beginning) => boolean
 }
@@ -178,7 +180,7 @@ async function adopt(
     ),
     firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,
     list: 'ready',
-    turn: 0,
+    turn: beginner.turnOf?.(job) ?? 0,
     priority,
     attemptsMax,
     backoff,

@@ -79,6 +79,9 @@ export class TrackedClient {
       )
       const { schedule } = tracked.store
       if (adds > 0 && schedules.roomOf(schedule) < adds) await schedules.makeRoom(schedule, adds)
+      const raising =
+        request.body.changes.some(({ add }) => add?.key != null) && tracked.direct.intake.barriers.raise()
+      if (raising) await raising
       return tracked.change(request.body, request)
     })
     this.#changeMany = this.#call(messages.changeMany, async ({ bulkChanges, direct }, step) => {
@@ -99,12 +102,13 @@ export class TrackedClient {
     )
     this.#carryFlows = this.#call(
       messages.carryFlows,
-      async ({ flows, store }, request) => {
+      async ({ flows, store, direct }, request) => {
         const adds = request.items.reduce(
           (sum, item) => sum + (item.type === 'add' ? rowsOf(item.jobs) : 0),
           0,
         )
         if (adds > 0) await schedules.makeRoom(store.schedule, adds)
+        if (adds > 0) await direct.intake.barriers.raise()
         return flows.inbox.take(request)
       },
       'flowCarry',

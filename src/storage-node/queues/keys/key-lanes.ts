@@ -1,18 +1,23 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { Heap } from '../../../shared/base/heap.ts'
 import { withinRate } from '../rate-limit.ts'
+import { BARRIER_ROWS } from '../tracked/barriers.ts'
 import { MARKS, marksIn } from '../tracked/row-marks.ts'
 import type { List, Place, Row, StatusTable, Watcher } from '../tracked/status-table.ts'
-import type { KeyRules, KeyStop, OwnLimits, Turns } from './lane.ts'
 import {
   endOf,
   freeSlotsOf,
   goesBefore,
   isHeld,
+  type KeyRules,
+  type KeyStop,
+  NO_KEY,
+  type OwnLimits,
   rateOf,
   serve,
   shownStateOf,
   stopOf,
+  type Turns,
   unpacked,
 } from './lane.ts'
 import { OpenLanes } from './open-lanes.ts'
@@ -44,6 +49,8 @@ export class Lane {
   storedSince = 0
   allowedAtUs = 0
   own: OwnLimits | null = null
+  /** True: its next job waits until the intake has read the records that were written before it. */
+  isBehindBarrier = false
   stop: KeyStop | null = null
   /** When the last stop of its present backlog has ended; 0: that has had none. */
   openedAt = 0
@@ -81,12 +88,16 @@ export class KeyLanes implements Watcher {
   readonly open: OpenLanes<Lane>
   readonly turns: Turns = { time: 0, starts: 0 }
   /** The sums over all lanes. `stoppedTakenIn`: of the lanes that have a stop. */
-  readonly sums = { waiting: 0, available: 0, unblocked: 0, held: 0, stoppedTakenIn: 0 }
+  readonly sums = { waiting: 0, available: 0, unblocked: 0, held: 0, stoppedTakenIn: 0, behindBarrier: 0 }
   /** It grows with each change of a lane. */
   version = 0
   readonly #now: () => number
   readonly #all = new Map<number, Lane>()
   readonly #wakes = new Heap<readonly [at: number, keyHash: number]>([], (a, b) => a[0] < b[0])
+  /** The turn of the first barrier, and the lanes that wait for it. A row that is written again leaves for a moment, so only {@link wake} lifts one. */
+  #barrier: number
+  #hasBarrierLeft = false
+  readonly #behindBarrier = new Heap<readonly [turn: number, keyHash: number]>([], (a, b) => a[0] < b[0])
   /** A row leaves one list before it enters the next, and its lane must keep its turn meanwhile. */
   #emptied: Lane | null = null
 
@@ -95,6 +106,7 @@ export class KeyLanes implements Watcher {
     this.rules = rules
     this.#now = now
     this.open = new OpenLanes((a, b) => goesBefore(a, b, rules.isFair))
+    this.#barrier = this.#firstBarrier()
     table.watch(this)
   }
 
@@ -114,10 +126,36 @@ export class KeyLanes implements Watcher {
     return this.#all.get(keyHash)
   }
 
+  #firstBarrier(): number {
+    const { list, sortKey } = BARRIER_ROWS
+    const [row] = this.table.following(list, { sortKey, turn: 0 }, 1, false)
+    return row?.sortKey === sortKey ? row.turn : Number.POSITIVE_INFINITY
+  }
+
+  /** A job that was a record is behind those of its partition already. */
+  #isBehindBarrier({ keyHash, turn }: Lane): boolean {
+    return turn > this.#barrier && keyHash !== NO_KEY && (marksIn(turn) & MARKS.takenIn) === 0
+  }
+
+  #liftBarriers(): void {
+    const waiting = this.#behindBarrier
+    this.#hasBarrierLeft = false
+    this.#barrier = this.#firstBarrier()
+    while (waiting.size > 0 && waiting.first[0] < this.#barrier) {
+      const lane = this.#all.get(waiting.first[1])
+      waiting.removeFirst()
+      if (!lane?.isBehindBarrier) continue
+      this.#count(lane, -1)
+      lane.isBehindBarrier = false
+      this.#settle(lane)
+    }
+  }
+
   /** Ends the stops whose time has come. Returns when the next one may end. */
   wake(): number | undefined {
     const now = this.#now()
     this.#dropEmptied()
+    if (this.#hasBarrierLeft) this.#liftBarriers()
     while (this.#wakes.size > 0 && this.#wakes.first[0] <= now) {
       const [at, keyHash] = this.#wakes.first
       this.#wakes.removeFirst()
@@ -151,6 +189,10 @@ export class KeyLanes implements Watcher {
   }
 
   changed(list: List, keyHash: number, sortKey: number, turn: number, by: 1 | -1): void {
+    if (list === BARRIER_ROWS.list && sortKey === BARRIER_ROWS.sortKey) {
+      this.#barrier = Math.min(this.#barrier, turn)
+      this.#hasBarrierLeft ||= by < 0
+    }
     const kind = COUNTED[list]
     if (kind === undefined) return
     const lane = this.#laneOf(keyHash)
@@ -217,12 +259,16 @@ export class KeyLanes implements Watcher {
     }
   }
 
-  #count({ waiting, available, unblocked, limitedBy, takenIn, stop }: Lane, by: 1 | -1): void {
+  #count(
+    { waiting, available, unblocked, limitedBy, takenIn, stop, isBehindBarrier }: Lane,
+    by: 1 | -1,
+  ): void {
     const { sums } = this
     sums.waiting += by * waiting
     sums.available += by * available
     sums.unblocked += by * unblocked
-    if (stop !== null) sums.stoppedTakenIn += by * takenIn
+    if (stop !== null || isBehindBarrier) sums.stoppedTakenIn += by * takenIn
+    if (isBehindBarrier) sums.behindBarrier += by * waiting
     if (isHeld(limitedBy)) sums.held += by * (waiting - unblocked)
   }
 
@@ -238,7 +284,10 @@ export class KeyLanes implements Watcher {
     const stop = stopOf(rules, lane, now)
     if (stop === null && lane.stop !== null && lane.waiting > 0) lane.openedAt = this.#now()
     lane.stop = stop
-    lane.available = stop === null ? Math.min(lane.waiting, freeSlotsOf(rules, lane)) : 0
+    const isBehindBarrier = lane.waiting > 0 && this.#isBehindBarrier(lane)
+    if (isBehindBarrier && !lane.isBehindBarrier) this.#behindBarrier.add([lane.turn, lane.keyHash])
+    lane.isBehindBarrier = isBehindBarrier
+    lane.available = stop === null && !isBehindBarrier ? Math.min(lane.waiting, freeSlotsOf(rules, lane)) : 0
     const { unblocked, limitedBy } = shownStateOf(rules, lane, stop)
     lane.unblocked = unblocked
     lane.limitedBy = limitedBy

@@ -1,0 +1,154 @@
+// Stores and lifts the barriers of an ordered direct queue, which `queues/tracked/barriers.ts` explains.
+
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { inspectLogs } from '../../../shared/protocol/peers/queue-messages.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { Position } from '../../queues/tracked/attempt.ts'
+import {
+  awaitedBy,
+  BARRIER_ROWS,
+  type Backlog,
+  type Barrier,
+  barrierFor,
+  completed,
+  turnAt,
+} from '../../queues/tracked/barriers.ts'
+import type { Row } from '../../queues/tracked/status-table.ts'
+import { Routine } from '../schedule/routine.ts'
+import type { Store } from '../tracked/store.ts'
+import type { Transaction } from '../tracked/transaction.ts'
+import { IntakeRow } from './intake-row.ts'
+
+/** A send waits no longer for the leaders of the topic. */
+const ASK_MS = 1_000
+/** A purge, retention or the marker of a transaction can end a backlog without a round of the intake. */
+const LOOK_MS = 500
+const EMPTY: Backlog = { first: 0, end: 0 }
+
+export class TopicBarriers {
+  readonly routine: Routine
+  /** The partitions for which the first barrier has waited at the last look. */
+  awaited: readonly number[] = []
+  readonly #store: Store
+  /** In the order of their turns. Null: they are not read yet. */
+  #all: Barrier[] | null = null
+  /** False: as far as this leader knows, nobody has ever written to the topic. */
+  #hasRecords = false
+
+  constructor(store: Store) {
+    this.#store = store
+    this.routine = new Routine(store.broker.clock, () => this.#lift())
+    if (this.#rows().length === 0) this.#all = []
+    else this.routine.runWithin(0)
+  }
+
+  get #isOrdered(): boolean {
+    const { rules, target } = this.#store
+    return rules.isDirect && rules.isOrdered && target !== undefined
+  }
+
+  #rows(): Row[] {
+    const { table } = this.#store
+    const { list, sortKey } = BARRIER_ROWS
+    return table.slice(list, table.countUpTo(list, sortKey - 1), table.countUpTo(list, sortKey))
+  }
+
+  async #load(): Promise<Barrier[]> {
+    if (this.#all !== null) return this.#all
+    const all: (Barrier | undefined)[] = []
+    for (const row of this.#rows()) all.push(await this.#store.valueAt<Barrier>(row, 'intake'))
+    this.#all ??= all.filter(one => one !== undefined)
+    return this.#all
+  }
+
+  /** To be awaited before jobs with keys are added. Null: the queue has no order. */
+  raise(): Promise<void> | null {
+    return this.#isOrdered ? this.#raise(this.#store.target!) : null
+  }
+
+  async #raise(topic: Topic): Promise<void> {
+    const store = this.#store
+    const all = await this.#load()
+    const backlogs = await this.#ask(topic, partition => all.at(-1)?.spans[partition]?.backlog !== null)
+    this.#hasRecords ||= all.length > 0 || backlogs.some(one => one?.end)
+    // Most direct queues get only sends. Their jobs must not wait for a topic that they do not use.
+    if (!this.#hasRecords && !(backlogs.includes(null) && (await IntakeRow.load(store)).round > 0)) return
+    if (barrierFor(topic.id, backlogs, all.at(-1), 0) === null) return
+    await store.write(transaction => {
+      const barrier = barrierFor(topic.id, backlogs, all.at(-1), transaction.counters.lastTurn)
+      if (barrier === null) return
+      transaction.counters = { ...transaction.counters, lastTurn: barrier.turn }
+      put(transaction, barrier, () => all.push(barrier))
+    })
+    if (all.length === 1) void this.routine.run()
+  }
+
+  /** Resolves with a function that tells the turns of these records, within a transaction. Null: it cannot be told yet. */
+  async turns(): Promise<(position: Position) => number | null | undefined> {
+    const all = await this.#load()
+    return position => (all[0]?.topicId === this.#store.target?.id ? turnAt(all, position) : undefined)
+  }
+
+  /** Called after each round of the intake. */
+  async tookIn(): Promise<void> {
+    if (this.#all?.length !== 0) await this.routine.run()
+  }
+
+  async #ask(
+    { id: topicId, rows }: Topic,
+    isAsked: (partition: number) => boolean = () => true,
+  ): Promise<Backlog[]> {
+    const { broker, queue: group } = this.#store
+    const asked = [...rows.keys()].filter(isAsked)
+    // From an offset behind the log on, a leader reads no record.
+    const items = asked.map(partition => ({
+      group,
+      topicId,
+      partition,
+      next: Number.MAX_SAFE_INTEGER,
+      firstAvailable: null,
+    }))
+    const asking = broker.peerClient.askLeaders(items, {
+      message: inspectLogs,
+      requestOf: own => own,
+      resultsOf: facts => facts.map(one => (one === null ? UNKNOWN : (one.backlog ?? EMPTY))),
+      ifDeleted: EMPTY,
+      timeoutMs: 0,
+    })
+    const results = await within(asking, timeoutOf(broker.clock, ASK_MS), broker.timeouts, [])
+    const backlogs = Array.from(rows, (): Backlog => null)
+    for (const [i, result] of results.entries()) if (result !== UNKNOWN) backlogs[asked[i]!] = result
+    return backlogs
+  }
+
+  async #lift(): Promise<number> {
+    const store = this.#store
+    const all = store.schedule.isOurs ? await this.#load() : []
+    // What the leaders tell now says nothing of a barrier that is raised meanwhile.
+    const known = all.length
+    if (known === 0) return Number.POSITIVE_INFINITY
+    const topic = this.#isOrdered ? store.target : undefined
+    const backlogs = topic === undefined ? [] : await this.#ask(topic)
+    const awaitedAt = (i: number): number[] =>
+      all[i]!.topicId === topic?.id ? awaitedBy(all[i]!, backlogs) : []
+    for (let i = 0; i < all.length; i++) {
+      const barrier = completed(all[i]!, all[i - 1], i < known ? backlogs : [])
+      if (barrier !== all[i])
+        await store.write(transaction => put(transaction, barrier, () => (all[i] = barrier)))
+    }
+    let passed = 0
+    while (passed < known && awaitedAt(passed).length === 0) passed += 1
+    this.awaited = passed < known ? awaitedAt(passed) : []
+    await store.writeEach(all.slice(0, passed), (transaction, { turn }) =>
+      transaction.deleteRow('intake', turn),
+    )
+    all.splice(0, passed)
+    return all.length === 0 ? Number.POSITIVE_INFINITY : passed === known ? 0 : LOOK_MS
+  }
+}
+
+function put(transaction: Transaction, barrier: Barrier, stored: () => unknown): void {
+  transaction.addRow('intake', barrier.turn, barrier, { ...BARRIER_ROWS, turn: barrier.turn })
+  transaction.onEnd.push(isStored => isStored && stored())
+}
