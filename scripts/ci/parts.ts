@@ -44,7 +44,7 @@ const GATE: readonly Omit<Part, 'stage'>[] = [
   {
     name: 'details',
     about: 'tests like those of npm test, for which it has no time',
-    command: `.ci/as-laptop ${suiteOf('details')}`,
+    command: `.ci/as-laptop .ci/with-postgres ${suiteOf('details')}`,
   },
   {
     name: 'long',

@@ -166,7 +166,8 @@ describe('rights on the list of all jobs, and on changes of many', () => {
         for (const user of ['worker', 'both']) await lacks(/READ.*dlq.mails/, user, path, body)
         await lacks(/WRITE.*mails.scheduled/, 'redriver', path, body)
         await lacks(/READ.*mails/, 'operator', path, { ...body, filter: { search: 'value' } })
-        assert.equal((await as('manager', path, { action, state: 'all' })).status, 400)
+        await lacks(/READ.*dlq.mails/, 'worker', path, { action, state: 'all' })
+        assert.equal((await as('manager', path, { action, state: 'any' })).status, 400)
       }
     const remove = async (user: string, more: object): Promise<number> =>
       (await done(user, '/queues/mails/change-jobs', { action: 'remove', ...more })).changed

@@ -108,7 +108,7 @@ describe('rights on queues', () => {
     for (const path of ['/queues/mails/jobs', '/storage/queues/mails/jobs', '/explain/group/mails']) {
       assert.match(JSON.stringify(await done('worker', 'GET', path)), /secret/)
       const text = JSON.stringify(await done('viewer', 'GET', path))
-      assert.match(text, path.startsWith('/explain') ? /is available for attempt 2/ : /it was released/)
+      assert.match(text, path.startsWith('/explain') ? /attempt 2 of 5/ : /it was released/)
       assert.doesNotMatch(text, /secret/)
     }
     await lacks(/READ.*dlq.mails/, 'operator', 'GET', '/queues/mails/letters')
