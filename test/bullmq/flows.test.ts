@@ -287,3 +287,12 @@ test('workers and readers of events are listed from their start to their close, 
   await Promise.all([workers[1].close(), events.close()])
   assert.deepEqual([await names(queue.getWorkers()), await names(queue.getQueueEvents())], [['w:busy'], []])
 })
+
+test('a user who may not send to the queue of a parent is told of that permission, and not to upgrade', async () => {
+  const parent = await app.queue('upper').add('parent', {}, { delay: 3_600_000 })
+  const adding = as('above')
+    .queue('lower')
+    .add('child', {}, { parent: { id: parent.id, queue: parent.queueQualifiedName } })
+  assert.match((await failureOf(adding)).message, /dmq acl add above --send upper/)
+  await parent.remove()
+})

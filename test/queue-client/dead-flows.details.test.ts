@@ -9,7 +9,7 @@ import { isLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
 import { flowScene, untilPhase } from './flow-scene.ts'
 import { QUIETLY } from './scene.ts'
 
-const { shared, dmq, newQueues, untilDead } = flowScene()
+const { shared, dmq, describe, newQueues, untilDead } = flowScene()
 
 test('a child that is added again keeps its runId, and that of a flow which is sent anew has another', async () => {
   const [imports, rows] = await newQueues()
@@ -123,4 +123,20 @@ test('the dead letter of a parent that is written back retries its flow, and is 
   await untilDead(upper, 1)
   assert.match((await upper.jobs({ state: 'dead' }))[0]!.reason!, /job in a flow/)
   assert.equal(runs, 0)
+})
+
+test('the children of a deleted queue are no finding, and what they had to tell it goes after a day', async () => {
+  const [upper, lower] = await newQueues()
+  await upper.send(0, { children: [{ queue: lower, id: 'c', value: 1 }] })
+  await untilPhase(lower, 'c', 'available')
+  await dmq('queue', 'delete', upper.name, '--yes')
+  lower.work(() => {})
+  await lower.result('c')
+  await until('nothing is said to wait', async () =>
+    /nothing holds it up/.test(await dmq('explain', 'queue', lower.name)),
+  )
+  await until('the report is gone', async () => {
+    await shared.scene.cluster.advance(86_400_000)
+    return (await describe(lower)).ofStatuses.flows === undefined
+  })
 })

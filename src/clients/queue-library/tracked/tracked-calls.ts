@@ -117,14 +117,18 @@ export class TrackedCalls {
   }
 
   /** Null: the cluster is below `metadata.version` 20, and does not tell. */
-  async jobBytesMax(): Promise<number | null> {
+  async jobBytesMax(ifDenied: 'null' | 'fails' = 'null'): Promise<number | null> {
     const request = requestOf(routes.changeTrackedJobs, { params: this.#params, body: { changes: [] } })
     const asking = this.#nodes.retry(ask => ask({ ...request, isIdempotent: true }))
     return asking.then(
       ({ body }) => body.jobBytesMax ?? null,
       // A node of 0.6 takes no request without changes, and wants the permission for all of them first.
       error =>
-        /^(INVALID_REQUEST|TOPIC_AUTHORIZATION_FAILED)$/.test(error.code) ? null : Promise.reject(error),
+        error.code === 'INVALID_REQUEST' ||
+        (error.code === 'TOPIC_AUTHORIZATION_FAILED' &&
+          (ifDenied === 'null' || !/\bWRITE\b/.test(error.message)))
+          ? null
+          : Promise.reject(error),
     )
   }
 
@@ -141,7 +145,7 @@ export class TrackedCalls {
   /** Returns a promise, which rejects unless the cluster knows flows; or null once that is known. A node of 0.6 would refuse all jobs of a request for one flow. */
   requireFlows(): Promise<void> | null {
     if (this.#knowsFlows) return null
-    return this.jobBytesMax().then(bytes => {
+    return this.jobBytesMax('fails').then(bytes => {
       if (bytes === null) throw noFlowsYet('flows need')
       this.#knowsFlows = true
     })

@@ -18,6 +18,8 @@ import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
 const ITEMS_MAX = 500
 const BYTES_USUAL = 512 * 1024
 const RETRY_MS = { soon: 5, usual: 200 }
+/** The reports for a deleted queue wait this long for its restore. After a later one, the children that are no longer kept run again. */
+const ORPHANED_MS = 86_400_000
 
 export type Carry = (
   schedule: Topic,
@@ -47,6 +49,8 @@ export class Outbox {
   #entries = 0
   #waiters: { readonly number: number; readonly resolve: () => void }[] = []
   #sequence = 0
+  /** Since when its queue has not existed; null: it does. */
+  #missingSince: number | null = null
   /** The session that the receiver had when this node was proved to lead. Undefined: that is still to be asked. */
   #replaces: string | undefined
 
@@ -60,6 +64,11 @@ export class Outbox {
 
   get size(): number {
     return this.#due.size
+  }
+
+  /** True: it has only reports for parents whose queue is deleted, so no job waits for it. */
+  get isOrphaned(): boolean {
+    return this.#about === 'reports' && this.#missingSince !== null
   }
 
   has(high: number): boolean {
@@ -108,12 +117,9 @@ export class Outbox {
     if (statusesOf(image, from)?.id !== store.schedule.held.topicId)
       return this.#failed(`only ${scheduleNameOf(from)} runs the flows of ${from}`)
     const schedule = statusesOf(image, this.#queue)
-    if (schedule === null)
-      return this.#failed(
-        areStatusesCopied(image, this.#queue)
-          ? 'it is a copy, and not promoted yet'
-          : 'there is no such queue',
-      )
+    if (schedule === null && !areStatusesCopied(image, this.#queue)) return this.#waitForQueue()
+    this.#missingSince = null
+    if (schedule === null) return this.#failed('it is a copy, and not promoted yet')
     const all = this.#replaces === undefined ? [] : await this.#next()
     if (all.length === 0 && this.#replaces !== undefined) return 0
     if (!(await store.schedule.committed())) throw new NotNow()
@@ -139,6 +145,19 @@ export class Outbox {
     if (results.some(result => result !== 'later' && !(typeof result === 'object' && 'full' in result)))
       return 0
     return full === undefined ? RETRY_MS.soon : RETRY_MS.usual
+  }
+
+  async #waitForQueue(): Promise<number> {
+    const now = this.#store.broker.expiryClock.monotonic()
+    this.#missingSince ??= now
+    if (this.isOrphaned && now >= this.#missingSince + ORPHANED_MS) {
+      const all = await this.#next()
+      await this.#settle(
+        all,
+        all.map(() => 'done'),
+      )
+    }
+    return this.#failed('there is no such queue')
   }
 
   #failed(fault: string): number {
