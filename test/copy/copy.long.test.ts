@@ -147,7 +147,11 @@ test('a standby follows new topics and partitions, refuses other writers, outliv
   await source.createTopic('later', { partitions: 2 })
   await dmq([source.restUrl], 'topic', 'alter', 'orders', '--partitions', '2')
   await source.settled()
-  for (const topic of ['later', 'orders']) await source.produce(topic, { value: 'new', partition: 1 })
+  const ifUnknown = (error: Error) => (/has no partition/.test(error.message) ? null : Promise.reject(error))
+  for (const topic of ['later', 'orders'])
+    await until('the broker knows the partition', () =>
+      source.produce(topic, { value: 'new', partition: 1 }).catch(ifUnknown),
+    )
   await metric('records_total 4')
   await metric('stopped 1')
   assert.deepEqual(

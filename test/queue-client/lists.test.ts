@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { after, afterEach, before, test } from 'node:test'
 import { within } from '../../harness/until.ts'
 import { type JobInfo, type Queue, type QueueError, Reject } from '../../src/clients/queue-library/index.ts'
-import { holdsOn, testOnce } from './kind.ts'
+import { holdsOn, KIND, testOnce } from './kind.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -23,11 +23,15 @@ test('jobs(): a page is a plain array that names the next one, and an iteration 
   const queue = await newQueue()
   const later = (value: number) => ({ delay: `${value}h`, track: value % 2 === 0 })
   await queue.sendMany(upTo(130).map(value => ({ value, ...(value >= 60 && later(value)) })))
+  assert.deepEqual(valuesOf(await queue.jobs({ state: 'scheduled' })), upTo(130).slice(60))
+  // A list of several states goes through one place after the other, and plain delayed jobs have their own.
+  const delayed = (rest: number) => upTo(130).filter(value => value >= 60 && value % 2 === rest)
+  const all = KIND === 'direct' ? upTo(130) : [...upTo(60), ...delayed(1), ...delayed(0)]
   const first = await queue.jobs()
   const second = await queue.jobs({ after: first.next })
-  assert.deepEqual([first.length, valuesOf([...first, ...second]), second.next], [100, upTo(130), null])
+  assert.deepEqual([first.length, valuesOf([...first, ...second]), second.next], [100, all, null])
   assert.deepEqual([first, first.isComplete], [[...first], true])
-  assert.deepEqual(valuesOf(await Array.fromAsync(queue.jobs())), upTo(130))
+  assert.deepEqual(valuesOf(await Array.fromAsync(queue.jobs())), all)
   assert.deepEqual(valuesOf(await Array.fromAsync(queue.jobs({ limit: 3 }))), upTo(3))
 })
 
@@ -88,5 +92,5 @@ if (holdsOn(['plain'], 'a plain job has no status, and so no progress, log or ne
     )
     const { code, message } = await within('both have run', awaited.promise)
     assert.deepEqual([codes, code], [['0 NOT_TRACKED', '1 NOT_TRACKED'], 'NOT_TRACKED'])
-    assert.match(message, /no status.*track: true/)
+    assert.match(message, /no status.*--direct/)
   })

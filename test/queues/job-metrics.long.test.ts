@@ -15,6 +15,8 @@ describe('metrics of jobs, whatever their kind', () => {
   before(async () => {
     cluster = await InnerCluster.start()
     scene = new QueueScene(cluster)
+    // Means are differences, so the trends need a point before the first job.
+    await until('the first point', async () => (await scene.write('GET', '/trends')).times.length > 0)
   })
   after(() => cluster?.[Symbol.asyncDispose]())
 

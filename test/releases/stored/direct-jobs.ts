@@ -89,7 +89,10 @@ export const directJobs: Subject = {
 
     await scene.dmq('queue', 'redrive', 'images', '--timeout', '2m')
     for (const id of ['retrying', 'scheduled']) assert.equal(await images.retry(id), true)
-    await produce(scene, { topic: 'images', messages: [{ value: '"taken in later"' }] })
+    await produce(scene, {
+      topic: 'images',
+      messages: [{ value: '"taken in later"', timestamp: `${scene.now}` }],
+    })
     for (const id of ['dead', 'retrying', 'scheduled', '0-2']) await reaches(images, id, 'completed')
     assert.deepEqual(ran.slice(3).sort(), ['dead', 'retrying', 'scheduled', 'taken in later'])
     const [first, second] = await images.log('dead')
