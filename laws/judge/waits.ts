@@ -149,11 +149,11 @@ function waitedMsAt(facts: Facts, standstill: Standstill, isWaiting: (listed: Li
     const starts = facts.runs.filter(
       run => run.begun < standstill.at && facts.job(run.job)?.key === job.key,
     ).length
-    // Each start keeps its key back for one interval of the rate. A worker may have taken more jobs than it has begun.
+    // Each start keeps its key back for one interval of the rate, and workers get a quarter more to come. A worker may have taken more jobs than it has begun.
     const heldMs =
       settings.ratePerKey === undefined
         ? 0
-        : (starts + earlier.length * 4) * intervalMsOf(settings.ratePerKey)
+        : 1.25 * (starts + earlier.length * 4) * intervalMsOf(settings.ratePerKey)
     return standstill.since - first.time - heldMs
   })
   return waits.reduce((a, b) => Math.max(a, b), 0)

@@ -23,8 +23,10 @@ export class KeyInvariants {
   readonly #names: ReadonlyMap<number | undefined, string>
   /** The unfinished ones. */
   readonly #jobs = new Map<string, Status>()
-  /** By key: how often in a row this leader has served another that was no better off. */
-  readonly #passedOver = new Map<string, number>()
+  /** By a key that waits and runs nothing: the slot time of the attempts that each other key has begun and ended since. */
+  readonly #passedOver = new Map<string, { readonly since: number; readonly slotMs: Map<string, number> }>()
+  /** By key: the time of its last attempts. A key may have to wait until the others have had as much. */
+  readonly #lastMs = new Map<string, number[]>()
   /** When the children of other queues were sent, and under which leader of this one. */
   readonly #sent = new Map<string, { readonly at: number; readonly epoch: number }>()
   /** Those of them for which no room was held all the way. */
@@ -64,9 +66,18 @@ export class KeyInvariants {
     const before = this.#jobs.get(status.id)
     const name = this.#names.get(status.keyHash)!
     if (status.list === 'active' && before?.list !== 'active') this.#began(status, name)
+    if (status.list !== 'active' && before?.list === 'active') this.#ended(before, status, name)
     if (status.list === 'completed' || status.list === 'failed') this.#jobs.delete(status.id)
     else this.#jobs.set(status.id, status)
     if (before === undefined) this.#added(status, name)
+  }
+
+  #ended({ startedAt = 0, claim }: Status, { ended }: Status, key: string): void {
+    // No status tells when a lock has expired.
+    const ms = ended?.lock === claim!.lock ? Math.max(0, ended.at - startedAt) : Number.POSITIVE_INFINITY
+    this.#lastMs.set(key, [...(this.#lastMs.get(key) ?? []).slice(-2 * this.#plan.runningMax), ms])
+    for (const { since, slotMs } of this.#passedOver.values())
+      if (startedAt > since && Number.isFinite(ms)) slotMs.set(key, (slotMs.get(key) ?? 0) + ms)
   }
 
   #added({ id }: Status, key: string): void {
@@ -107,18 +118,30 @@ export class KeyInvariants {
       if (waiting.length === 0 || others >= runningMax) continue
       const hasExpiredLock = waiting.some(({ claim }) => claim !== undefined)
       const urgent = Math.min(...waiting.map(job => job.priority))
-      const isPassedOver = urgent < priority || (urgent === priority && others < running)
-      if (isPassedOver && !excused('expired-lock-passed-over', hasExpiredLock, id))
+      if (urgent < priority && !excused('expired-lock-passed-over', hasExpiredLock, id))
         violated(
           'Q27',
           `${id} begins beside ${running} of its key, while ${other} runs ${others} and waits with priority ${urgent}`,
         )
-      if (hasExpiredLock || urgent > priority || others > running) continue
+      if (hasExpiredLock || urgent !== priority || others > 0) {
+        this.#passedOver.delete(other)
+        continue
+      }
       this.choices += 1
-      const times = (this.#passedOver.get(other) ?? 0) + 1
-      this.#passedOver.set(other, times)
-      if (times > 2 * keys.length)
-        violated('Q27', `${id} begins, and the key ${other} has lost ${times} turns in a row`)
+      const passed = this.#passedOver.get(other) ?? { since: at, slotMs: new Map<string, number>() }
+      this.#passedOver.set(other, passed)
+      this.#judgeShare(id, key, other, passed.slotMs.get(key) ?? 0)
+    }
+  }
+
+  /** A key can be ahead by its last attempts, and by what is expected of those that the other key runs. */
+  #judgeShare(id: string, key: string, other: string, slotMs: number): void {
+    const longestMs = Math.max(1, ...[...this.#lastMs.values()].flat())
+    if (slotMs > (3 * this.#plan.runningMax + 1) * longestMs) {
+      violated(
+        'Q27',
+        `${id} begins, and its key ${key} has had ${slotMs} ms in slots while ${other} has waited`,
+      )
     }
   }
 }

@@ -145,7 +145,7 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
   exposition.counters(
     {
       name: 'dmq_queue_outcomes_total',
-      help: 'Jobs that were delivered, accepted, released or rejected here, whose locks expired, that died, were removed, or were found deleted.',
+      help: 'Jobs that were delivered, accepted, released, postponed or rejected here, whose locks expired, that died, were removed, or were found deleted.',
       labels: ['queue', 'outcome'],
     },
     tell => {

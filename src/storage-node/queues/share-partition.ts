@@ -39,12 +39,30 @@ const LOCKS_PER_MS = 1_000
 
 /** Counts of what has happened to jobs. */
 export type JobCounters = Record<
-  'delivered' | 'accepted' | 'released' | 'rejected' | 'expired' | 'died' | 'deleted' | 'removed',
+  | 'delivered'
+  | 'accepted'
+  | 'released'
+  | 'rejected'
+  | 'expired'
+  | 'died'
+  | 'deleted'
+  | 'removed'
+  | 'postponed',
   number
 >
 
 export function newJobCounters(): JobCounters {
-  return { delivered: 0, accepted: 0, released: 0, rejected: 0, expired: 0, died: 0, deleted: 0, removed: 0 }
+  return {
+    delivered: 0,
+    accepted: 0,
+    released: 0,
+    rejected: 0,
+    expired: 0,
+    died: 0,
+    deleted: 0,
+    removed: 0,
+    postponed: 0,
+  }
 }
 
 /** The log in which a new leader goes on. `keptUpTo`: before this offset it has the same records as the log of `nextEpoch` had. */
@@ -429,8 +447,12 @@ export class SharePartition {
     switch (type) {
       case 'renew':
         return this.#table.set(offset, acquiredJob(job, job.owner, now + job.owner.lockMs))
-      case 'giveBack':
-        return this.#retry(offset, { ...job, deliveryCount: job.deliveryCount - 1 }, delayMs ?? 0, now)
+      case 'giveBack': {
+        // Only a handler gives a reason. A worker that stops has not tried the job.
+        this.#counters.postponed += Number(Boolean(reason))
+        const history = reason ? this.#withCause(job, 'released', reason) : job
+        return this.#retry(offset, { ...history, deliveryCount: job.deliveryCount - 1 }, delayMs ?? 0, now)
+      }
       case 'release': {
         this.#counters.released += 1
         const waitMs = delayMs ?? backoffMs(this.rules.backoff, job.deliveryCount, offset)
@@ -485,8 +507,12 @@ export class SharePartition {
     else this.#retry(offset, this.#failed(job, cause), 0, now)
   }
 
-  #failed({ deliveryCount, lock, firstLock }: History, cause: Cause, reason = ''): History {
+  #failed(job: History, cause: Cause, reason = ''): History {
     this.#failures += 1
+    return this.#withCause(job, cause, reason)
+  }
+
+  #withCause({ deliveryCount, lock, firstLock }: History, cause: Cause, reason: string): History {
     const hasRoom = this.state.reasonLength < REASONS_LENGTH_MAX
     return {
       deliveryCount,

@@ -52,7 +52,7 @@ export const SetKeyBody = Type.Object(
 )
 export type SetKeyBody = Static<typeof SetKeyBody>
 
-export const KEY_ORDERS = ['largest', 'oldest', 'settings'] as const
+export const KEY_ORDERS = ['largest', 'oldest', 'failures', 'full', 'settings'] as const
 export const KeysAsked = Type.Object({
   key: Type.Optional(Key),
   keySha256: KeySha256,
@@ -61,7 +61,15 @@ export const KeysAsked = Type.Object({
       type: 'string',
       enum: KEY_ORDERS,
       description:
-        'largest, oldest: the keys with waiting jobs, by their backlogs. settings: those that are paused or held, or have their own settings. Left out: largest',
+        'largest: all keys with unfinished or dead jobs. oldest: those with waiting jobs. failures: by their retrying and dead jobs. full: those whose sends are refused. settings: those that are paused or held, or have their own settings. Left out: largest',
+    }),
+  ),
+  search: Type.Optional(
+    Type.String({
+      minLength: 1,
+      maxLength: 200,
+      description:
+        "only keys with this text in their first 200 characters, in any case of letters. It needs READ on the queue's schedule",
     }),
   ),
   limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000, description: 'left out: 20' })),
@@ -79,6 +87,21 @@ export const KeyView = Type.Object({
   running: count('jobs that a worker holds'),
   retrying: count('jobs in a backoff'),
   blocked: count('jobs that wait for this key, or for their children'),
+  dead: Type.Optional(count('dead jobs whose statuses are kept')),
+  completed: Type.Optional(count('completed jobs that are kept. Only a single key has it')),
+  isFull: Type.Optional(Type.Boolean({ description: 'true: its sends are refused with KEY_IS_FULL' })),
+  lastFailure: Type.Optional(
+    Type.Object(
+      { at: count('epoch milliseconds'), reason: Type.String({ description: 'as the worker has given it' }) },
+      {
+        description:
+          "of its jobs that are dead or are tried again, also if the attempt did not count. It needs READ on the queue's schedule",
+      },
+    ),
+  ),
+  warning: Type.Optional(
+    Type.String({ description: 'after a change: why a setting that was given has no effect' }),
+  ),
   oldestMs: count('how long its next job has been due; 0: there is none'),
   limitedBy: Nullable(
     Type.Enum([...KEY_STOPS], {
@@ -94,5 +117,8 @@ export type KeyView = Static<typeof KeyView>
 export const KeyList = Type.Object({
   keys: Type.Array(KeyView, { description: 'the jobs without a key are listed as one, whose `key` is null' }),
   total: count('of all keys that are meant'),
+  unsearched: Type.Optional(
+    count('the keys that a search has not come to. The same search goes on from there'),
+  ),
 })
 export type KeyList = Static<typeof KeyList>

@@ -1,10 +1,14 @@
 // The words for the state of a key, which the command, the console and explanations share.
 
 import { timeText } from '../../base/time-text.ts'
-import type { KeyView } from './key-schemas.ts'
+import type { KEY_ORDERS, KeyView } from './key-schemas.ts'
 
 /** Null: its jobs may begin. */
-export function keyStopText({ limitedBy, until }: Pick<KeyView, 'limitedBy' | 'until'>): string | null {
+export function keyStopText(view: Pick<KeyView, 'limitedBy' | 'until' | 'isFull'>): string | null {
+  return [limitText(view), view.isFull && 'full'].filter(Boolean).join(', ') || null
+}
+
+function limitText({ limitedBy, until }: Pick<KeyView, 'limitedBy' | 'until'>): string | null {
   if (limitedBy === 'hold') return `held until ${timeText(until)}`
   const texts = {
     paused: 'paused',
@@ -20,4 +24,12 @@ export function keySettingsText({ weight, maxRunning, rate, maxJobs }: KeyView['
   return Object.entries({ weight, 'max running': maxRunning, rate, 'max jobs': maxJobs })
     .flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value || 'unlimited'}`))
     .join(', ')
+}
+
+export const NO_KEYS: Readonly<Record<(typeof KEY_ORDERS)[number], string>> = {
+  largest: 'no key has unfinished or dead jobs',
+  oldest: 'no job waits',
+  failures: 'no job is retrying or dead',
+  full: 'no key is full',
+  settings: 'no key is paused or held, or has its own settings',
 }

@@ -128,6 +128,16 @@ export const KeyCounts = Type.Object(
     blocked: count('jobs that could run but for their key. They are among the blocked ones'),
     held: count('those of them whose key is paused, held, or at its rate'),
     oldestBlockedMs: count('the age of the oldest of the others; 0: there is none'),
+    heldKeys: Type.Optional(count('the keys of the held jobs')),
+    oldestHeldMs: Type.Optional(count('the age of the oldest job whose key is paused, or held by a handler')),
+    stuckMs: Type.Optional(
+      count(
+        'the longest time for which a key has begun no new job, since its earlier ones still run or are retried',
+      ),
+    ),
+    behindTopic: Type.Optional(
+      count('under order by key: jobs that wait until the earlier records of the topic are taken in'),
+    ),
   },
   { description: 'left out: the queue is not direct, or its keys make no difference' },
 )

@@ -15,6 +15,17 @@ const PHASE_OF = {
   failed: 'dead',
 } as const
 
+type Setback = { readonly at: number; readonly reason: string }
+
+/** Returns why the last attempt at a job has not succeeded, whether that attempt counts or not. */
+export function lastSetbackOf(job: {
+  readonly failures?: readonly Setback[] | undefined
+  readonly postponed?: Setback | undefined
+}): Setback | undefined {
+  const failure = job.failures?.at(-1)
+  return (job.postponed?.at ?? -1) > (failure?.at ?? -1) ? job.postponed : failure
+}
+
 /** Tells of a tracked job in the words that fit all jobs. */
 export function foundJobOf({ data, ...status }: JobStatus, now: number): AnyJob & { readonly phase: Phase } {
   const isInBackoff = status.starts > 0 && (status.state === 'delayed' || (status.dueAt ?? 0) > now)
@@ -30,7 +41,7 @@ export function foundJobOf({ data, ...status }: JobStatus, now: number): AnyJob 
     runningSince: phase === 'running' ? status.startedAt : null,
     dueAt: phase === 'scheduled' || phase === 'retrying' ? status.dueAt : null,
     diedAt: phase === 'dead' ? status.finishedAt : null,
-    reason: status.failures.at(-1)?.reason ?? null,
+    reason: lastSetbackOf(status)?.reason ?? null,
     status,
     record: data === undefined ? null : { ...data, timestamp: status.addedAt, isCut: false },
   }

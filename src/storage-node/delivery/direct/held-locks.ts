@@ -8,6 +8,7 @@ import {
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
 import { MARKS } from '../../queues/tracked/row-marks.ts'
 import { isLockedDirectly, type Status } from '../../queues/tracked/status.ts'
+import { type DroppedLock, droppedRowsIn, forgetDroppedLock } from '../tracked/dropped-locks.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 
@@ -42,7 +43,7 @@ export class HeldLocks {
 
   constructor(store: Store) {
     this.#store = store
-    this.isLoaded = store.table.countMarked('active', MARKS.direct) === 0
+    this.isLoaded = store.table.countMarked('active', MARKS.direct) + droppedRowsIn(store.table).length === 0
   }
 
   /** To be called within a transaction. */
@@ -51,6 +52,10 @@ export class HeldLocks {
     const all: (Status | undefined)[] = []
     for (const row of store.table.slice('active', 0, Number.POSITIVE_INFINITY))
       all.push(await store.statusAt(row))
+    const dropped: (DroppedLock | undefined)[] = []
+    for (const row of droppedRowsIn(store.table)) dropped.push(await store.valueAt(row, 'droppedLock'))
+    for (const { ms, ...own } of dropped.filter(one => one !== undefined))
+      this.#drop({ ...own, msMax: ms, id: '', request: '', startedAt: 0, suspectLimit: null, call: null })
     for (const status of all)
       if (status !== undefined) this.#note(status.id, status, store.schedule.now + TAKE_OVER_MS)
     this.isLoaded = true
@@ -94,11 +99,15 @@ export class HeldLocks {
     if (!this.isLoaded) return
     for (const { outcome, before } of directEnds) {
       const held = outcome === 'dropped' ? this.#all.get(before.id) : undefined
-      if (held === undefined || this.#dropped.has(held.lock)) continue
-      this.#dropped.set(held.lock, held)
-      this.#store.keys.runsOn(held.keyHash, 1)
+      if (held !== undefined) this.#drop(held)
     }
     for (const [id, status] of latest) this.#note(id, status, 0)
+  }
+
+  #drop(held: HeldLock): void {
+    if (this.#dropped.has(held.lock)) return
+    this.#dropped.set(held.lock, held)
+    this.#store.keys.runsOn(held.keyHash, 1)
   }
 
   #note(id: string, status: Status | null, untilMin: number): void {
@@ -140,7 +149,10 @@ export class HeldLocks {
   endDropped(isOver: (held: HeldLock) => boolean): boolean {
     const before = this.#dropped.size
     for (const held of this.#dropped.values())
-      if (isOver(held) && this.#dropped.delete(held.lock)) this.#store.keys.runsOn(held.keyHash, -1)
+      if (isOver(held) && this.#dropped.delete(held.lock)) {
+        this.#store.keys.runsOn(held.keyHash, -1)
+        forgetDroppedLock(this.#store, held.lock)
+      }
     return this.#dropped.size < before
   }
 

@@ -430,6 +430,8 @@ export class TrackedJobs {
           if (events.length > 0) this.#wakeReaders()
         }),
       )
+    if (transaction.postponed.length > 0)
+      this.#parts.times.of(store.queue).directOutcomes.postponed += transaction.postponed.length
     this.direct.written(transaction)
     this.flows.written(transaction)
     this.dispatcher.written(transaction)

@@ -4,6 +4,7 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
+import { lastSetbackOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { matcherOf } from '../../where/where.ts'
 import { wantedKeyOf } from './keys/wanted-key.ts'
@@ -56,12 +57,15 @@ function hasText({ id, name, position, reason, key, value, headers }: Searched, 
 }
 
 /** `data`: the record with the key, value and headers of the job. Null: it was deleted. */
-export function searchedIn({ id, name, position, failures }: Status, data: KeyAndValue | null): Searched {
+export function searchedIn(
+  { id, name, position, failures, postponed }: Status,
+  data: KeyAndValue | null,
+): Searched {
   return {
     id,
     name: name ?? null,
     position: position ?? { partition: null, offset: null },
-    reason: failures?.at(-1)?.reason ?? '',
+    reason: lastSetbackOf({ failures, postponed })?.reason ?? '',
     key: data && headerIn(data, SCHEDULE_HEADERS.key),
     value: data?.value ?? null,
     headers: data?.headers?.filter(header => header.name !== SCHEDULE_HEADERS.key) ?? [],

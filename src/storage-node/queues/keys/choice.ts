@@ -2,8 +2,9 @@ import { Heap } from '../../../shared/base/heap.ts'
 import { afterDelivery } from '../rate-limit.ts'
 import type { Row } from '../tracked/status-table.ts'
 import type { KeyLanes, Lane } from './key-lanes.ts'
-import type { LaneState, Standing, Turns } from './lane.ts'
-import { goesBefore, rateOf, serve, stopOf } from './lane.ts'
+import type { LaneState, Standing } from './lane.ts'
+import { goesBefore, rateOf, stopOf } from './lane.ts'
+import { aheadOf, countStart, countUpTo, isCounted } from './slot-time.ts'
 
 /** A lane as it would be after the jobs that are chosen so far. */
 type Draft = Standing & { -readonly [Name in keyof LaneState]: LaneState[Name] } & {
@@ -17,13 +18,13 @@ type Draft = Standing & { -readonly [Name in keyof LaneState]: LaneState[Name] }
 export type Chosen = { readonly row: Row; readonly allowedAtUs: number }
 
 /**
- * Chooses the jobs that begin next, one after another. It changes no lane, and none may change meanwhile. It looks only at the top of
+ * Chooses the jobs that begin next, one after another. No lane may change meanwhile. It looks only at the top of
  * their heap, so a choice takes the same time behind any backlog.
  */
 export class Choice {
   readonly #lanes: KeyLanes
   readonly #now: number
-  readonly #turns: Turns
+
   readonly #drafts: Heap<Draft>
   readonly #passed: Draft[] = []
 
@@ -31,7 +32,7 @@ export class Choice {
     const { isFair } = lanes.rules
     this.#lanes = lanes
     this.#now = now
-    this.#turns = { ...lanes.turns }
+    lanes.countFirst(now)
     this.#drafts = new Heap<Draft>([], (a, b) => goesBefore(a, b, isFair))
     this.#lookAt(0)
   }
@@ -39,8 +40,20 @@ export class Choice {
   #lookAt(place: number): void {
     const lane: Lane | undefined = this.#lanes.open.all[place]
     if (lane === undefined) return
-    const { keyHash, priority, turn, running, retrying, weight, due, servedAt, heldUntil, allowedAtUs, own } =
-      lane
+    const {
+      keyHash,
+      priority,
+      turn,
+      running,
+      retrying,
+      weight,
+      used,
+      countedAt,
+      aheadMs,
+      heldUntil,
+      allowedAtUs,
+      own,
+    } = lane
     const row = this.#lanes.table.ofKey(keyHash, 0)!
     this.#drafts.add({
       keyHash,
@@ -49,8 +62,9 @@ export class Choice {
       running,
       retrying,
       weight,
-      due,
-      servedAt,
+      used,
+      countedAt,
+      aheadMs,
       heldUntil,
       allowedAtUs,
       own,
@@ -62,7 +76,13 @@ export class Choice {
 
   /** Undefined: no job may begin. */
   get next(): Row | undefined {
-    return this.#drafts.size === 0 ? undefined : this.#drafts.first.row
+    const drafts = this.#drafts
+    while (this.#lanes.rules.isFair && drafts.size > 0 && !isCounted(drafts.first, this.#now)) {
+      const draft = this.#pop()
+      countUpTo(draft, this.#now)
+      drafts.add(draft)
+    }
+    return drafts.size === 0 ? undefined : drafts.first.row
   }
 
   #pop(): Draft {
@@ -82,11 +102,14 @@ export class Choice {
     const { row } = draft
     const rate = rateOf(rules, draft)
     draft.allowedAtUs = rate === null ? 0 : afterDelivery(rate, draft.allowedAtUs, this.#now)
+    countUpTo(draft, this.#now)
+    countStart(draft)
     draft.running += 1
-    serve(this.#turns, draft)
+    draft.aheadMs = aheadOf(this.#lanes.meanMs, this.#lanes.get(draft.keyHash)!.ownMeanMs)
     const next =
       stopOf(rules, draft, this.#now) === null ? table.ofKey(draft.keyHash, ++draft.taken) : undefined
     if (next !== undefined) {
+      if (next.sortKey !== draft.priority) draft.used = this.#lanes.contests.get(next.sortKey)?.time ?? 0
       draft.row = next
       draft.priority = next.sortKey
       draft.turn = next.turn

@@ -4,6 +4,7 @@ import { withinRate } from '../rate-limit.ts'
 import { BARRIER_ROWS } from '../tracked/barriers.ts'
 import { MARKS, marksIn } from '../tracked/row-marks.ts'
 import type { List, Place, Row, StatusTable, Watcher } from '../tracked/status-table.ts'
+import { KeyWait } from './key-wait.ts'
 import {
   endOf,
   freeSlotsOf,
@@ -14,16 +15,25 @@ import {
   NO_KEY,
   type OwnLimits,
   rateOf,
-  serve,
   shownStateOf,
   stopOf,
-  type Turns,
   unpacked,
 } from './lane.ts'
 import { OpenLanes } from './open-lanes.ts'
+import {
+  aheadOf,
+  type Contest,
+  countStart,
+  countUpTo,
+  FIRST_MEAN_MS,
+  isCounted,
+  join,
+  meanWith,
+  ownMeanWith,
+} from './slot-time.ts'
 
 /** A lane takes about the memory of so many rows. */
-const ROWS_PER_LANE = 3
+const ROWS_PER_LANE = 5
 
 export class Lane {
   readonly keyHash: number
@@ -41,8 +51,14 @@ export class Lane {
   priority = 0
   turn = 0
   weight = 1
-  due = 0
-  servedAt = 0
+  used = 0
+  countedAt = 0
+  aheadMs = 0
+  /** Of its own last attempts. */
+  ownMeanMs = 0
+  /** The last one in which it has waited, and the weight that it adds to that now. */
+  contest: Contest | null = null
+  contestWeight = 0
   heldUntil = 0
   /** The state of its rate as its row has it, since when it has had that, and as its present rate could have left it then. */
   storedAtUs = 0
@@ -52,8 +68,8 @@ export class Lane {
   /** True: its next job waits until the intake has read the records that were written before it. */
   isBehindBarrier = false
   stop: KeyStop | null = null
-  /** When the last stop of its present backlog has ended; 0: that has had none. */
-  openedAt = 0
+  /** Null: no job waits. */
+  wait: KeyWait | null = null
   wakesAt = 0
   place = -1
 
@@ -86,12 +102,17 @@ export class KeyLanes implements Watcher {
   readonly table: StatusTable
   /** Those with a job that may begin. */
   readonly open: OpenLanes<Lane>
-  readonly turns: Turns = { time: 0, starts: 0 }
+  /** By their priorities. */
+  readonly contests = new Map<number, Contest>()
+  /** Of the last attempts. */
+  meanMs = FIRST_MEAN_MS
   /** The sums over all lanes. `stoppedTakenIn`: of the lanes that have a stop. */
   readonly sums = { waiting: 0, available: 0, unblocked: 0, held: 0, stoppedTakenIn: 0, behindBarrier: 0 }
   /** It grows with each change of a lane. */
   version = 0
   readonly #now: () => number
+  /** The end of the last hold whose row is gone. An earlier leader may have deleted any. */
+  #holdEndedAt: number
   readonly #all = new Map<number, Lane>()
   readonly #wakes = new Heap<readonly [at: number, keyHash: number]>([], (a, b) => a[0] < b[0])
   /** The turn of the first barrier, and the lanes that wait for it. A row that is written again leaves for a moment, so only {@link wake} lifts one. */
@@ -105,6 +126,7 @@ export class KeyLanes implements Watcher {
     this.table = table
     this.rules = rules
     this.#now = now
+    this.#holdEndedAt = now()
     this.open = new OpenLanes((a, b) => goesBefore(a, b, rules.isFair))
     this.#barrier = this.#firstBarrier()
     table.watch(this)
@@ -120,6 +142,12 @@ export class KeyLanes implements Watcher {
 
   get all(): Iterable<Lane> {
     return this.#all.values()
+  }
+
+  /** No hold has ended later. */
+  get lastHoldEnd(): number {
+    const ended = this.table.countUpTo('keyHolds', this.#now())
+    return Math.max(this.#holdEndedAt, ended && this.table.slice('keyHolds', ended - 1, ended)[0]!.sortKey)
   }
 
   get(keyHash: number): Lane | undefined {
@@ -196,19 +224,23 @@ export class KeyLanes implements Watcher {
     const kind = COUNTED[list]
     if (kind === undefined) return
     const lane = this.#laneOf(keyHash)
+    const now = this.#now()
     this.#count(lane, -1)
-    if (kind === 'waiting') this.#waitingChanged(lane, list, sortKey, turn, by)
+    countUpTo(lane, now)
+    if (kind === 'waiting') this.#waitingChanged(lane, list, sortKey, turn, by, now)
     else if (kind === 'delayed') lane[marksIn(turn) & MARKS.retrying ? 'retrying' : 'scheduled'] += by
     else if (kind !== 'own') lane[kind] += by
-    else if (list === 'keyHolds') lane.heldUntil = by > 0 ? sortKey : 0
-    else if (list === 'keyRates') {
+    else if (list === 'keyHolds') {
+      lane.heldUntil = by > 0 ? sortKey : 0
+      if (sortKey <= now) this.#holdEndedAt = Math.max(this.#holdEndedAt, sortKey)
+    } else if (list === 'keyRates') {
       lane.storedAtUs = by > 0 ? turn : 0
       lane.storedSince = Number.POSITIVE_INFINITY
     } else {
       lane.own = by > 0 ? unpacked(sortKey, turn) : null
       lane.weight = lane.own?.weight ?? 1
     }
-    this.#settle(lane)
+    this.#settle(lane, now)
   }
 
   /** Counts a job that is removed, and whose worker may still run it. */
@@ -216,11 +248,27 @@ export class KeyLanes implements Watcher {
     this.changed('active', keyHash, 0, 0, by)
   }
 
-  /** Gives the next turn to another key. To be called for each job that has begun, in their order. */
+  /** Counts the running attempts of the first lanes, until the one that is really first is known. The others can wait for their turn. */
+  countFirst(now: number): void {
+    const { all } = this.open
+    while (this.rules.isFair && all.length > 0 && !isCounted(all[0]!, now)) {
+      countUpTo(all[0]!, now)
+      this.open.put(all[0]!)
+    }
+  }
+
+  ended(keyHash: number, attemptMs: number): void {
+    const lane = this.#all.get(keyHash)
+    if (lane !== undefined) lane.ownMeanMs = ownMeanWith(lane.ownMeanMs, attemptMs)
+    this.meanMs = meanWith(this.meanMs, attemptMs)
+  }
+
+  /** To be called for each job that has begun. */
   began(keyHash: number): void {
     const lane = this.#all.get(keyHash)
-    if (lane === undefined) return
-    serve(this.turns, lane)
+    if (lane?.contest == null) return
+    lane.contest.time = Math.max(lane.contest.time, lane.used)
+    countStart(lane)
     if (lane.place >= 0) this.open.put(lane)
   }
 
@@ -239,13 +287,15 @@ export class KeyLanes implements Watcher {
     this.#emptied = null
   }
 
-  #waitingChanged(lane: Lane, list: List, priority: number, turn: number, by: 1 | -1): void {
+  #waitingChanged(lane: Lane, list: List, priority: number, turn: number, by: 1 | -1, now: number): void {
     lane.waiting += by
     assert(lane.waiting >= 0, 'a job leaves only a lane that it has entered')
     if (list === 'ready' && marksIn(turn) & MARKS.takenIn) lane.takenIn += by
-    if (lane.waiting === 0) lane.openedAt = 0
+    lane.wait ??= new KeyWait(now)
+    if (lane.waiting === 0) lane.wait = null
     else if (by < 0) {
       if (priority !== lane.priority || turn !== lane.turn) return
+      lane.wait.firstJobLeft(turn, now)
       const next = this.table.ofKey(lane.keyHash, 0)!
       lane.priority = next.sortKey
       lane.turn = next.turn
@@ -253,7 +303,6 @@ export class KeyLanes implements Watcher {
       lane.waiting === 1 ||
       (priority === lane.priority ? turn < lane.turn : priority < lane.priority)
     ) {
-      if (lane.waiting === 1 && lane.due <= this.turns.time) lane.due = this.turns.time + 1 / lane.weight
       lane.priority = priority
       lane.turn = turn
     }
@@ -272,17 +321,46 @@ export class KeyLanes implements Watcher {
     if (isHeld(limitedBy)) sums.held += by * (waiting - unblocked)
   }
 
+  /** Keeps a lane in the contest of its next job while that may begin. */
+  #contend(lane: Lane, now: number): void {
+    const { contest: before, contestWeight, priority } = lane
+    const weight = lane.available > 0 ? lane.weight : 0
+    lane.aheadMs = aheadOf(this.meanMs, lane.ownMeanMs)
+    if (weight === contestWeight && (weight === 0 || before!.priority === priority)) return
+    this.open.delete(lane)
+    lane.contestWeight = weight
+    if (contestWeight > 0) before!.weight -= contestWeight
+    if (contestWeight > 0 && before!.weight === 0) this.contests.delete(before!.priority)
+    if (weight === 0) return
+
+    const contest = this.contests.get(priority) ?? { priority, time: 0, entry: 0, weight: 0 }
+    this.contests.set(priority, contest)
+    contest.weight += weight
+    // During long jobs nothing begins, and the lane must not get credit for that time.
+    this.countFirst(now)
+    const [first] = this.open.all
+    if (first?.contest === contest) contest.time = Math.max(contest.time, first.used)
+    countUpTo(lane, now)
+    join(contest, lane, this.meanMs, contest !== before)
+    lane.contest = contest
+  }
+
   /** Works out all that follows from the counts of a lane. */
-  #settle(lane: Lane): void {
+  #settle(lane: Lane, now = this.#now()): void {
     const { rules } = this
     this.version += 1
     const isTimed = lane.heldUntil > 0 || lane.storedAtUs > 0
-    const now = isTimed ? this.#now() : 0
+
     // The stored state stays whole, since a lane lacks its own rate for a moment when it is built or gets other settings.
     lane.storedSince = Math.min(lane.storedSince, now)
     lane.allowedAtUs = lane.storedAtUs && withinRate(rateOf(rules, lane), lane.storedAtUs, lane.storedSince)
     const stop = stopOf(rules, lane, now)
-    if (stop === null && lane.stop !== null && lane.waiting > 0) lane.openedAt = this.#now()
+    // A rate holds its key until it has forgotten all starts. Before that, workers can still make up for their delay.
+    const isUntimed = stop === 'running' || stop === 'backoff'
+    lane.wait?.holdUntil(
+      isUntimed ? Number.POSITIVE_INFINITY : Math.max(lane.heldUntil, lane.allowedAtUs / 1_000),
+      now,
+    )
     lane.stop = stop
     const isBehindBarrier = lane.waiting > 0 && this.#isBehindBarrier(lane)
     if (isBehindBarrier && !lane.isBehindBarrier) this.#behindBarrier.add([lane.turn, lane.keyHash])
@@ -293,6 +371,7 @@ export class KeyLanes implements Watcher {
     lane.limitedBy = limitedBy
     this.#count(lane, 1)
 
+    if (rules.isFair) this.#contend(lane, now)
     if (lane.available > 0) this.open.put(lane)
     else this.open.delete(lane)
     const wakesAt = lane.waiting > 0 ? endOf(stop, rules, lane) : null

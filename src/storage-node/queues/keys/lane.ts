@@ -2,6 +2,7 @@
 
 import { type Rate, type ShareRules, usualBurstOf } from '../../../shared/metadata/share-config.ts'
 import { allowanceOf, nextAllowedAt } from '../rate-limit.ts'
+import { type Share, scoreOf } from './slot-time.ts'
 
 export type KeyRules = Pick<
   ShareRules,
@@ -25,16 +26,10 @@ export const NO_KEY = 0
 export const PAUSED = Number.POSITIVE_INFINITY
 
 /** What a lane is compared by. */
-export type Standing = {
+export type Standing = Share & {
   /** Of its next job. */
   priority: number
   turn: number
-  running: number
-  weight: number
-  /** The virtual time at which its next job is due, as in self-clocked fair queueing. Each start moves it on by 1 / weight. */
-  due: number
-  /** The number of its last start among those of all keys. */
-  servedAt: number
 }
 
 export type LaneState = {
@@ -46,24 +41,14 @@ export type LaneState = {
   readonly own: OwnLimits | null
 }
 
-/** Priority comes first. Then a fair queue serves the key with the fewest running jobs for its weight, and equal ones in turns. */
+/** Priority comes first. Then a fair queue serves the key that has had the least slot time for its weight. */
 export function goesBefore(a: Standing, b: Standing, isFair: boolean): boolean {
   if (a.priority !== b.priority) return a.priority < b.priority
   if (isFair) {
-    const difference = a.running * b.weight - b.running * a.weight || a.due - b.due || a.servedAt - b.servedAt
+    const difference = scoreOf(a) - scoreOf(b)
     if (difference !== 0) return difference < 0
   }
   return a.turn < b.turn
-}
-
-/** What the keys of a queue share: the virtual time, and the number of starts. */
-export type Turns = { time: number; starts: number }
-
-/** Counts a start of a lane. One that has been passed over for long saves up no turns. */
-export function serve(turns: Turns, lane: Pick<Standing, 'due' | 'servedAt' | 'weight'>): void {
-  turns.time = Math.max(turns.time, lane.due)
-  lane.due = turns.time + 1 / lane.weight
-  lane.servedAt = ++turns.starts
 }
 
 export function rateOf(

@@ -11,7 +11,10 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { directScheduleOf } from '../../delivery/tracked/statuses-of.ts'
 import { statusesNotServed } from '../../jobs/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
+import { requireRights } from '../queues/acknowledge.ts'
 import { requireStatuses } from '../queues/tracked-queue.ts'
+
+const SEARCH_MS = 5_000
 
 /** `what` ends with its verb. */
 function requireDirect(context: StorageContext, queue: string, what: string): Topic {
@@ -26,11 +29,22 @@ export const handleListKeys = storageEndpoint(
   async (context, { params, query, caller }) => {
     const schedule = requireDirect(context, nameIn(params.groupId, query), 'counts by key need')
     const { name: _, ...asked } = query
-    const list = await context.jobs.tracked.listKeys(schedule, asked)
+    const access = context.security.accessOf(caller)
+    const reading = onTopic('READ', schedule.name)
+    if (asked.search !== undefined) requireRights(context, caller, [reading])
+    const end = context.clock.monotonic() + SEARCH_MS
+    let list = await context.jobs.tracked.listKeys(schedule, asked)
+    for (
+      let left = Number.POSITIVE_INFINITY;
+      list !== UNKNOWN && (list.unsearched ?? left) < left && context.clock.monotonic() < end;
+    ) {
+      left = list.unsearched!
+      list = await context.jobs.tracked.listKeys(schedule, asked)
+    }
     if (list === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
-    if (asked.key !== undefined || context.security.accessOf(caller).sees(onTopic('READ', schedule.name)))
-      return list
-    return { ...list, keys: list.keys.map(one => ({ ...one, key: null, isShown: false })) }
+    if (access.sees(reading)) return list
+    const hidden = asked.key === undefined && { key: null, isShown: false }
+    return { ...list, keys: list.keys.map(({ lastFailure: _, ...one }) => ({ ...one, ...hidden })) }
   },
 )
 
@@ -50,7 +64,9 @@ export const handleSetKey = storageEndpoint(
     const checked = body.rate === undefined ? body : { ...body, rate: rate.value ?? '' }
     const view = await context.jobs.tracked.setKey(schedule, checked)
     if (view === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
-    if (view !== 'noRoom') return view
+    const isIgnored = (body.weight ?? 1) !== 1 && !shareRulesOf(context.node.image.cluster, queue).isFair
+    const warning = `the weight is stored, and has no effect until the queue is fair: dmq queue create ${queue} --fair`
+    if (view !== 'noRoom') return isIgnored ? { ...view, warning } : view
     throw new DmqError(
       'SCHEDULE_FULL',
       `the leader of ${schedule.name} has no room for another key. Let workers catch up, or raise its --memory`,

@@ -10,7 +10,15 @@ import { type List, StatusTable } from '../../../../src/storage-node/queues/trac
 
 const FAIR = { 'dmq.share.fair': 'true' }
 
-type Job = { id: number; key: number; priority: number; turn: number; list: List; isRetry?: boolean }
+type Job = {
+  id: number
+  key: number
+  priority: number
+  turn: number
+  list: List
+  isRetry?: boolean
+  since?: number
+}
 
 /** A table with lanes, which hands out jobs as a leader does. */
 function newQueue(config: Record<string, string>) {
@@ -37,9 +45,10 @@ function newQueue(config: Record<string, string>) {
     },
     add: (key: number, priority = 0, list?: List) =>
       queue.put({ id: offset + 1, key, priority } as Job, list),
-    finish({ id }: Job) {
+    finish({ id, key, since = clock.now }: Job) {
       jobs.delete(id)
       table.delete([id, 0])
+      queue.lanes.ended(key, clock.now - since)
     },
     ofKey(list: 'keyHolds' | 'keyRates' | 'keySettings', key: number, placing: object | null) {
       const id = [1e9 * list.length + key + (list === 'keyRates' ? 5e8 : 0), 1] as const
@@ -52,7 +61,7 @@ function newQueue(config: Record<string, string>) {
       const chosen = []
       while (chosen.length < count && choice.next !== undefined) chosen.push(choice.take())
       for (const { row, allowedAtUs } of chosen) {
-        queue.put(jobs.get(row.id[0])!, 'active')
+        queue.put(jobs.get(row.id[0])!, 'active').since = clock.now
         if (allowedAtUs > 0) queue.ofKey('keyRates', row.keyHash!, { turn: allowedAtUs })
       }
       for (const { row } of chosen) queue.lanes.began(row.keyHash!)
@@ -77,18 +86,116 @@ test('behind 100,000 jobs of one key, the job of another gets the next free slot
   }
 })
 
-test('a key of slow jobs and one of quick jobs get half of the slots each', () => {
-  const queue = newQueue(FAIR)
-  for (const key of [1, 2]) times(5_000, () => queue.add(key))
-  const ends = new Map(queue.take(10).map(job => [job, job.key === 1 ? 600 : 1]))
-  for (let now = 1; now < 900; now++)
-    for (const [job, end] of [...ends]) {
-      if (end > now) continue
-      queue.finish(job)
-      ends.delete(job)
-      for (const next of queue.take(1)) ends.set(next, now + (next.key === 1 ? 600 : 1))
-      assert.equal(keysOf([...ends.keys()].toSorted((a, b) => a.key - b.key)), '1111122222')
+/** Keeps a backlog for the keys in `msOf`, and the slots full. Returns the part of the slot time that each key has had, and its most slots. */
+function work(
+  queue: ReturnType<typeof newQueue>,
+  slots: number,
+  msOf: (key: number) => number,
+  forMs: number,
+  ends = new Map<Job, number>(),
+) {
+  const chance = new Chance(1)
+  const [shares, most] = [new Map<number, number>(), new Map<number, number>()]
+  for (const end = queue.clock.now + forMs; queue.clock.now < end; ) {
+    for (const job of queue.take(slots - ends.size)) {
+      ends.set(job, queue.clock.now + Math.ceil((msOf(job.key) * chance.between(50, 150)) / 100))
+      queue.add(job.key)
+      most.set(job.key, Math.max(most.get(job.key) ?? 0, queue.lanes.get(job.key)!.running))
     }
+    const ms = Math.min(end, ...ends.values()) - queue.clock.now
+    queue.clock.now += ms
+    for (const [job, at] of ends) {
+      shares.set(job.key, (shares.get(job.key) ?? 0) + ms / slots / forMs)
+      if (at <= queue.clock.now && ends.delete(job)) queue.finish(job)
+    }
+  }
+  return { shares, most, ends }
+}
+
+for (const [others, slots] of [
+  [3, 20],
+  [20, 60],
+  [20, 20],
+  [40, 20],
+  [1, 2],
+] as const)
+  for (const [slow, which] of [
+    [0, 'no key is'],
+    [1, 'it is'],
+    [2, 'another is'],
+  ] as const)
+    test(`the weight 10 beside ${others} keys has its share of ${slots} slots, if ${which} a hundred times slower`, () => {
+      const queue = newQueue(FAIR)
+      queue.ofKey('keySettings', 1, packed({ weight: 10 }))
+      for (let key = 1; key <= others + 1; key++) times(slots + 1, () => queue.add(key))
+      const { shares } = work(
+        queue,
+        slots,
+        key => (key === slow ? 1_000 : 10),
+        (slow === 0 ? 40_000 : 400_000) / slots,
+      )
+      for (const key of [1, others + 1]) {
+        const ofExpected = shares.get(key)! / ((key === 1 ? 10 : 1) / (10 + others))
+        assert.ok(Math.abs(ofExpected - 1) < 0.1, `the key ${key} has had ${ofExpected} of its share`)
+      }
+    })
+
+test('a key that was idle has saved up nothing, and its slow jobs do not fill the slots', () => {
+  const queue = newQueue(FAIR)
+  const msOf = (key: number) => (key === 2 ? 1_000 : 10)
+  times(20, () => queue.add(1))
+  const { ends } = work(queue, 10, msOf, 3_000)
+  times(20, () => queue.add(2))
+  const { shares, most } = work(queue, 10, msOf, 12_000, ends)
+  assert.ok(
+    Math.abs(shares.get(2)! - 0.5) < 0.05 && most.get(2)! <= 7,
+    `${shares.get(2)}, ${most.get(2)} slots`,
+  )
+})
+
+test('a key owes nothing for a long job during which no other key has waited', () => {
+  const queue = newQueue(FAIR)
+  queue.add(1)
+  const [long] = queue.take(1)
+  queue.clock.now += 3_600_000
+  for (const key of [2, 1]) times(9, () => queue.add(key))
+  queue.finish(long!)
+  assert.ok(work(queue, 4, () => 10, 500).shares.get(1)! > 0.45)
+})
+
+test("a small customer's job is among the next beside a heavy key, and a stream of new keys starves no backlog", () => {
+  const queue = newQueue(FAIR)
+  queue.ofKey('keySettings', 1, packed({ weight: 1_000 }))
+  for (let key = 1; key <= 50; key++) times(30, () => queue.add(key))
+  work(queue, 1, () => 10, 5_000).ends.forEach((_, job) => void queue.finish(job))
+  const next = (own = queue) => {
+    const [job] = own.take(1)
+    own.clock.now += 10
+    own.finish(job!)
+    return job!.key
+  }
+  queue.add(99)
+  assert.ok(times(3, () => next()).includes(99))
+
+  const flooded = newQueue(FAIR)
+  let key = 1
+  times(100, () => flooded.add(1))
+  times(10, () => flooded.add(++key))
+  const keys = times(440, () => next(flooded) === 1 || !flooded.add(++key))
+  assert.ok(keys.filter(Boolean).length >= 15)
+})
+
+test('a key at its rate has lost no time, one without workers all but its intervals, and none once it is at its rate again', () => {
+  const queue = newQueue({ 'dmq.share.rate.per.key': '10/s' })
+  times(2_000, () => queue.add(1))
+  const lostAfter = (starts: number, gapMs: number) => {
+    times(starts, () => {
+      queue.finish(queue.take(1)[0]!)
+      queue.clock.now += gapMs
+    })
+    return queue.lanes.get(1)!.wait!.lostMsAt(queue.clock.now)
+  }
+  assert.deepEqual([lostAfter(100, 125), lostAfter(10, 1_125), lostAfter(600, 105)], [0, 10_000, 0])
 })
 
 test('weights 3 and 1 share four slots so, and take turns so at one', () => {
@@ -225,14 +332,12 @@ function compareWithModel(config: Record<string, string>, chance: Chance): void 
       const candidates = [...keys.keys()].flatMap(key => {
         const more = earlier.filter(job => job.key === key).length
         const [job] = slotsOf(key, more) > 0 ? waitingOf(key, earlier) : []
-        return job === undefined ? [] : { job, load: (all(key, 'active').length + more) / keys[key]!.weight }
+        return job === undefined ? [] : { job }
       })
       const urgent = candidates.filter(({ job }) =>
         candidates.every(other => job.priority <= other.job.priority),
       )
-      const best = urgent.filter(({ job, load }) =>
-        urgent.every(other => (isFair ? load <= other.load + 1e-9 : job.turn <= other.job.turn)),
-      )
+      const best = urgent.filter(({ job }) => isFair || urgent.every(other => job.turn <= other.job.turn))
       assert.ok(i === taken.length ? best.length === 0 : best.some(({ job }) => job === taken[i]))
     }
     for (const [i, job] of taken.entries()) {

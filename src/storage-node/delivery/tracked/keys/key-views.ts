@@ -1,107 +1,117 @@
 // What those who watch a queue are told of its keys.
 
 import { firstOf } from '../../../../shared/base/heap.ts'
-import type { KeyList, KeysAsked, KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
-import type { KeyCounts } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
-import { type KeyLanes, Lane } from '../../../queues/keys/key-lanes.ts'
-import { endOf, isHeld, stopOf } from '../../../queues/keys/lane.ts'
-import type { Row } from '../../../queues/tracked/status-table.ts'
+import type { KEY_ORDERS, KeyList, KeysAsked, KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
+import { withoutStack } from '../../../../shared/protocol/rest/reason-groups.ts'
+import { lastSetbackOf } from '../../../../shared/protocol/rest/tracked-as-found.ts'
+import { Lane } from '../../../queues/keys/key-lanes.ts'
+import { endOf, jobsMaxOf, type KeyRules, NO_KEY, stopOf } from '../../../queues/keys/lane.ts'
+import { REASON_LENGTH_MAX } from '../../../queues/share-partition.ts'
+import { isCancelled } from '../../../queues/tracked/status.ts'
 import type { Store } from '../store.ts'
-import { keyIn, type StoredHold, type StoredSettings, shortened } from './key-rows.ts'
+import { ageOf, isOlder } from './key-ages.ts'
+import {
+  anyJobOf,
+  type Census,
+  type Counted,
+  censusOf,
+  keysWith,
+  nameOfKey,
+  statusIn,
+  UNCOUNTED,
+} from './key-census.ts'
+import type { StoredSettings } from './key-rows.ts'
 import { wantedKeyOf } from './wanted-key.ts'
 
 const LISTED = 20
 
-export async function ageOf(store: Store, row: Row | undefined): Promise<number> {
-  const status = await store.statusAt(row)
-  return status === undefined
-    ? 0
-    : Math.max(0, Math.round(store.schedule.now - (status.availableAt ?? status.addedAt)))
+type Order = { readonly has: (lane: Lane) => boolean; readonly goesFirst: (a: Lane, b: Lane) => boolean }
+
+function ordersOf(
+  { rules, schedule: { now } }: Store,
+  census: Census,
+): Record<(typeof KEY_ORDERS)[number], Order> {
+  const counted = ({ keyHash }: Lane): Counted => census.get(keyHash) ?? UNCOUNTED
+  const failuresOf = (lane: Lane): number => lane.retrying + counted(lane).failed
+  const isLarger = (a: Lane, b: Lane): boolean => {
+    const more = a.unfinished - b.unfinished || counted(a).dead - counted(b).dead
+    return more === 0 ? isOlder(a, b) : more > 0
+  }
+  return {
+    largest: { has: lane => lane.unfinished + counted(lane).dead > 0, goesFirst: isLarger },
+    oldest: { has: lane => lane.waiting > 0, goesFirst: isOlder },
+    failures: { has: lane => failuresOf(lane) > 0, goesFirst: (a, b) => failuresOf(a) > failuresOf(b) },
+    full: { has: lane => isFull(rules, lane), goesFirst: isLarger },
+    settings: { has: lane => lane.own !== null || lane.heldUntil > now, goesFirst: isLarger },
+  }
 }
 
-export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCounts> {
-  const { waiting, unblocked, held } = lanes.sums
-  const isBlocked = (lane: Lane): boolean => lane.unblocked < lane.waiting && !isHeld(lane.limitedBy)
-  const [oldest] = waiting - unblocked === held ? [] : firstOf(lanes.all, 1, isOlder, isBlocked).first
-  const first = oldest && store.table.ofKey(oldest.keyHash, oldest.unblocked)
-  return { count: lanes.size, blocked: waiting - unblocked, held, oldestBlockedMs: await ageOf(store, first) }
-}
-
-/** A job that has waited for its key counts as available only since that has let it. `oldest`: of all jobs that could run. */
-export async function oldestAvailableMsOf(
-  store: Store,
-  lanes: KeyLanes,
-  oldest: Row | undefined,
-): Promise<number> {
-  const own = oldest && lanes.get(oldest.keyHash!)
-  if (oldest === undefined || (own?.stop === null && own.openedAt === 0)) return ageOf(store, oldest)
-  const { now } = store.schedule
-  let sinceStop = 0
-  let other: Lane | undefined
-  for (const lane of lanes.open.all)
-    if (lane.openedAt > 0) sinceStop = Math.max(sinceStop, now - lane.openedAt)
-    else if (other === undefined || isOlder(lane, other)) other = lane
-  return Math.max(Math.round(sinceStop), await ageOf(store, other && store.table.ofKey(other.keyHash, 0)))
-}
-
-/** A job that goes first in its list has the negative of its number. */
-function isOlder(a: Lane, b: Lane): boolean {
-  return Math.abs(a.turn) < Math.abs(b.turn)
-}
-
-function isLarger(a: Lane, b: Lane): boolean {
-  return a.unfinished === b.unfinished ? isOlder(a, b) : a.unfinished > b.unfinished
+function isFull(rules: KeyRules, { keyHash, unfinished, own }: Lane): boolean {
+  return keyHash !== NO_KEY && unfinished >= (jobsMaxOf(rules, own) || Number.POSITIVE_INFINITY)
 }
 
 export async function listKeys(
   store: Store,
-  { by = 'largest', limit = LISTED, ...named }: KeysAsked,
+  { by = 'largest', limit = LISTED, search, ...named }: KeysAsked,
 ): Promise<KeyList> {
   if (wantedKeyOf(named) !== null) return { keys: [await viewOfKey(store, named)], total: 1 }
   const lanes = store.keys.required
-  const { now } = store.schedule
   lanes.wake()
-  const { first, total } = firstOf(lanes.all, limit, by === 'oldest' ? isOlder : isLarger, lane =>
-    by === 'settings' ? lane.own !== null || lane.heldUntil > now : lane.waiting > 0,
-  )
+  const census = censusOf(store.table)
+  const { has, goesFirst } = ordersOf(store, census)[by]
+  const onlyDead = census.keys().filter(keyHash => lanes.get(keyHash) === undefined)
+  const all = [...lanes.all, ...onlyDead.map(keyHash => new Lane(keyHash))].filter(has)
+  const { found, unread } =
+    search === undefined ? { found: all, unread: 0 } : await keysWith(store, census, all, search)
   const keys: KeyView[] = []
-  for (const lane of first) keys.push(await viewOf(store, lane))
-  return { keys, total }
+  for (const lane of firstOf(found, limit, goesFirst, () => true).first)
+    keys.push(await viewOf(store, census, lane))
+  return { keys, total: found.length, ...(unread > 0 && { unsearched: unread }) }
 }
 
-export function viewOfKey(store: Store, named: Pick<KeysAsked, 'key' | 'keySha256'>): Promise<KeyView> {
+export async function viewOfKey(store: Store, named: Pick<KeysAsked, 'key' | 'keySha256'>): Promise<KeyView> {
   const lanes = store.keys.required
   const keyHash = wantedKeyOf(named)!.hash
+  const census = censusOf(store.table, keyHash)
   lanes.wake()
-  return viewOf(store, lanes.get(keyHash) ?? new Lane(keyHash), named.key)
+  const view = await viewOf(store, census, lanes.get(keyHash) ?? new Lane(keyHash), named.key)
+  return { ...view, completed: census.get(keyHash)?.completed ?? 0 }
 }
 
-async function viewOf(store: Store, lane: Lane, given?: string): Promise<KeyView> {
+async function viewOf(store: Store, census: Census, lane: Lane, given?: string): Promise<KeyView> {
   const { keyHash, scheduled, unblocked: available, running, retrying } = lane
-  const counts = { scheduled, available, running, retrying, blocked: lane.waiting - available + lane.parents }
+  const { dead, lastFailureAt } = census.get(keyHash) ?? UNCOUNTED
+  const counts = {
+    scheduled,
+    available,
+    running,
+    retrying,
+    blocked: lane.waiting - available + lane.parents,
+    dead,
+  }
   const { rules, table } = store.keys.required
   // No time wakes a lane without waiting jobs, so its own stop may have ended.
   const stop = lane.waiting > 0 ? lane.stop : stopOf(rules, lane, store.schedule.now)
-  const until = endOf(stop, rules, lane)
+  const state = {
+    limitedBy: stop ?? lane.limitedBy,
+    until: endOf(stop, rules, lane),
+    isFull: isFull(rules, lane),
+  }
   const first = table.ofKey(keyHash, 0)
-  const { key: named, ...settings } =
+  const { key: _, ...settings } =
     (await store.valueAt<StoredSettings>(store.rowOf('keySettings', keyHash))) ?? {}
-  const key = given ?? named ?? (await keyOfLane(store, keyHash, first))
+  // Where no job of the key is dead or in a backoff, its next one may be a retry.
+  const failed = await statusIn(store, lastFailureAt < 0 ? anyJobOf(store, census, keyHash) : lastFailureAt)
+  const last = failed === undefined || isCancelled(failed) ? undefined : lastSetbackOf(failed)
   return {
-    key,
+    key: given ?? (await nameOfKey(store, census, keyHash)),
     isShown: true,
     ...counts,
     oldestMs: await ageOf(store, first),
-    limitedBy: stop ?? lane.limitedBy,
-    until,
+    ...state,
+    ...(last && {
+      lastFailure: { at: last.at, reason: withoutStack(last.reason).slice(0, REASON_LENGTH_MAX) },
+    }),
     settings,
   }
-}
-
-async function keyOfLane(store: Store, keyHash: number, first: Row | undefined): Promise<Content> {
-  const hold = await store.valueAt<StoredHold>(store.rowOf('keyHold', keyHash))
-  const status =
-    hold === undefined && first !== undefined ? await store.statusAt(store.table.get(first.id)) : undefined
-  return status === undefined ? (hold?.key ?? null) : shortened(keyIn(await store.dataAt(status.dataAt)))
 }

@@ -13,6 +13,7 @@ export class Keys {
   #lanes: KeyLanes | null = null
   #isUsed = false
   #usedAt = 0
+  #names: { readonly all: Map<number, string>; readonly since: number } | null = null
   /** For each key, the jobs that are removed while their workers may still run them. */
   readonly #runningOn = new Map<number, number>()
 
@@ -51,11 +52,18 @@ export class Keys {
     this.#lanes?.runsOn(keyHash, by)
   }
 
+  /** Returns the names that searches have lately read, by their hashes. */
+  searchedNames(): Map<number, string> {
+    this.#names = { all: this.#names?.all ?? new Map(), since: this.#store.broker.clock.monotonic() }
+    return this.#names.all
+  }
+
   /** To be called now and then. */
   dropIfUnused(): void {
     const now = this.#store.broker.clock.monotonic()
     this.expected.dropSettled()
     this.lanes?.wake()
+    if (now - (this.#names?.since ?? now) > KEPT_MS) this.#names = null
     if (this.#isUsed) this.#usedAt = now
     this.#isUsed = false
     if (now - this.#usedAt < KEPT_MS) return

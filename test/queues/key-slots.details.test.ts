@@ -1,0 +1,50 @@
+// The slots of a direct queue, where a test needs its leader.
+
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { until, within } from '../../harness/until.ts'
+import { droppedRowsIn } from '../../src/storage-node/delivery/tracked/dropped-locks.ts'
+import { WaitingLine } from '../../src/storage-node/delivery/workers/waiting-line.ts'
+import { sharedScene, valuesOf } from './delivery-scene.ts'
+import { queueIn } from './many-jobs-scene.ts'
+import { HOUR_MS } from './queue-scene.ts'
+
+describe('the slots of a direct queue', () => {
+  const shared = sharedScene(1)
+
+  test("a removed job that still runs keeps its key's slot at the next leader, until its worker ends it", async () => {
+    const { scene } = shared
+    const queue = await queueIn(scene, 'removed', 'direct', { maxRunningPerKey: 1 })
+    const bounce = () => scene.bounce(1, ['removed', 'removed.scheduled'])
+    await queue.send(['a1', 'a2'], 'a')
+    const running = await scene.take('removed', 1)
+    await queue.change([{ remove: { id: 'a1', evenIfActive: true } }])
+    await bounce()
+    await queue.send(['b1'], 'b')
+    assert.deepEqual(valuesOf(await scene.take('removed', 1)), ['b1'])
+    await scene.accept('removed', running)
+    await until('its row is gone', async () => droppedRowsIn(queue.tracked().store.table).length === 0)
+    assert.deepEqual(valuesOf(await scene.take('removed', 1)), ['a2'])
+  })
+
+  test('the intake does not use up the wake of a worker that waits at its node', async t => {
+    const { scene } = shared
+    await queueIn(scene, 'first', 'direct')
+    const { receiver } = scene.cluster.nodes.running[0]!.jobs
+    const source = { group: 'first', topicId: scene.cluster.nodes.image.topic('first')!.id }
+    const { wait } = WaitingLine
+    const waits = t.mock.method(WaitingLine, 'wait', (lines: any, _ms: number, _pollMs: number, left: any) =>
+      wait(lines, HOUR_MS, HOUR_MS, left),
+    )
+    await scene.receive('first')
+    await until('the intake waits', async () => waits.mock.callCount() > 0)
+    let looks = 0
+    const looking = receiver.lookUntil([source], { waitMs: HOUR_MS, left: t.signal }, async () =>
+      ++looks === 2 ? 'woken' : null,
+    )
+    await setImmediate()
+    receiver.wake(source.group, source.topicId)
+    assert.equal(await within('the wake', looking), 'woken')
+  })
+})
