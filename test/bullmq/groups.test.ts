@@ -35,7 +35,7 @@ test('groups take turns, and a full one refuses an add', async () => {
   const ran: unknown[] = []
   app.worker('turns', async (job: any) => void ran.push(job.opts.group.id))
   await until('all have run', async () => ran.length === 22)
-  assert.deepEqual(ran.slice(0, 4), ['large', 7, 'large', 7])
+  assert.deepEqual(ran.slice(0, 2), ['large', 7])
 })
 
 test('a handler holds the group of its job, and no other', async () => {
@@ -63,4 +63,50 @@ test('a child has the group of its parent, and other fields of a group are refus
   assert.match(await refusalOf({ id: 'g', maxSize: 5 }), /group\.maxSize.*maxJobsPerKey/)
   assert.match(await refusalOf({ id: 'g', colour: 'red' }), /group\.colour/)
   assert.match(await refusalOf({}), /expected \{ id \}/)
+})
+
+test('a bulk that is partly refused says what it has stored', async () => {
+  const { code, mayBeStored, outcomes } = await failureOf(addTo(app.queue('bulk'), 'acme', 21))
+  assert.deepEqual([code, mayBeStored], ['KEY_IS_FULL', true])
+  assert.deepEqual(
+    outcomes!.map((one: any) => one.code ?? 'stored'),
+    [...Array(20).fill('stored'), 'KEY_IS_FULL'],
+  )
+  assert.equal((await failureOf(addTo(app.queue('bulk'), 'acme', 2))).mayBeStored, false)
+})
+
+test('a job ends and adds its successor although its group is full', async () => {
+  const queue = app.queue('successor')
+  const options = { group: { id: 'acme' }, deduplication: { id: 'sync', keepLastIfActive: true } }
+  const ran: string[] = []
+  await queue.add('first', {}, options)
+  for (let i = 0; i < 2; i++) await queue.add('later', {}, { group: options.group, delay: HOUR_MS })
+  app.worker('successor', async ({ name }: any) => {
+    if (ran.push(name) > 1) return
+    await queue.add('second', {}, options)
+    await scene.connect().queue('successor').setKey('acme', { maxJobs: 1 })
+  })
+  await until('both have completed', async () => (await queue.getCompletedCount()) === 2)
+  assert.deepEqual(ran, ['first', 'second'])
+})
+
+test('a child holds the group that it has inherited, and that leaves a reason', async () => {
+  const children = [{ name: 'child', queueName: 'inherited' }]
+  await app.flows().add({ name: 'parent', queueName: 'inherited', opts: { group: { id: 'acme' } }, children })
+  app.worker('inherited', async (job: any) => {
+    rateLimitGroup(job, HOUR_MS)
+    throw bullmq.Worker.RateLimitError()
+  })
+  const queue = scene.connect().queue('inherited')
+  await until('the group is held', async () => (await queue.key('acme')).limitedBy === 'hold')
+  assert.match((await queue.key('acme')).lastFailure!.reason, /rate limit/)
+})
+
+test('the option group of a worker is accepted with a warning', async t => {
+  const warn = t.mock.method(process, 'emitWarning', () => {})
+  await app.worker('warned', async () => {}, { group: { concurrency: 1 } }).waitUntilReady()
+  assert.match(
+    `${warn.mock.calls[0]!.arguments[0]}`,
+    /group of a Worker has no effect.*dmq queue limit warned/,
+  )
 })

@@ -10,6 +10,7 @@ import { Fetcher } from './fetcher.ts'
 import type { LinkTo } from './flows/add-flow.ts'
 import { addFlow } from './flows/add-flow.ts'
 import { dependencies } from './flows/dependencies.ts'
+import { warnOfGroups } from './groups.ts'
 import { jobChanges } from './job-changes.ts'
 import { Link } from './link.ts'
 import { finishedLookup, lookups } from './lookups.ts'
@@ -68,6 +69,7 @@ export function backendOf({ name, options, role, use, siblings }: BackendParts):
   const givingUp = new AbortController()
   const link = new Link(use.queue, role === 'worker' ? givingUp.signal : undefined)
   if (role === 'worker') link.calls.sender.onLongWait = report
+  if (role === 'worker') warnOfGroups(link.queue, options)
   const calls = new OpenCalls(link.patience)
   const claims = new Claims(link)
   const fetcher = new Fetcher(link, options, () => claims.size)

@@ -18,6 +18,15 @@ const OF_GROUPS: Readonly<Record<string, string>> = {
   limit: 'Give the queue ratePerKey',
 }
 
+/** In BullMQ Pro a worker has the limits of all groups. Here they belong to the queue. */
+export function warnOfGroups(queue: string, options: object): void {
+  if (!('group' in options) || options.group == null) return
+  process.emitWarning(
+    `the option group of a Worker has no effect. Give its queue the limits: dmq queue limit ${queue} --max-running-per-key 10 --rate-per-key 10/s`,
+    'DmqWarning',
+  )
+}
+
 export function keyOfGroup(group: { readonly id?: unknown }): string {
   const { id, ...others } = group
   if (!((typeof id === 'string' && id !== '' && id.length <= KEY_LIMITS.length) || Number.isFinite(id)))

@@ -81,7 +81,7 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
       if (withDescendants && (await hasRunningDescendant(linkTo, link, status))) return 0
       const remove = { id: status.id, ...(withDescendants && { withDescendants }) }
       if ((await link.tryChange('manage', { remove })).error?.code === 'WRONG_JOB_STATE') return 0
-      const { deduplicationId } = jobJsonOf(status, status.data!.value)
+      const { deduplicationId } = jobJsonOf(status, status.data!)
       if (deduplicationId !== undefined) await removeKey(link, deduplicationId, status.id)
       return 1
     },

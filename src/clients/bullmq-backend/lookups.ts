@@ -56,7 +56,7 @@ export function lookups(link: Link, clientName: string) {
   return {
     async getJobData(id) {
       const status = await link.status(id)
-      return status === null ? undefined : jobJsonOf(status, status.data!.value)
+      return status === null ? undefined : jobJsonOf(status, status.data!)
     },
 
     getState: async id => (await stateOf(id)) ?? 'unknown',
@@ -121,8 +121,7 @@ export function finishedLookup(link: Link, qualifiedName: string, closing: Abort
       if (typeof status === 'string' || status === null || ['completed', 'failed'].includes(status.state))
         takeBack?.()
       if (typeof status === 'string') return [-1, status]
-      const { returnvalue = '', failedReason = '' } =
-        status === null ? {} : jobJsonOf(status, status.data!.value)
+      const { returnvalue = '', failedReason = '' } = status === null ? {} : jobJsonOf(status, status.data!)
       const outcomes: Record<string, [number, string]> = {
         completed: [1, returnvalue],
         failed: [2, failedReason],

@@ -6,6 +6,7 @@ import { USUAL_PREFIX } from '../../../shared/base/bullmq-names.ts'
 import { flowFault } from '../../../shared/protocol/rest/flow-limits.ts'
 import type { ChangeOf, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { QueueError } from '../../queue-library/errors.ts'
+import { bulkError } from '../bulk-outcomes.ts'
 import { requireFit } from '../bulk-size.ts'
 import { addOf, delayMsOf, ifFailedOf } from '../job-json.ts'
 import type { Link } from '../link.ts'
@@ -47,7 +48,7 @@ export async function addFlow(
     if (result.status === 'fulfilled') outcomes.set(roots[i]!, result.value)
     // Of a bulk BullMQ drops every error that it is given as a result.
     else if (isAboutJob(result.reason)) outcomes.set(roots[i]!, result.reason.code)
-    else throw result.reason
+    else throw bulkError(results, result.reason)
   return nodes.map(node => [null, outcomes.get(node) ?? node.id])
 }
 

@@ -114,7 +114,7 @@ export function dependencies(link: Link, linkTo: LinkTo, queueKey: string) {
           ...(isDone && { v: parsed(resultOf(child)) }),
         })),
         total,
-        jobs: statuses.flatMap(status => (status === null ? [] : jobJsonOf(status, status.data!.value))),
+        jobs: statuses.flatMap(status => (status === null ? [] : jobJsonOf(status, status.data!))),
       }
     },
 
