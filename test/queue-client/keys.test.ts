@@ -36,15 +36,9 @@ test('the job of a small key runs before the backlog of a large one, also if the
   )
   const ran: string[] = []
   queue.work(({ value }) => void ran.push(value), { concurrency: 1, prefetch: 0 })
-  await until('six have run', async () => ran.length >= 6)
-  assert.deepEqual(ran.slice(0, 6).sort(), [
-    'large 0',
-    'large 1',
-    'small 0',
-    'small 1',
-    'undefined 0',
-    'undefined 1',
-  ])
+  // Which key is next after these depends on how long each has run.
+  await until('three have run', async () => ran.length >= 3)
+  assert.deepEqual(ran.slice(0, 3).sort(), ['large 0', 'small 0', 'undefined 0'])
 })
 
 test('commands show no partition and no offset for a job that is not in the topic', async () => {
@@ -218,4 +212,71 @@ test('while a worker runs the jobs of a key with a rate, a list has each once, a
   assert.equal(await queue.purge({ key: 'acme' }), 1_200)
   await worker.stop()
   assert.deepEqual(await queue.jobs({ state: 'all' }), [])
+})
+
+test('under order by key, the jobs behind a refused one of their key are refused too, and no others', async () => {
+  const queue = await newQueue({ order: 'key', maxJobsPerKey: 3 })
+  const children = [1, 2, 3].map(value => ({ value }))
+  // The flow does not fit, and the single jobs behind it would. They take more than one request.
+  const jobs = [
+    { key: 'a', value: 0 },
+    { key: 'a', value: 1, children: children.slice(1) },
+    ...Array(1_200).fill({ key: 'a', value: 2 }),
+    { key: 'b', value: 3 },
+  ]
+  const { outcomes } = await failureOf(queue.sendMany(jobs))
+  assert.deepEqual(
+    outcomes!.flatMap((one, i) => (typeof one === 'string' ? i : [])),
+    [0, 1_202],
+  )
+})
+
+test('a job that holds its key runs first again, and its handler sees the attempt that has not counted', async () => {
+  const queue = await newQueue({ fair: true })
+  const [id] = await send(queue, 'a', 5)
+  const ran: unknown[] = []
+  const handler = ({ value, attempt, postponed }: any) => {
+    if (ran.push([value, attempt, postponed?.count, postponed?.reason].join().replace(/,+$/, '')) === 1)
+      throw new Retry('429', { delay: '10m', counts: false, holdsKey: true })
+  }
+  queue.work(handler, { concurrency: 1, prefetch: 4 })
+  await untilCounts(queue, { retrying: 1, blocked: 4 })
+  assert.equal((await queue.job(id!))!.reason, '429')
+  await scene.cluster.advance(600_000)
+  await untilCounts(queue, { completed: 5 })
+  assert.deepEqual(ran, ['a 0,1', 'a 0,1,1,429', 'a 1,1', 'a 2,1', 'a 3,1', 'a 4,1'])
+})
+
+test('keys whose jobs are only retrying, dead or scheduled are listed with their last failures, sorted and searched', async () => {
+  const queue = await newQueue({ fair: true, backoff: 'fixed', backoffMs: HOUR_MS, maxJobsPerKey: 12 })
+  await send(queue, 'Acme Down', 12)
+  await send(queue, 'bakery', 2)
+  await queue.send(0, { key: 'acme later', delay: '1h' })
+  queue.work(({ key }) => Promise.reject(key === 'bakery' ? new Reject('410') : new Error('503')), QUIETLY)
+  await untilCounts(queue, { retrying: 12, dead: 2 })
+  const listed = async (filter = {}) =>
+    (await queue.keys(filter)).map(({ key, retrying, dead, isFull, lastFailure }) => [
+      key,
+      retrying,
+      dead,
+      isFull,
+      lastFailure?.reason,
+    ])
+  const [down, later, bakery] = [
+    ['Acme Down', 12, 0, true, 'Error: 503'],
+    ['acme later', 0, 0, false, undefined],
+    ['bakery', 0, 2, false, '410'],
+  ]
+  assert.deepEqual(await listed(), [down, later, bakery])
+  assert.deepEqual(await listed({ by: 'failures' }), [down, bakery])
+  assert.deepEqual(await listed({ by: 'full' }), [down])
+  assert.deepEqual(await listed({ search: 'ACME' }), [down, later])
+})
+
+test('a weight in a queue that is not fair is stored with a warning', async () => {
+  for (const fair of [false, true]) {
+    const queue = await newQueue({ fair })
+    const { err } = await dmq('queue', 'set-key', queue.name, '--key', 'a', '--weight', '3')
+    assert.deepEqual([/no effect/.test(err), (await queue.key('a')).settings], [!fair, { weight: 3 }])
+  }
 })

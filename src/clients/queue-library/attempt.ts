@@ -209,6 +209,7 @@ function jobOf<Value>(
     children: () => children.list(),
     addChildren: given => children.add(given),
     waits: record.status?.children?.waits ?? 0,
+    postponed: record.status?.postponed ?? null,
     partition,
     offset,
     timestamp,

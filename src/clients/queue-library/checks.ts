@@ -206,7 +206,11 @@ const SHAPES = {
     state: oneOrOlder([...PHASES, 'delayed', 'active', 'failed'], 'waiting'),
     key: TEXT,
   } satisfies Shape<PurgeOptions>,
-  keys: { by: oneOf('largest', 'oldest', 'settings'), limit: whole(1, 1_000) } satisfies Shape<KeyFilter>,
+  keys: {
+    by: oneOf('largest', 'oldest', 'failures', 'full', 'settings'),
+    search: TEXT,
+    limit: whole(1, 1_000),
+  } satisfies Shape<KeyFilter>,
   setKey: {
     isPaused: BOOLEAN,
     weight: whole(1, KEY_LIMITS.weight),

@@ -12,7 +12,7 @@ export class QueueError extends Error {
   readonly code: string
   /** False: nothing was stored, and to send it again makes no duplicate. True: it may be stored, or not. */
   readonly mayBeStored: boolean
-  /** From `sendMany`: for each job its id if it is stored, or its own error. */
+  /** From `sendMany` and BullMQ's `addBulk`: for each job its id if it is stored, or its own error. */
   readonly outcomes: readonly (string | QueueError)[] | undefined
 
   constructor(code: string, message: string, { mayBeStored = false, outcomes, cause }: Facts = {}) {

@@ -37,6 +37,7 @@ export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
     ...(status?.resultError !== undefined && { resultError: status.resultError }),
     ...(status?.isCancelled && { isCancelled: true }),
     failures: status?.failures ?? null,
+    ...(status?.postponed && { postponed: status.postponed }),
     ...(job.state === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
     ...(status?.parent && { parent: { queue: status.parent.queue, id: status.parent.id } }),
   }

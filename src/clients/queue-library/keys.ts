@@ -23,17 +23,22 @@ export function needsNewerNodes(cause: unknown): unknown {
     : cause
 }
 
-function infoOf({ isShown: _, key, ...view }: KeyView): KeyInfo {
+function infoOf({ isShown: _, warning, key, ...view }: KeyView): KeyInfo {
+  if (warning !== undefined) process.emitWarning(warning, 'DmqWarning')
   return { key: textIn(key), ...view }
 }
 
 export async function listKeys(shared: Shared, groupId: string, filter: KeyFilter): Promise<KeyInfo[]> {
   const query = checked('keys', filter)
-  const { keys } = await askAboutKeys(
+  const { keys, unsearched } = await askAboutKeys(
     shared,
     requestOf(routes.listKeysAtStorage, { params: { groupId }, query }),
   )
-  return keys.map(infoOf)
+  if (unsearched === undefined) return keys.map(infoOf)
+  throw new QueueError(
+    'SEARCH_INCOMPLETE',
+    `${unsearched} keys were not searched. Search again, or ask for the whole key with key()`,
+  )
 }
 
 export async function showKey(shared: Shared, groupId: string, key: string): Promise<KeyInfo> {

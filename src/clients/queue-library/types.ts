@@ -330,6 +330,8 @@ export type JobInfo<Value> = {
   readonly priority: number | null
   readonly progress: unknown
   readonly result: unknown
+  /** The attempts that have not counted, if the job has a status. */
+  readonly postponed?: { readonly count: number; readonly at: number; readonly reason: string }
   /** Only a dead job whose flow was cancelled has it. No redrive runs such a job, and `retry` does. */
   readonly isCancelled?: true
   /** Only a job has it that has completed without its result: why that could not be stored. */
@@ -446,8 +448,10 @@ export type KeySettings = {
 }
 
 export type KeyFilter = {
-  /** `settings`: the keys that are paused or held, or have their own settings. Default: `largest`. */
-  readonly by?: 'largest' | 'oldest' | 'settings' | undefined
+  /** `failures`: by their retrying and dead jobs. `full`: the keys whose sends are refused. `settings`: those that are paused or held, or have their own settings. Default: `largest`, which has all keys with unfinished or dead jobs. */
+  readonly by?: 'largest' | 'oldest' | 'failures' | 'full' | 'settings' | undefined
+  /** Only the keys with this text, in any case of letters. */
+  readonly search?: string | undefined
   /** Up to 1,000. Default: 20. */
   readonly limit?: number | undefined
 }
@@ -461,6 +465,13 @@ export type KeyInfo = {
   readonly retrying: number
   /** By this key, or by their children. */
   readonly blocked: number
+  readonly dead?: number
+  /** Only from `key` and `setKey`. */
+  readonly completed?: number
+  /** True: its sends fail with `KEY_IS_FULL`. */
+  readonly isFull?: boolean
+  /** Of its jobs that are dead or are tried again. */
+  readonly lastFailure?: { readonly at: number; readonly reason: string }
   /** How long its next job has been due. */
   readonly oldestMs: number
   /** Why none of its jobs may begin now. `backoff`: under order by key, an earlier job is in one. */
@@ -602,6 +613,8 @@ export type Job<Value> = {
   addChildren(children: Iterable<NewChild>): Promise<number>
   /** How often its handler has thrown `WaitFor`. */
   readonly waits: number
+  /** How often its handler has thrown `Retry` with `counts: false`, and the last reason. Null: never, or the job is a plain one. */
+  readonly postponed: { readonly count: number; readonly reason: string } | null
   readonly partition: number
   readonly offset: number
   /** Of the record, in epoch milliseconds. */

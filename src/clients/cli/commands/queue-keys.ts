@@ -6,7 +6,7 @@ import {
   type KeyView,
   type SetKeyBody,
 } from '../../../shared/protocol/rest/key-schemas.ts'
-import { keySettingsText, keyStopText } from '../../../shared/protocol/rest/key-text.ts'
+import { keySettingsText, keyStopText, NO_KEYS } from '../../../shared/protocol/rest/key-text.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { keyInRequest } from '../../queue-library/key-in-request.ts'
 import { wholeNumber } from '../arguments.ts'
@@ -14,6 +14,8 @@ import { keysNeedUpgrade } from '../queues/older-cluster.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { age, cell, ID_LENGTH } from '../queues/queue-texts.ts'
 import { table } from '../table.ts'
+
+const REASON_LENGTH = 120
 
 type SetFlags = Omit<SetKeyBody, 'isPaused' | 'resets'> & {
   readonly pause?: true
@@ -25,30 +27,37 @@ export function keyCommands(group: Command): void {
   queueCommand(
     group,
     'keys',
-    'list the keys of a direct queue with the largest or oldest backlogs',
+    'list the keys of a direct queue, with their jobs by state and their last failures',
     'webhooks',
-    'webhooks --by oldest',
+    'webhooks --by failures',
+    'webhooks --search bakery',
     'webhooks --key acme',
   )
     .addOption(
       new Option(
         '--by <order>',
-        'settings: the keys that are paused or held, or have their own settings (default: largest)',
+        'failures: by their retrying and dead jobs; full: the keys whose sends are refused; settings: those that are paused or held, or have their own settings (default: largest)',
       ).choices(KEY_ORDERS),
     )
-    .addOption(new Option('--key <key>', 'only this key').conflicts('by'))
+    .addOption(new Option('--key <key>', 'only this key').conflicts(['by', 'search']))
+    .option('--search <text>', 'only the keys with this text')
     .option('-n, --limit <n>', 'the most keys to list (default: 20)', wholeNumber)
     .action(
-      onQueue<KeysAsked>(async ({ client, print }, groupId, { key, by, limit }) => {
+      onQueue<KeysAsked>(async ({ client, print }, groupId, { key, by, search, limit }) => {
         const list = await client
-          .call(routes.listKeys, { params: { groupId }, query: { ...keyInRequest(key), by, limit } })
+          .call(routes.listKeys, { params: { groupId }, query: { ...keyInRequest(key), by, search, limit } })
           .catch(keysNeedUpgrade)
         const more = list.total - list.keys.length
-        const none = by === 'settings' ? 'no key is paused or held, or has its own settings' : 'no job waits'
+        const none = search === undefined ? NO_KEYS[by ?? 'largest'] : 'no key matches'
         print(list, () =>
-          list.total === 0
-            ? none
-            : `${keysText(list.keys)}${more === 0 ? '' : `\n\nand ${counted(more, 'more key')}`}`,
+          [
+            list.total === 0 ? none : keysText(list.keys),
+            more > 0 && `and ${counted(more, 'more key')}`,
+            list.unsearched &&
+              `not searched: ${counted(list.unsearched, 'key')}. Run it again, or give the whole key with --key`,
+          ]
+            .filter(Boolean)
+            .join('\n\n'),
         )
       }),
     )
@@ -95,6 +104,7 @@ export function keyCommands(group: Command): void {
         const view = await client
           .call(routes.setKey, { params: { groupId }, body: { key, ...changes } })
           .catch(keysNeedUpgrade)
+        if (view.warning !== undefined) process.stderr.write(`warning: ${view.warning}\n`)
         print(view, () => keysText([view]))
       }),
     )
@@ -102,7 +112,19 @@ export function keyCommands(group: Command): void {
 
 function keysText(keys: readonly KeyView[]): string {
   return table(
-    ['KEY', 'SCHEDULED', 'AVAILABLE', 'RUNNING', 'RETRYING', 'BLOCKED', 'OLDEST', 'STATE', 'SETTINGS'],
+    [
+      'KEY',
+      'SCHEDULED',
+      'AVAILABLE',
+      'RUNNING',
+      'RETRYING',
+      'BLOCKED',
+      'DEAD',
+      'OLDEST',
+      'STATE',
+      'SETTINGS',
+      'LAST FAILURE',
+    ],
     keys.map(one => [
       cell(one.key, ID_LENGTH) ?? (one.isShown ? '(no key)' : '(not shown)'),
       one.scheduled,
@@ -110,9 +132,11 @@ function keysText(keys: readonly KeyView[]): string {
       one.running,
       one.retrying,
       one.blocked,
+      one.dead ?? null,
       age(one.oldestMs),
       keyStopText(one),
       keySettingsText(one.settings) || null,
+      cell(one.lastFailure?.reason, REASON_LENGTH),
     ]),
   )
 }

@@ -1,3 +1,4 @@
+import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
@@ -78,6 +79,12 @@ function jobText(
     ]),
     ['run id', cell(status?.runId, VALUE_LENGTH)],
     ['last failure', reason],
+    [
+      'postponed',
+      status?.postponed
+        ? `${counted(status.postponed.count, 'time')}: ${cell(status.postponed.reason, VALUE_LENGTH)}`
+        : null,
+    ],
     ['progress', cell(status?.progress, VALUE_LENGTH)],
     ['result', cell(status?.result, VALUE_LENGTH)],
     ['result not stored', cell(status?.resultError, VALUE_LENGTH)],
