@@ -109,6 +109,7 @@ const SHAPES = {
     direct: FLAG,
     historyMax: WHOLE,
     historyMs: WHOLE,
+    usualDead: WHOLE,
     jobBytesMax: WHOLE,
     config: TEXTS,
   } satisfies Shape<QueueOptions>,

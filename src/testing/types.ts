@@ -100,6 +100,7 @@ export type QueueOptions = {
   readonly direct?: boolean
   readonly historyMax?: number
   readonly historyMs?: number
+  readonly usualDead?: number
   /** The size of the largest job or result, up to 8 MiB. */
   readonly jobBytesMax?: number
   /** Further configs of the share group. */

@@ -31,6 +31,8 @@ export type NewQueueSettings = {
   readonly historyMax?: number | undefined
   /** And for how long. Default: 7 days. */
   readonly historyMs?: number | undefined
+  /** Up to this number of failed jobs raise no alert. Default: 0. */
+  readonly usualDead?: number | undefined
   /** The size of the largest job or return value, up to 8 MiB. Default: about 1 MiB. */
   readonly jobBytesMax?: number | undefined
 }

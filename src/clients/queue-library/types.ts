@@ -92,6 +92,8 @@ export type QueueSettings = {
   readonly historyMax?: number | undefined
   /** And for how long. Default: 7 days. Each is kept for a minute at least. */
   readonly historyMs?: number | undefined
+  /** Up to this number of dead jobs raise no alert, and are no finding. Default: 0. */
+  readonly usualDead?: number | undefined
   /** The size of the largest job or result, up to 8 MiB. It is never lowered. Default: about 1 MiB. */
   readonly jobBytesMax?: number | undefined
 }

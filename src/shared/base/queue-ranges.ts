@@ -4,6 +4,7 @@ const DAY_MS = 86_400_000
 export const QUEUE_RANGES = {
   replicationFactor: [1, 30],
   historyMax: [0, 10_000_000],
+  usualDead: [0, 1_000_000_000],
   historyMs: [0, 3_650 * DAY_MS],
 } as const
 

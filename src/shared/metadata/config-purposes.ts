@@ -129,6 +129,7 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
   'dmq.share.max.jobs.per.key':
     'In a direct queue, a send is refused if its key has this number of unfinished jobs; 0: no limit.',
   'dmq.share.rate.per.key': 'In a direct queue, the rate limit of each key, such as 10/s. Empty: no limit.',
+  'dmq.share.dead.usual': 'Up to this number of dead jobs raise no alert, and are no finding.',
   'dmq.share.history.max':
     'How many completed tracked jobs are kept, and how many failed ones. Each stays for a minute at least.',
   'dmq.share.history.ms': 'How long a finished tracked job is kept. Each stays for a minute at least.',

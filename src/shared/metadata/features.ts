@@ -113,6 +113,7 @@ export const RESULT_ERRORS_ARE_STORED = 21
 export const LEADERS_SELECT_JOBS = 21
 export const DROPPED_LOCKS_ARE_STORED = 21
 export const DEAD_FLOWS_ARE_SET_ASIDE = 21
+export const DEAD_JOBS_CAN_BE_USUAL = 21
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

@@ -5,7 +5,7 @@ import type { DirectFacts } from '../../shared/protocol/peers/tracked-messages.t
 import { INTAKE_WORKER } from '../../shared/protocol/rest/job-limits.ts'
 import { olderCountsOf } from '../../shared/protocol/rest/older-words.ts'
 import { figuresOf, sumOfCounts } from '../../shared/protocol/rest/queue-counts.ts'
-import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
+import type { PhaseCounts, QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import type { ScheduleFacts } from '../delivery/operators/schedule-side.ts'
 import type { Counted } from './source.ts'
 import type { LetterFacts } from './sources/letter-source.ts'
@@ -36,6 +36,11 @@ export function queueViewOf(name: string, rules: ShareRules, sources: Sources): 
     ...schedule,
     phases,
     ...olderCountsOf(phases, { ...figures, ...sources.letters }),
+    ...(rules.usualDead > 0 && { usualDead: rules.usualDead }),
+    startable:
+      figures.heldUntil === null
+        ? startableOf(rules, phases, topic.partitions.length, schedule.tracked?.windowMax)
+        : 0,
     dyingWithoutLeader: dyingWithoutLeaderIn(topic.partitions, dyingJobs),
     settings: {
       attempts: rules.deliveriesMax,
@@ -59,6 +64,17 @@ export function queueViewOf(name: string, rules: ShareRules, sources: Sources): 
       historyMs: rules.history.ms,
     },
   }
+}
+
+/** A rate counts with its burst. What is left of that at a moment would jump with each start. */
+function startableOf(
+  { isPaused, isDirect, runningMax, locksMax, rate }: ShareRules,
+  { available, running }: PhaseCounts,
+  partitions: number,
+  windowMax = available,
+): number {
+  const slots = runningMax || locksMax * (isDirect ? 1 : partitions)
+  return isPaused ? 0 : Math.max(0, Math.min(available, slots - running, rate?.burst ?? available, windowMax))
 }
 
 /** A job whose last lock has ended counts as dying, but dies only when its partition has a leader. `dead`: those that have died. */

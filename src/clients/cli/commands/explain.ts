@@ -34,10 +34,12 @@ export function explain(program: Command): void {
         )
       await inSession(command, async session => {
         const view = await session.client.call(routes.explainCluster)
-        const { verdict, findings, servers } = view
+        const { cluster = view, findings, servers } = view
+        const dead = findings.filter(({ code }) => code === 'JOBS_DEAD')
         const parts = [
-          `${verdict}.`,
-          findingsText(findings),
+          `${cluster.verdict}.`,
+          findingsText(findings.filter(one => !dead.includes(one))),
+          dead.length === 0 ? '' : `In your applications:\n${findingsText(dead)}`,
           servers === undefined ? '' : serversText(servers),
         ]
         session.print(view, () => parts.filter(part => part !== '').join('\n\n'))

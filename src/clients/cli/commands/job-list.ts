@@ -4,7 +4,7 @@ import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts
 import { wholeNumber } from '../arguments.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
 import { foundJobsText } from '../queues/job-texts.ts'
-import { countDead, searchPage } from '../queues/many-jobs.ts'
+import { countByReason, searchPage } from '../queues/many-jobs.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { reasonsText } from '../queues/queue-texts.ts'
 import type { Session } from '../session.ts'
@@ -29,15 +29,16 @@ export function listCommand(group: Command): void {
     .alias('ls')
     .addOption(stateOption(`only jobs in this state; ${STATE_WORDS}. Default: all`, STATE_FILTERS))
   filterOptions(command, 'jobs')
-    .option('--by-reason', 'count the dead jobs by their reasons')
+    .option('--by-reason', 'count the dead or the retrying jobs by their reasons')
     .option('-n, --limit <n>', 'maximum number of jobs, up to 1000', wholeNumber, 100)
     .option('--after <cursor>', 'the next page, as the last one has named it')
     .action(
       onQueue<ListFlags>(async (session, groupId, flags) => {
         if (!flags.byReason) return listJobs(session, groupId, flags)
-        if (PHASES_OF[flags.state ?? 'dead'].join() !== 'dead')
-          command.error('error: --by-reason is for --state dead')
-        await listReasons(session, groupId, flags)
+        const state = PHASES_OF[flags.state ?? 'dead'].join()
+        if (state !== 'dead' && state !== 'retrying')
+          command.error('error: --by-reason is for --state dead or retrying')
+        await listReasons(session, groupId, flags, state === 'retrying' ? state : undefined)
       }),
     )
 }
@@ -51,7 +52,12 @@ async function listJobs(session: Session, groupId: string, flags: ListFlags): Pr
   if (page.next !== null) session.note('MORE_JOBS', `there may be more; see them with --after ${page.next}`)
 }
 
-export async function listReasons(session: Session, groupId: string, flags: DeadFilter): Promise<void> {
-  const counts = await countDead(session, groupId, filterIn(flags))
-  session.print(counts, () => reasonsText(counts))
+export async function listReasons(
+  session: Session,
+  groupId: string,
+  flags: DeadFilter,
+  state?: 'retrying',
+): Promise<void> {
+  const counts = await countByReason(session, groupId, filterIn(flags), state)
+  session.print(counts, () => reasonsText(counts, state))
 }

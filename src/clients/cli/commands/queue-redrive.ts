@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { filterIn, filterOptions } from '../queues/job-filter.ts'
-import { countDead, takeDead } from '../queues/many-jobs.ts'
+import { countByReason, takeDead } from '../queues/many-jobs.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { reasonsText, redrivenText } from '../queues/queue-texts.ts'
 
@@ -22,7 +22,7 @@ export function redrive(group: Command): void {
       onQueue<RedriveFlags>(async (session, groupId, flags) => {
         const filter = filterIn(flags)
         if (flags.dryRun) {
-          const counts = await countDead(session, groupId, filter)
+          const counts = await countByReason(session, groupId, filter)
           return session.print(
             counts,
             () =>

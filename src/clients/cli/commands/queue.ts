@@ -114,6 +114,7 @@ function create(group: Command): void {
       'how many completed tracked jobs are kept, and how many failed ones (default: 100000)',
       wholeNumber,
     )
+    .option('--usual-dead <n>', 'up to this number of dead jobs raise no alert (default: 0)', wholeNumber)
     .option('--history <duration>', 'how long a finished tracked job is kept (default: 7d)', duration)
     .option('--job-size <size>', 'the largest job or result, up to 8MiB (default: about 1MiB)', text =>
       amount(text, 'bytes'),
@@ -143,6 +144,7 @@ function create(group: Command): void {
           direct: flags.direct,
           historyMax: flags.historyMax,
           historyMs: flags.history,
+          usualDead: flags.usualDead,
           jobBytesMax: flags.jobSize,
           config,
           topicConfig,

@@ -10,7 +10,7 @@ import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Session } from '../session.ts'
-import { countDead, needsNewerNodes, searchPage, takeDead } from './many-jobs.ts'
+import { countByReason, needsNewerNodes, searchPage, takeDead } from './many-jobs.ts'
 
 export const DONE = { retry: 'retried', remove: 'removed', purge: 'dropped' } as const
 
@@ -77,7 +77,7 @@ async function countFound(
   { action, filter }: Change,
   state: Phase,
 ): Promise<Omit<ChangedJobs, 'next'>> {
-  if (state === 'dead') return { changed: (await countDead(session, groupId, filter)).count, spared: 0 }
+  if (state === 'dead') return { changed: (await countByReason(session, groupId, filter)).count, spared: 0 }
   const found = { changed: 0, spared: 0 }
   let after: string | undefined
   do {

@@ -36,13 +36,14 @@ export function needsNewerNodes(error: unknown): never {
   })
 }
 
-export function countDead(
+export function countByReason(
   { client }: Session,
   groupId: string,
   filter: DeadFilter | undefined,
+  state?: 'retrying',
 ): ReturnType<typeof countAllReasons> {
   return countAllReasons(before =>
-    client.call(routes.countReasons, { params: { groupId }, query: { ...filter, before } }),
+    client.call(routes.countReasons, { params: { groupId }, query: { ...filter, state, before } }),
   )
 }
 

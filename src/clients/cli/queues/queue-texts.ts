@@ -115,7 +115,7 @@ function phaseRows(queue: QueueView): [string, string][] {
   return PHASES.map(phase => [phase, `${counts[phase] ?? '?'}${remarks[phase] ?? ''}`])
 }
 
-function settingsOf({ settings, tracked, isBullmq }: QueueView): [string, string | number][] {
+function settingsOf({ settings, tracked, isBullmq, usualDead }: QueueView): [string, string | number][] {
   if (settings === null) return []
   const {
     attempts,
@@ -144,6 +144,7 @@ function settingsOf({ settings, tracked, isBullmq }: QueueView): [string, string
         ? `${settings.historyMax} jobs, for ${durationText(settings.historyMs!)}`
         : null,
     ],
+    ['usual dead', usualDead ?? null],
     ['limits', settings.areLimitsPinned ? 'pinned: createQueue leaves them alone' : null],
   ]
   const span = (ms: number): string => (ms < 2_000 ? `${ms} ms` : durationText(ms))
@@ -164,14 +165,16 @@ function settingsOf({ settings, tracked, isBullmq }: QueueView): [string, string
   ]
 }
 
-export function reasonsText({ count, reasons }: Omit<ReasonCounts, 'next'>): string {
-  const head = counted(count, 'dead job')
+export function reasonsText({ count, reasons }: Omit<ReasonCounts, 'next'>, state = 'dead'): string {
+  const head = counted(count, `${state} job`)
   const rows = reasons.map(({ count, lastDiedAt, reason }) => [
     count,
-    timeText(lastDiedAt),
+    timeText(lastDiedAt || null),
     cell(reason, 200),
   ])
-  return count === 0 ? head : `${head}\n\n${table(['JOBS', 'LAST DIED', 'REASON'], rows)}`
+  return count === 0
+    ? head
+    : `${head}\n\n${table(['JOBS', state === 'dead' ? 'LAST DIED' : 'LAST FAILED', 'REASON'], rows)}`
 }
 
 export function redrivenText(queue: string, redriven: Redriven): string {

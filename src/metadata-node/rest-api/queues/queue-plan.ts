@@ -270,6 +270,7 @@ function givenConfig({ cluster }: Image, body: CreateQueueBody, direct?: boolean
     [DIRECT]: direct,
     'dmq.share.history.max': body.historyMax,
     'dmq.share.history.ms': body.historyMs,
+    'dmq.share.dead.usual': body.usualDead,
     [LIMIT_CONFIGS.rate]: body.rate,
     [LIMIT_CONFIGS.burst]: body.burst,
     [LIMIT_CONFIGS.maxRunning]: body.maxRunning,

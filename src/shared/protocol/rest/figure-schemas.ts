@@ -1,7 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { closed, Id, Nullable, Text, Time } from './fields.ts'
 
-/** Sizes, rates and lag. Storage nodes know them; each metadata node collects them, and keeps the last hour. */
+/** Sizes, rates and lag. Storage nodes know them; each metadata node collects them, and keeps the last day. */
 
 const Count = Type.Integer()
 const Unknown = (description: string) =>
@@ -127,8 +127,11 @@ export const TrendsQuery = Type.Object(
     group: Type.Optional(Text(1_000)),
     queue: Type.Optional(Text(1_000)),
     broker: Type.Optional(Id),
+    range: Type.Optional(
+      Type.Unsafe<'hour' | 'day'>({ type: 'string', enum: ['hour', 'day'], description: 'left out: hour' }),
+    ),
   },
-  { ...closed, description: 'At most one; none: the cluster.' },
+  { ...closed, description: 'At most one topic, group, queue or broker; none: the cluster.' },
 )
 const Series = (description: string) => Type.Optional(Type.Array(Nullable(Type.Number()), { description }))
 export const TrendsView = Type.Object({

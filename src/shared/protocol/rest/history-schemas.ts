@@ -82,6 +82,9 @@ const told = {
   since: Type.Optional(Time),
   version: Type.Optional(Version),
   remedy: Type.Optional(Type.String({ description: 'what can be done' })),
+  commands: Type.Optional(
+    Type.Array(Type.String(), { description: 'the parts of `remedy` that are commands' }),
+  ),
 }
 /** A finding; its causes are findings, too. */
 export type FindingView = Static<Type.TObject<typeof told>> & { because: FindingView[] }

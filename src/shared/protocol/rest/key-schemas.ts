@@ -5,6 +5,7 @@ import { KEY_LIMITS } from '../../base/queue-ranges.ts'
 import { closed, Nullable } from './fields.ts'
 import { NameQuery } from './named-path.ts'
 import { recordContent } from './record-schemas.ts'
+import { KEY_STOPS } from './tracked-limits.ts'
 
 const count = (description: string) => Type.Integer({ description })
 const limit = (description: string, maximum: number) =>
@@ -76,8 +77,6 @@ export const KeysAsked = Type.Object({
 })
 export type KeysAsked = Static<typeof KeysAsked>
 export const KeysQuery = Type.Object({ ...NameQuery.properties, ...KeysAsked.properties }, closed)
-
-const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff'] as const
 
 export const KeyView = Type.Object({
   key: recordContent.key,

@@ -66,10 +66,17 @@ export type LettersQuery = Static<typeof LettersQuery>
 export const ReasonsQuery = Type.Object(
   {
     ...NameQuery.properties,
+    state: Type.Optional(
+      Type.Unsafe<'dead' | 'retrying'>({
+        type: 'string',
+        enum: ['dead', 'retrying'],
+        description: 'which jobs are counted. Left out: dead',
+      }),
+    ),
     ...DeadFilter.properties,
     before: Type.Optional(
       Type.String({
-        pattern: '^(\\d{1,7}:\\d{1,15}(,\\d{1,7}:\\d{1,15})*|s[\\d .-]{0,80})$',
+        pattern: '^(\\d{1,7}:\\d{1,15}(,\\d{1,7}:\\d{1,15})*|s[\\d .-]{0,80}|r.+)$',
         maxLength: 200_000,
         description: 'the `next` of the last response',
       }),
@@ -83,15 +90,17 @@ const searchedOn = Nullable(
 )
 
 export const ReasonCounts = Type.Object({
-  count: count('dead jobs that match'),
+  count: count('jobs that match'),
   reasons: Type.Array(
     Type.Object({
       reason: Type.String({
         description:
           'without its stack frames, and with words such as <id> in the place of ids, addresses and numbers',
       }),
-      count: Type.Integer({ description: 'the number of dead jobs with this reason' }),
-      lastDiedAt: count('epoch milliseconds'),
+      count: Type.Integer({ description: 'the number of jobs with this reason' }),
+      lastDiedAt: count(
+        'epoch milliseconds. Of retrying jobs: the last failure, or 0 if none of them is tracked',
+      ),
     }),
     { description: 'the 1,000 newest, the most frequent first' },
   ),

@@ -20,6 +20,11 @@ const RankedFinding = Type.Object({
   about: Type.Object({
     kind: OneOf('topic', 'broker', 'group', 'queue', 'quorum'),
     name: Type.Optional(Type.String()),
+    names: Type.Optional(
+      Type.Array(Type.String(), {
+        description: 'of up to 100 queues with the same trouble. `name` is the first',
+      }),
+    ),
   }),
 })
 export type RankedFinding = Static<typeof RankedFinding>
@@ -29,6 +34,12 @@ export const ClusterFindings = Type.Object({
   state: State,
   verdict: Type.String({ description: 'one sentence' }),
   since: Nullable(Time),
+  cluster: Type.Optional(
+    Type.Object(
+      { state: State, verdict: Type.String(), since: Nullable(Time) },
+      { description: 'the same without the dead jobs, which are the trouble of their applications' },
+    ),
+  ),
   findings: Type.Array(RankedFinding, { description: 'the worst first' }),
   servers: Type.Optional(Servers),
 })

@@ -50,6 +50,22 @@ export function cancelledIn({ ofStatuses }: Pick<QueueRow, 'ofStatuses'>): numbe
   return ofStatuses?.cancelled ?? 0
 }
 
+/** Counts the dead jobs if they are more than is usual for their queue, and else returns 0. */
+export function unusualDeadIn(queue: QueueRow): number {
+  const dead = (queue.dead ?? 0) - cancelledIn(queue)
+  return dead > (queue.usualDead ?? 0) ? dead : 0
+}
+
+/** True if more workers would not help, also between two full windows of their rate limit. */
+export function isAtLimit({ limitedBy, tracked, available }: QueueRow): boolean {
+  return limitedBy != null || (tracked?.windowMax !== undefined && available > 0)
+}
+
+/** Only a direct queue knows whether a key with a long backlog moves. */
+export function stuckKeyMsOf({ ofStatuses, oldestBlockedMs = 0 }: QueueRow): number {
+  return Math.min(oldestBlockedMs, ofStatuses?.keys?.stuckMs ?? oldestBlockedMs)
+}
+
 /** Returns what is told of a queue beside its counts by state. */
 export function figuresOf(
   partitions: readonly QueuePartition[],

@@ -134,6 +134,12 @@ export const CreateQueueBody = Type.Object(
           "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on",
       }),
     ),
+    usualDead: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        description: 'up to this number of dead jobs raise no alert, and are no finding. Left out: 0',
+      }),
+    ),
     historyMax: Type.Optional(
       Type.Integer({
         minimum: 0,

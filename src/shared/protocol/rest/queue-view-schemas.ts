@@ -129,7 +129,11 @@ export const KeyCounts = Type.Object(
     held: count('those of them whose key is paused, held, or at its rate'),
     oldestBlockedMs: count('the age of the oldest of the others; 0: there is none'),
     heldKeys: Type.Optional(count('the keys of the held jobs')),
-    oldestHeldMs: Type.Optional(count('the age of the oldest job whose key is paused, or held by a handler')),
+    oldestHeldMs: Type.Optional(
+      count(
+        'the age of the oldest job whose key is paused, or the time for which holds have let a key begin no new job',
+      ),
+    ),
     stuckMs: Type.Optional(
       count(
         'the longest time for which a key has begun no new job, since its earlier ones still run or are retried',
@@ -192,6 +196,10 @@ export const QueueRow = Type.Object({
   letterFault: QueuePartition.properties.letterFault,
   tracked: Type.Optional(described(TrackedSummary, 'its tracked jobs; left out if it never had one')),
   dead: Nullable(count('dead jobs that were not redriven yet, but for those in `dying`; null: not known')),
+  usualDead: Type.Optional(count('up to this number of dead jobs raise no alert; left out: 0')),
+  startable: Type.Optional(
+    count('available jobs that the limits of the queue would let begin now, if there were enough workers'),
+  ),
   lettersOfDying: Type.Optional(
     count('jobs that are in both `dying` and `dead`, since their dead letters have just been written'),
   ),

@@ -89,3 +89,5 @@ export function tooLargeFor(queue: string, what: string, bytes: number, bytesMax
 export function unstoredResultReason(why: string): string {
   return `the handler has returned, but its result cannot be stored: ${why}`
 }
+
+export const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff'] as const

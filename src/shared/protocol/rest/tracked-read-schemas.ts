@@ -65,6 +65,11 @@ export const TrackedSummary = Type.Object(
     unsent: whole('those that wait, and are not in the topic yet. The queue counts them as available'),
     nextDueAt: Nullable(time('when the first delayed one is due')),
     limitedUntil: Nullable(time("the end of a window of the workers' rate limit, if that is full")),
+    windowMax: optional(
+      whole(
+        "how many jobs may begin in a window of the workers' rate limit. Left out: they do not reach that",
+      ),
+    ),
     droppedEarly: optional(
       object(
         'finished jobs that were dropped because their node lacked room. Left out: none in the last hour',

@@ -53,6 +53,7 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
         isComplete: false,
         tracked: undefined,
         ofStatuses: undefined,
+        startable: undefined,
       }
   return {
     ...row,

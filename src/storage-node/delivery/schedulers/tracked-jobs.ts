@@ -46,7 +46,7 @@ import { viewOfKey } from '../tracked/keys/key-views.ts'
 import { listStatuses, statusCountsOf } from '../tracked/phases.ts'
 import { IdsChanged, judgeMarkers, type MarkerVerdicts, NO_VERDICTS } from '../tracked/plain-ids.ts'
 import { PresentClients } from '../tracked/presence.ts'
-import { fullUntil } from '../tracked/rate-window.ts'
+import { fullUntil, reachedMaxOf } from '../tracked/rate-window.ts'
 import type { RecentRecords } from '../tracked/recent-records.ts'
 import type { Request } from '../tracked/requests.ts'
 import { applyRequest, mayJoin, mayTouchFailed } from '../tracked/requests.ts'
@@ -346,6 +346,7 @@ export class TrackedJobs {
     const counts = await unlessNotNow(countsOf(this.store), undefined)
     const ofStatuses = await unlessNotNow(statusCountsOf(this.store), undefined)
     const limitedUntil = await unlessNotNow(fullUntil(this.store), null)
+    const windowMax = await unlessNotNow(reachedMaxOf(this.store), undefined)
     const direct = await unlessNotNow(this.direct.facts(), null)
     const flows = await unlessNotNow(this.flows.counts(), null)
     if (direct === null || flows === null) return undefined
@@ -358,7 +359,14 @@ export class TrackedJobs {
       ofStatuses && {
         ofStatuses: { ...ofStatuses, ...(direct && { direct: direct.counts }), ...(flows && { flows }) },
         direct,
-        counts: { ...counts, unsent, nextDueAt, limitedUntil, ...(droppedEarly && { droppedEarly }) },
+        counts: {
+          ...counts,
+          unsent,
+          nextDueAt,
+          limitedUntil,
+          ...(windowMax !== undefined && { windowMax }),
+          ...(droppedEarly && { droppedEarly }),
+        },
         lateMs,
         fault: this.dispatcher.fault,
       }

@@ -13,9 +13,10 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { jobTestOf } from '../../delivery/tracked/job-filter.ts'
 import { directScheduleOf } from '../../delivery/tracked/statuses-of.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
+import { countRetryReasons, isOfRetries } from '../../jobs/retry-reasons.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
-import { requireSearch } from '../queues/job-rights.ts'
+import { openToList, requireSearch } from '../queues/job-rights.ts'
 
 const LIMIT = 100
 const QUEUES_AT_ONCE = 4
@@ -85,6 +86,17 @@ export const handleListLetters = storageEndpoint(
 export const handleCountReasons = storageEndpoint(
   routes.countReasonsAtStorage,
   async (context, { params, query, caller }) => {
+    const { state = 'dead', before } = query
+    if (before !== undefined && isOfRetries(before) !== (state === 'retrying'))
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `before is a cursor of another state; expected the next of a count of ${state} jobs`,
+      )
+    if (state === 'retrying') {
+      const listed = await openToList(context, nameIn(params.groupId, query), caller)
+      requireSearch(context, caller, listed.topics, [state])
+      return countRetryReasons(listed, jobTestOf(query), before, context.clock)
+    }
     const queue = await openToReadDead(context, nameIn(params.groupId, query), caller)
     if (queue.topics.letters === null && (await queue.count()).dead !== 0)
       requireSearch(context, caller, queue.topics, ['dead'])

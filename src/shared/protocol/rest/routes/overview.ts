@@ -128,7 +128,7 @@ export const showTrends = metadataRoute({
   ]),
   schema: {
     summary:
-      'The last hour of the cluster, a broker, a topic, a group or a queue, as this node has kept it since its start.',
+      'The last hour or day of the cluster, a broker, a topic, a group or a queue, as this node has kept it since its start.',
     querystring: TrendsQuery,
     response: { 200: TrendsView },
   },

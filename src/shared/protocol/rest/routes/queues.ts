@@ -200,8 +200,9 @@ const REASONS = {
   audit: 'use',
   schema: {
     summary:
-      'Counts the dead jobs of a queue by their reasons. With a filter it is the dry run of a redrive.',
-    description: 'It needs READ on the dead-letter queue too.',
+      'Counts the dead or retrying jobs of a queue by their reasons. With a filter it is the dry run of a redrive.',
+    description:
+      'It needs READ on the dead-letter queue too. For retrying jobs it needs what a search of them needs.',
     params: QueueParams,
     querystring: ReasonsQuery,
     response: { 200: ReasonCounts },

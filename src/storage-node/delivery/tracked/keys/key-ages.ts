@@ -33,17 +33,20 @@ export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCou
   let paused: Lane | undefined
   let heldKeys = 0
   let movedAt = now
+  let heldSince = now
   for (const lane of waiting === unblocked ? [] : lanes.all) {
     if (lane.unblocked === lane.waiting) continue
     if (isHeld(lane.limitedBy)) {
       heldKeys += 1
-      if (lane.limitedBy !== 'rate' && isOlder(lane, paused ?? NEWEST)) paused = lane
+      // An import that goes on from hold to hold has old jobs, and is not forgotten.
+      if (lane.limitedBy === 'hold') heldSince = Math.min(heldSince, lane.wait!.movedAt)
+      else if (lane.limitedBy === 'paused' && isOlder(lane, paused ?? NEWEST)) paused = lane
       continue
     }
     if (isOlder(lane, busy ?? NEWEST)) busy = lane
     if (lane.unblocked === 0) movedAt = Math.min(movedAt, lane.wait!.movedAt)
   }
-  const [oldestBlockedMs, oldestHeldMs] = await Promise.all([
+  const [oldestBlockedMs, pausedMs] = await Promise.all([
     ageOf(store, busy && table.ofKey(busy.keyHash, busy.unblocked)),
     ageOf(store, paused && oldestIn(table, paused)),
   ])
@@ -53,7 +56,7 @@ export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCou
     held,
     heldKeys,
     oldestBlockedMs,
-    oldestHeldMs,
+    oldestHeldMs: Math.max(pausedMs, Math.round(now - heldSince)),
     stuckMs: Math.round(now - movedAt),
     ...(behindBarrier > 0 && { behindTopic: behindBarrier }),
   }
