@@ -8,7 +8,7 @@ import type { Round, StorageNodes } from './round.ts'
 import { NO_ROUND } from './round.ts'
 import { TimeTally } from './time-tally.ts'
 import { TopicTally } from './topic-tally.ts'
-import { POINT_MS, Trends } from './trends.ts'
+import { DAY, POINT_MS, Trends } from './trends.ts'
 
 /** A round begins so long after the last one at the earliest; `share`: and after so many times its duration. So a large cluster is asked less often. */
 const WATCHED = { ms: 500, share: 10 }
@@ -26,6 +26,7 @@ export type SurveyParts = {
 /** Asks the storage nodes for their figures, in rounds: often while somebody looks, and now and then for the trends. */
 export class Survey {
   readonly trends = new Trends()
+  readonly trendsOfDay = new Trends(DAY)
   readonly #parts: SurveyParts
   readonly #topics = new TopicTally()
   readonly #times = new TimeTally()
@@ -119,6 +120,8 @@ export class Survey {
     const round = { time, ...tallied, groups, queues, jobTimes: this.#times.add(reports), silent }
     await nextTurn(clock)
     this.trends.add(round)
+    await nextTurn(clock)
+    this.trendsOfDay.add(round)
     return round
   }
 }

@@ -4,8 +4,10 @@ import { NO_ROUND } from './round.ts'
 import { NO_TIMES } from './time-tally.ts'
 
 export const POINT_MS = 15_000
-const KEPT_MS = 3_600_000
-const POINTS = KEPT_MS / POINT_MS + 2
+type Range = { readonly pointMs: number; readonly keptMs: number }
+const HOUR: Range = { pointMs: POINT_MS, keptMs: 3_600_000 }
+export const DAY: Range = { pointMs: 24 * HOUR.pointMs, keptMs: 24 * HOUR.keptMs }
+const POINTS = HOUR.keptMs / HOUR.pointMs + 2
 /** Of topics, of groups, and of queues. Each takes 6 KB, and that of a queue 15. */
 const TRACKS_MAX = 2_000
 /** The trend of a lag is taken over this time. */
@@ -17,9 +19,9 @@ type Track = { readonly values: Float64Array; readonly columns: number; usedAt: 
 type Row = readonly (number | null)[]
 type Tracks = Map<string | number, Track>
 
-/** The last hour of the cluster, of each broker, and of the topics, groups and queues in which something happens. */
+/** The last hour or day of the cluster, of each broker, and of the topics, groups and queues in which something happens. */
 export class Trends {
-  /** The newest point follows each round, until it is {@link POINT_MS} after the one before. */
+  /** The newest point follows each round, until it is `pointMs` after the one before. */
   readonly #times: number[] = []
   #point = -1
   readonly #nodes: Tracks = new Map()
@@ -27,18 +29,24 @@ export class Trends {
   readonly #groups: Tracks = new Map()
   readonly #queues: Tracks = new Map()
   #last = NO_ROUND
+  readonly #range: Range
+
+  constructor(range = HOUR) {
+    this.#range = range
+  }
 
   add(round: Round): void {
     const { time, cluster, brokers, topics, groups, queues, jobTimes } = round
+    const { pointMs, keptMs } = this.#range
     const before = this.#times.at(-2)
     const last = this.#times.at(-1)
-    if (before === undefined || last! - before >= POINT_MS || time! - last! >= POINT_MS) this.#nextPoint()
+    if (before === undefined || last! - before >= pointMs || time! - last! >= pointMs) this.#nextPoint()
     this.#times[this.#times.length - 1] = time!
 
     for (const tracks of [this.#nodes, this.#topics, this.#groups, this.#queues])
       for (const [key, track] of tracks) {
         this.#set(track, [])
-        if (time! - track.usedAt > KEPT_MS) tracks.delete(key)
+        if (time! - track.usedAt > keptMs) tracks.delete(key)
       }
     this.#put(this.#nodes, 'cluster', rowOf(cluster), true)
     for (const [id, flow] of brokers) this.#put(this.#nodes, id, rowOf(flow), true)
@@ -112,7 +120,8 @@ export class Trends {
     this.#point += 1
     this.#times.push(0)
     if (this.#times.length > POINTS) this.#times.shift()
-    while (this.#times.length > 2 && this.#times.at(-2)! - this.#times[0]! > KEPT_MS) this.#times.shift()
+    while (this.#times.length > 2 && this.#times.at(-2)! - this.#times[0]! > this.#range.keptMs)
+      this.#times.shift()
   }
 
   /** `past`: the values of a new track before this point. */

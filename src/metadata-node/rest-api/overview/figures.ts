@@ -79,11 +79,13 @@ export const handleGroupFigures = lookoutEndpoint(
 export const handleShowTrends = lookoutEndpoint(
   routes.showTrends,
   async ({ lookout: { survey }, metadata, security }, { query, caller }) => {
-    const { topic, group, queue, broker } = query
-    if (Object.keys(query).length > 1)
+    const { range, ...of } = query
+    const { topic, group, queue, broker } = of
+    const trends = range === 'day' ? survey.trendsOfDay : survey.trends
+    if (Object.keys(of).length > 1)
       throw new DmqError(
         'INVALID_REQUEST',
-        `${Object.keys(query).join(' and ')} are given; a trend is of one of them`,
+        `${Object.keys(of).join(' and ')} are given; a trend is of one of them`,
       )
     const round = await survey.fresh()
     const access = security.accessOf(caller)
@@ -92,13 +94,11 @@ export const handleShowTrends = lookoutEndpoint(
       name: string,
     ): boolean =>
       (all.find(one => one.name === name)?.topics ?? []).every(one => access.sees(onTopic('DESCRIBE', one)))
-    if (group !== undefined)
-      return seesTopicsOf(round.groups, group) ? survey.trends.ofGroup(group) : { times: [] }
-    if (queue !== undefined)
-      return seesTopicsOf(round.queues, queue) ? survey.trends.ofQueue(queue) : { times: [] }
-    if (topic === undefined) return survey.trends.ofNode(broker ?? 'cluster')
+    if (group !== undefined) return seesTopicsOf(round.groups, group) ? trends.ofGroup(group) : { times: [] }
+    if (queue !== undefined) return seesTopicsOf(round.queues, queue) ? trends.ofQueue(queue) : { times: [] }
+    if (topic === undefined) return trends.ofNode(broker ?? 'cluster')
     const known = metadata.image.topic(topic)
     if (known === undefined) throw unknownTopic(topic)
-    return survey.trends.ofTopic(known.id)
+    return trends.ofTopic(known.id)
   },
 )

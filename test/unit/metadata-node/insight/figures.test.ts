@@ -6,7 +6,7 @@ import { sortedPage } from '../../../../src/metadata-node/insight/figures/listin
 import { type CommittedAt, NO_ROUND } from '../../../../src/metadata-node/insight/figures/round.ts'
 import { TimeTally } from '../../../../src/metadata-node/insight/figures/time-tally.ts'
 import { TopicTally } from '../../../../src/metadata-node/insight/figures/topic-tally.ts'
-import { Trends } from '../../../../src/metadata-node/insight/figures/trends.ts'
+import { DAY, Trends } from '../../../../src/metadata-node/insight/figures/trends.ts'
 import { spaceIn } from '../../../../src/shared/io/disk-space.ts'
 import { FakeClock } from '../consensus/fake-clock.ts'
 import { HistoryMachine } from '../controller/history-machine.ts'
@@ -219,4 +219,17 @@ test('the mean wait of a queue covers all brokers, and survives a silent one, a 
   const { waitMs, runMs } = trends.ofQueue('mails')
   assert.deepEqual(rounded(waitMs), [null, 250, 40, null, 40, 10])
   assert.deepEqual(rounded(runMs), [null, 7, 7, null, 7, 7])
+})
+
+test('the trends of a day have no more points than those of an hour', () => {
+  const trends = new Trends(DAY)
+  for (let second = 0; second <= 3 * 86_400; second += 15)
+    trends.add({
+      ...NO_ROUND,
+      time: 1_000 * second,
+      cluster: { written: 3 * second, readBytes: 0, rate: 3, bytes: 1 },
+    })
+  const { times, rate } = trends.ofNode('cluster')
+  assert.deepEqual([times.length, Math.floor((times.at(-1)! - times[0]!) / 3_600_000)], [242, 24])
+  assert.deepEqual(new Set(rate!.slice(1)), new Set([3]))
 })
