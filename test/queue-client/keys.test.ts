@@ -79,7 +79,7 @@ test('a handler holds its key alone, whose jobs are counted apart until an opera
   assert.deepEqual(await queue.jobs({ state: 'available' }), [])
   assert.match(
     (await dmq('explain', 'queue', queue.name)).out,
-    /the key "limited": 2 jobs waiting.*held until/,
+    /2 jobs of \S+ wait for 1 key\n.*the key "limited" \(held until .*\) has 2 waiting jobs/,
   )
   assert.match((await dmq('queue', 'keys', queue.name)).out, /limited +0 +0 +0 +1 +2 .*held until/)
 
@@ -271,6 +271,16 @@ test('keys whose jobs are only retrying, dead or scheduled are listed with their
   assert.deepEqual(await listed({ by: 'failures' }), [down, bakery])
   assert.deepEqual(await listed({ by: 'full' }), [down])
   assert.deepEqual(await listed({ search: 'ACME' }), [down, later])
+  const { out } = await dmq('explain', 'queue', queue.name)
+  assert.match(
+    out,
+    /12 jobs of \S+ wait for a retry\n.*"Acme Down" \(full\) has 12 retrying jobs. Its last failure: Error: 503/,
+  )
+  assert.match(out, /refuses new jobs for 1 full key/)
+  assert.match(
+    (await dmq('job', 'list', queue.name, '--state', 'retrying', '--by-reason')).out,
+    /^12 retrying jobs\n.*LAST FAILED.*12 +2\d+-.*Error: 503/s,
+  )
 })
 
 test('a weight in a queue that is not fair is stored with a warning', async () => {

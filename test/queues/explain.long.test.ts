@@ -46,7 +46,10 @@ describe('explanations and metrics of queues', () => {
   test('old jobs without a worker are a finding of the cluster; a pause takes its place', async () => {
     await scene.create({ name: 'idle', topicConfig: { 'retention.ms': '1h' } })
     await scene.send('idle', [{ value: 'a', timestamp: Date.now() - 3 * HOUR_MS }])
-    const text = await told('idle', /behind by 3 hours: idle has 1 available job.*no worker holds a job/)
+    const text = await told(
+      'idle',
+      /idle is behind by 3 hours: it has 1 available job.*no worker holds a job/,
+    )
     assert.match(text, /retention of idle-0 waits at offset 0/)
     await explained('/explain', /QUEUE_LAGS.*"kind":"queue","name":"idle"/)
 
@@ -102,7 +105,7 @@ describe('explanations and metrics of queues', () => {
       await told('mute', /mute has 1 dead job.*dmq queue redrive mute/),
       /LETTERS_UNWRITTEN/,
     )
-    await explained('/explain', /a queue has dead jobs: mute has 1/)
+    await explained('/explain', /the queue mute has 1/)
   })
 
   test('lost jobs and a topic that is being copied are named', async () => {

@@ -329,7 +329,7 @@ describe('the list of all jobs', () => {
       const { findings } = await shared.scene.write('GET', '/explain/group/_x7bvideo_x7d')
       return findings.length === 2 && findings
     })
-    assert.equal(told[0].what, 'a queue has dead jobs: {video} has 1 dead job')
+    assert.equal(told[0].what, 'the queue {video} has 1 dead job')
     assert.match(told[0].remedy, /^dmq job list '\{video\}' --state dead /)
     assert.match(told[1].what, /^the oldest unfinished job is "encode" with the id "7": it is available/)
   })

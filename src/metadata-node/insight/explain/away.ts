@@ -2,6 +2,7 @@ import type { Broker } from '../../../shared/metadata/broker.ts'
 import { STARTING } from '../../../shared/metadata/commands/register-broker.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { History } from '../../history/history.ts'
+import { type Advice, advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 import { hostOfAbsent } from './host-findings.ts'
 import { originOf, removalEntry, statusEntry } from './past.ts'
@@ -26,11 +27,11 @@ export function awayFinding(image: Image, history: History, broker: Broker): Fin
   })
 }
 
-function remedyOf({ brokerId, status, statusReason, incarnationId }: Broker): string {
+function remedyOf({ brokerId, status, statusReason, incarnationId }: Broker): string | Advice {
   if (status === 'SHUTTING_DOWN') return `wait until broker ${brokerId} has stopped, then start it again`
   if (statusReason === STARTING) return `wait until broker ${brokerId} has caught up with the metadata`
   if (incarnationId === null) return `a heartbeat of broker ${brokerId} brings it back`
-  return `start broker ${brokerId}, or look why its heartbeats do not arrive. If it is lost permanently: dmq broker decommission ${brokerId}`
+  return advice`start broker ${brokerId}, or look why its heartbeats do not arrive. If it is lost permanently: ${dmq(`broker decommission ${brokerId}`)}`
 }
 
 function whyGone(history: History, brokerId: number): Finding {
@@ -38,6 +39,6 @@ function whyGone(history: History, brokerId: number): Finding {
   const by = entry?.by == null ? '' : ` (${entry.by})`
   return finding('BROKER_GONE', `broker ${brokerId} is not registered any more${by}`, {
     ...originOf(entry),
-    remedy: `move its replicas to others (dmq reassign start), or register broker ${brokerId} again`,
+    remedy: advice`move its replicas to others (${dmq('reassign start')}), or register broker ${brokerId} again`,
   })
 }

@@ -5,6 +5,7 @@ import type { StorageHealth } from '../../../shared/protocol/rest/storage-health
 import { type Lateness, latenessText } from '../../controller/brokers/lateness.ts'
 import { type DrainProgress, drainProgress } from '../../controller/moves/drain-progress.ts'
 import type { History } from '../../history/history.ts'
+import { advice, dmq } from './advice.ts'
 import { awayFinding } from './away.ts'
 import { caseOf } from './case.ts'
 import { type Finding, finding } from './finding.ts'
@@ -57,7 +58,7 @@ function statusOf(image: Image, history: History, broker: Broker): Finding[] {
   const away = awayFinding(image, history, broker)
   // A broker that was emptied and stopped is not missed.
   const isOver = status === 'OFFLINE' && drain?.mode === 'DECOMMISSION' && holdsNothing(image, brokerId)
-  return [isOver ? { ...away, remedy: `take it off the list: dmq broker remove ${brokerId}` } : away]
+  return [isOver ? { ...away, ...advice`take it off the list: ${dmq(`broker remove ${brokerId}`)}` } : away]
 }
 
 function holdsNothing(image: Image, brokerId: number): boolean {
@@ -141,7 +142,7 @@ function preferredElsewhere(image: Image, broker: Broker, { ledByOthers }: Held)
   const that = ledByOthers.count === 1 ? 'that prefers' : 'that prefer'
   const what = `${counted(ledByOthers.count, 'partition')} ${that} broker ${brokerId} ${isAre(ledByOthers)} led by others: ${firstOf(names, ledByOthers.count)}`
   const back = ledByOthers.count === 1 ? 'it goes back by itself' : 'they go back by themselves'
-  const remedy = `${back} after leader.balance-delay-ms, if the controller reaches the broker by its name; at once: dmq leader elect`
+  const remedy = advice`${back} after leader.balance-delay-ms, if the controller reaches the broker by its name; at once: ${dmq('leader elect')}`
   return [finding('BALANCE_DUE', what, { since: statusSince, remedy })]
 }
 

@@ -5,27 +5,15 @@ import type { Service } from '../../../shared/io/services.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import type { Trouble } from '../../../shared/metadata/table/partition-scan.ts'
-import type { QuorumOverview, RankedFinding, State } from '../../../shared/protocol/rest/overview-schemas.ts'
+import type { QuorumOverview, State } from '../../../shared/protocol/rest/overview-schemas.ts'
 import type { BrokerView } from '../../../shared/protocol/rest/schemas.ts'
 import { storageHealthIn } from '../../../shared/protocol/rest/storage-health.ts'
 import type { History } from '../../history/history.ts'
 import type { Round } from '../figures/round.ts'
+import { advice, dmq } from './advice.ts'
 import { awayFinding } from './away.ts'
-import { PARENT_LATE_MS, unsentFlows, waitingParent } from './explain-flow.ts'
 import { explainPartition } from './explain-partition.ts'
-import {
-  blockedForLong,
-  deadJobs,
-  droppedHistory,
-  fullSchedule,
-  hungJob,
-  lagging,
-  lateSchedule,
-  partlyPromoted,
-  paused,
-  shownName,
-  unwrittenLetters,
-} from './explain-queue.ts'
+import { queueFindings, type Ranked } from './explain-queues.ts'
 import { type Finding, type FindingCode, finding } from './finding.ts'
 import { sharedHosts } from './host-findings.ts'
 import { listenerFindings } from './listener-findings.ts'
@@ -42,8 +30,7 @@ const SILENT_MS = 3_000
 /** A group that has stopped before this time has been given up, and is no finding. */
 const MISSED_MS = 3_600_000
 const LAG_MS = 60_000
-/** A queue takes bursts that its workers need a while for. */
-const QUEUE_LAG_MS = 15 * 60_000
+
 const FINDINGS_MAX = 50
 const ORDER: readonly State[] = ['BROKEN', 'AT_RISK', 'MOVING', 'SERVED']
 
@@ -54,8 +41,6 @@ const NOT_SERVED: readonly FindingCode[] = [
   'TIER_UNREADABLE',
   'TRANSACTION_LOST',
 ]
-
-export type Ranked = Finding & Pick<RankedFinding, 'state' | 'about'>
 
 export type ClusterFacts = {
   readonly image: Image
@@ -75,12 +60,9 @@ export type ClusterFacts = {
   readonly recoveries?: RecoveryVerdicts
 }
 
-export type Verdict = {
-  readonly state: State
-  readonly verdict: string
-  readonly since: number | null
-  readonly findings: readonly Ranked[]
-}
+type Judged = { readonly state: State; readonly verdict: string; readonly since: number | null }
+/** `cluster`: without the dead jobs, which are the trouble of their applications. */
+export type Verdict = Judged & { readonly cluster: Judged; readonly findings: readonly Ranked[] }
 
 /** Says in one sentence whether everything is served, and ranks all that is not as it should be. */
 export function explainCluster(facts: ClusterFacts): Verdict {
@@ -95,12 +77,19 @@ export function explainCluster(facts: ClusterFacts): Verdict {
     ...sharedHosts(facts.image).map(found => ranked('AT_RISK', 'broker', null, found)),
     ...tierFindings(facts),
     ...groupFindings(facts),
-    ...queueFindings(facts),
-    ...deadJobFindings(facts),
+    ...queueFindings(facts.round.queues, facts.image),
     ...moveFindings(facts),
   ].sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state))
+  const cluster = judged(
+    findings.filter(({ code }) => code !== 'JOBS_DEAD'),
+    facts,
+  )
+  return { ...judged(findings, facts), cluster, findings: findings.slice(0, FINDINGS_MAX) }
+}
+
+function judged(findings: readonly Ranked[], facts: ClusterFacts): Judged {
   const [worst] = findings
-  if (worst === undefined) return { state: 'SERVED', verdict: 'Everything is served', since: null, findings }
+  if (worst === undefined) return { state: 'SERVED', verdict: 'Everything is served', since: null }
   // Nobody knows whether a leader that has fallen silent still serves its partitions.
   const silentLeader = findings.find(
     ({ code, about }) => code === 'BROKER_LATE' && facts.image.countsOf(Number(about.name)).leaders > 0,
@@ -115,7 +104,7 @@ export function explainCluster(facts: ClusterFacts): Verdict {
     state === 'BROKEN' || silentLeader !== undefined
       ? `${fact[0]!.toUpperCase()}${fact.slice(1)}`
       : `Everything is served, ${state === 'MOVING' ? 'while' : 'but'} ${fact}`
-  return { state, verdict, since, findings: findings.slice(0, FINDINGS_MAX) }
+  return { state, verdict, since }
 }
 
 function ranked(
@@ -145,8 +134,13 @@ function partitionsWith(trouble: Trouble, { image, history, recoveries }: Cluste
   const what = `${counted(count, 'partition')} ${count === 1 ? one : many}: ${names}${more}`
   const recovery = recoveries?.get(`${places[0]!.topic.name}-${places[0]!.partition.id}`)
   const because = explainPartition(image, history, places[0]!, { recovery }).slice(0, 1)
-  const { since, version, remedy } = firstIn(because)
-  const told = { ...(since && { since }), ...(version && { version }), ...(remedy && { remedy }) }
+  const { since, version, remedy, commands } = firstIn(because)
+  const told = {
+    ...(since && { since }),
+    ...(version && { version }),
+    ...(remedy && { remedy }),
+    ...(commands && { commands }),
+  }
   return [ranked(state, 'topic', places[0]!.topic.name, finding(code, what, { ...told, because }))]
 }
 
@@ -163,7 +157,12 @@ function missingRecords({ image, recoveries = new Map() }: ClusterFacts): Ranked
 
 /** Returns the first time and remedy in a chain of causes. */
 function firstIn(findings: readonly Finding[]): Partial<Finding> {
-  return Object.assign({}, ...findings.toReversed().flatMap(one => [firstIn(one.because), one]))
+  return Object.assign(
+    {},
+    ...findings
+      .toReversed()
+      .flatMap(one => [firstIn(one.because), one, one.remedy && { commands: one.commands }]),
+  )
 }
 
 function refusedStrangers({ image, quorum, brokers }: ClusterFacts): Ranked[] {
@@ -197,7 +196,7 @@ function quorumFindings({ quorum, configured, lostAt, now, waitsFor }: ClusterFa
   if (controllerId === null) {
     const what = `nothing can be changed, because there is no controller: partitions keep their leaders, and a leader that fails is not replaced`
     const why = `metadata node ${nodeId} is in term ${term}, and ${needed} of the ${voters.length} voters have not elected one`
-    const remedy = `start the other metadata nodes, or fix the network to them. If most are lost permanently: dmq recover`
+    const remedy = advice`start the other metadata nodes, or fix the network to them. If most are lost permanently: ${dmq('recover')}`
     const more = {
       ...(lostAt === null ? {} : { since: lostAt }),
       remedy,
@@ -213,7 +212,7 @@ function quorumFindings({ quorum, configured, lostAt, now, waitsFor }: ClusterFa
       finding('VOTER_AWAY', `metadata node ${id} does not answer: ${margin}`, {
         since: now - lastContactMs!,
         ...(joins(newcomers, [id]) ?? {
-          remedy: `start metadata node ${id}. If it is lost permanently: dmq quorum replace`,
+          remedy: advice`start metadata node ${id}. If it is lost permanently: ${dmq('quorum replace')}`,
         }),
       }),
     ),
@@ -237,7 +236,7 @@ function quorumFindings({ quorum, configured, lostAt, now, waitsFor }: ClusterFa
 
 function brokerFindings({ image, history, brokers, round, quorum }: ClusterFacts): Ranked[] {
   if (brokers.length === 0) {
-    const remedy = 'start one: dmq storage, or dmq server'
+    const remedy = advice`start one: ${dmq('storage')}, or ${dmq('server')}`
     return [
       ranked('BROKEN', 'broker', null, finding('NO_BROKER', 'no storage node has registered', { remedy })),
     ]
@@ -293,7 +292,7 @@ function groupFindings({ round, now }: ClusterFacts): Ranked[] {
         members === 0
           ? finding('NOBODY_READS', 'it has no members, and has committed nothing', last)
           : finding('COMMITTED_LAST', `it has ${counted(members, 'member')}, and has committed nothing`, last)
-      const remedy = `${members === 0 ? 'start' : 'look at'} its consumers. More: dmq explain group ${shellWord(name)}`
+      const remedy = advice`${members === 0 ? 'start' : 'look at'} its consumers. More: ${dmq(`explain group ${shellWord(name)}`)}`
       return ranked(
         'AT_RISK',
         'group',
@@ -301,36 +300,6 @@ function groupFindings({ round, now }: ClusterFacts): Ranked[] {
         finding('LAGS', what, { since: now - lagMs!, remedy, because: [why] }),
       )
     })
-}
-
-function queueFindings({ round, image }: ClusterFacts): Ranked[] {
-  return round.queues.flatMap(queue => {
-    const hung = hungJob(queue, QUEUE_LAG_MS)
-    const risks = [
-      ...hung,
-      ...(queue.isPaused || hung.length > 0 ? [] : blockedForLong(queue, QUEUE_LAG_MS)),
-      ...(queue.isPaused ? [] : lagging(queue, QUEUE_LAG_MS)),
-      ...unsentFlows(queue),
-      ...waitingParent(queue, PARENT_LATE_MS),
-      ...unwrittenLetters(queue, queue.letterFault),
-      ...lateSchedule(queue),
-      ...fullSchedule(queue),
-      ...partlyPromoted(queue, image),
-      ...(queue.tracked?.droppedEarly?.failed ? droppedHistory(queue) : []),
-    ]
-    const remedy = `dmq explain queue ${shellWord(shownName(queue))}`
-    return [
-      ...risks.map(found => ranked('AT_RISK', 'queue', queue.name, { ...found, remedy })),
-      ...paused(queue).map(found => ranked('MOVING', 'queue', queue.name, found)),
-    ]
-  })
-}
-
-/** Dead jobs may lie for days, and must not hide what is wrong with another queue. */
-function deadJobFindings({ round }: ClusterFacts): Ranked[] {
-  return round.queues.flatMap(queue =>
-    deadJobs(queue).map(found => ranked('AT_RISK', 'queue', queue.name, found)),
-  )
 }
 
 function moveFindings({ image, brokers }: ClusterFacts): Ranked[] {
@@ -342,7 +311,7 @@ function moveFindings({ image, brokers }: ClusterFacts): Ranked[] {
     ...brokers.flatMap(({ brokerId, drain, status }) => {
       if (drain === null || status === 'OFFLINE') return []
       const what = `broker ${brokerId} is ${drain.mode === 'DRAIN' ? 'drained' : 'decommissioned'}`
-      const remedy = `when it is to take part again: dmq broker undrain ${brokerId}`
+      const remedy = advice`when it is to take part again: ${dmq(`broker undrain ${brokerId}`)}`
       return [
         ranked('MOVING', 'broker', brokerId, finding('BROKER_DRAINS', what, { since: drain.since, remedy })),
       ]

@@ -1,13 +1,13 @@
 // Why a parent has long waited for its children.
 
-import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { shellWord } from '../../../shared/base/shell-word.ts'
 import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
-import { command, contentText, shownName } from './explain-queue.ts'
+import { advice, dmq } from './advice.ts'
 import type { Finding } from './finding.ts'
 import { finding } from './finding.ts'
+import { command, contentText, many, shownName } from './queue-words.ts'
 
 /** Many flows take minutes, so the whole cluster tells only of a parent that has waited for this long. */
 export const PARENT_LATE_MS = 3_600_000
@@ -34,17 +34,19 @@ export function awaitedIn(jobs: readonly FlowJob[]): FlowJob | undefined {
 export function waitingParent(queue: QueueRow, lateMs: number, known?: KnownFlow): Finding[] {
   const { parents = 0, oldestParentMs = 0 } = queue.ofStatuses?.flows ?? {}
   if (oldestParentMs <= lateMs) return []
-  const what = `a job has waited for its children for ${durationText(oldestParentMs)}: ${shownName(queue)} has ${counted(parents, 'such job')}`
+  const what = `a job of ${shownName(queue)} has waited ${durationText(oldestParentMs)} for its children: the queue has ${many(parents, 'waiting parent')}`
   const [parent] = known?.jobs ?? []
   const child = known && awaitedIn(known.jobs)
   if (parent === undefined || child === undefined)
-    return [finding('FLOW_WAITS', what, { remedy: `${command('explain queue', queue)} names the child` })]
+    return [
+      finding('FLOW_WAITS', what, { remedy: advice`${command('explain queue', queue)} names the child` }),
+    ]
   const id = shellWord(parent.id)
   const hasFailed = child.phase === 'dead' || child.phase === 'removed'
   const why = `${jobText(parent)} waits for ${jobText(child)} in ${child.displayName}, ${whyNotDone(child, known!.queue)}`
   const remedy = hasFailed
-    ? `when that is fixed: ${command('job retry', queue, ` ${id}`)}. To give up: ${command('job cancel-flow', queue, ` ${id}`)}`
-    : `dmq explain queue ${shellWord(child.displayName)} says more, and ${command('job show', queue, ` ${id}`)} shows the flow`
+    ? advice`when that is fixed: ${command('job retry', queue, ` ${id}`)}. To give up: ${command('job cancel-flow', queue, ` ${id}`)}`
+    : advice`${dmq(`explain queue ${shellWord(child.displayName)}`)} says more, and ${command('job show', queue, ` ${id}`)} shows the flow`
   return [finding('FLOW_WAITS', what, { because: [finding('CHILD_WAITS', why)], remedy })]
 }
 
@@ -66,19 +68,19 @@ function whyNotDone({ phase, reason }: FlowJob, queue: QueueRow | null): string 
   if (queue.limitedBy) return 'which is available in a queue that is at a limit'
   return queue.running === 0
     ? 'which is available, and no worker takes a job there'
-    : `which is one of ${counted(queue.available, 'available job')} there`
+    : `which is one of ${many(queue.available, 'available job')} there`
 }
 
 export function unsentFlows(queue: QueueRow): Finding[] {
   return (queue.ofStatuses?.flows?.unsent ?? []).map(({ queue: other, count, reason }) => {
-    const untold = `${shownName(queue)} cannot tell it of ${counted(count, 'job')}`
+    const untold = `${shownName(queue)} cannot tell it of ${many(count, 'job')}`
     if (other === null || reason === null)
       return finding('FLOW_WAITS', `flows wait for a queue that the caller may not see: ${untold}`, {
-        remedy: `ask an administrator to run: ${command('explain queue', queue)}`,
+        remedy: advice`ask an administrator to run: ${command('explain queue', queue)}`,
       })
     return finding('FLOW_WAITS', `flows wait for the queue ${other}: ${untold}`, {
       because: [finding('CHILD_WAITS', reason)],
-      remedy: `they go on when it is served: dmq explain queue ${shellWord(other)}. If it was deleted: dmq queue create ${shellWord(other)} --direct`,
+      remedy: advice`they go on when it is served: ${dmq(`explain queue ${shellWord(other)}`)}. If it was deleted: ${dmq(`queue create ${shellWord(other)} --direct`)}`,
     })
   })
 }

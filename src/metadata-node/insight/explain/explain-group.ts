@@ -1,5 +1,6 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
+import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 
 /** A partition lags when a record has waited for longer than this. Consumers take many records at a time, and commit now and then. */
@@ -137,7 +138,7 @@ function causeOfLag(offset: KnownOffset, members: readonly KnownMember[]): Findi
       'TRANSACTION_OPEN',
       'a transaction is open there, and read_committed consumers wait for its end',
       {
-        remedy: 'look at its producer: dmq transaction list shows it, and dmq transaction abort ends it',
+        remedy: advice`look at its producer: ${dmq('transaction list')} shows it, and ${dmq('transaction abort')} ends it`,
       },
     )
   return finding('COMMITTED_LAST', `${nameOf(reader)} reads it, and has committed nothing`, {

@@ -1,62 +1,104 @@
-// Which keys of a direct queue have its backlog, and what holds them up.
+// Which keys of a direct queue fail, which have its backlog, and what holds them up.
 
-import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
-import type { KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
+import type { KEY_ORDERS, KeyList, KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
 import { keyStopText } from '../../../shared/protocol/rest/key-text.ts'
+import { phaseCountsOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
-import { command, contentText, LATE_MS, shownName } from './explain-queue.ts'
-import { type Finding, finding } from './finding.ts'
+import { advice } from './advice.ts'
+import { LATE_MS } from './explain-queue.ts'
+import { type Finding, type FindingCode, finding } from './finding.ts'
+import { command, contentText, jobsWait, many, shownName } from './queue-words.ts'
 
 export const KEYS_TOLD = 3
+/** Some retries are the everyday life of a queue. */
+const RETRYING_MIN = 10
 
-/** The first keys of each list. `withSettings`: those that are paused or held are among them. */
-export type KnownKeys = Readonly<Record<'largest' | 'oldest' | 'withSettings', readonly KeyView[]>>
+/** The first keys in each order. */
+export type KnownKeys = Readonly<Record<(typeof KEY_ORDERS)[number], KeyList>>
 
-export function keyFindings(queue: QueueRow, { largest, oldest, withSettings }: KnownKeys): Finding[] {
-  const { held = 0 } = queue.ofStatuses?.keys ?? {}
-  const isHeld = ({ limitedBy, blocked }: KeyView): boolean =>
-    blocked > 0 && (limitedBy === 'paused' || limitedBy === 'hold' || limitedBy === 'rate')
-  const backlogs = [
-    ...largest.filter(one => one.available + one.blocked >= BLOCKED_MIN),
-    ...oldest.filter(one => one.oldestMs > LATE_MS),
-  ].filter(one => !isHeld(one))
-  const findings: Finding[] = []
-  if (held > 0)
-    findings.push(
-      finding(
-        'KEYS_HELD',
-        `keys are paused, held or at their rates: ${shownName(queue)} has ${counted(held, 'job')} waiting for those`,
-        {
-          because: toldOf([...withSettings, ...largest].filter(isHeld)).slice(0, KEYS_TOLD),
-          remedy: `${command('queue set-key', queue, ' --key KEY --resume')} ends a pause or a hold, and --rate gives a key another rate`,
-        },
-      ),
-    )
-  if (backlogs.length > 0)
-    findings.push(
-      finding('KEY_BACKLOG', `these keys have the largest and the oldest backlogs of ${shownName(queue)}`, {
-        because: toldOf(backlogs),
-        remedy: `${command('queue keys', queue)} lists more, and ${command('job list', queue, ' --key KEY')} the jobs of one`,
-      }),
-    )
-  return findings
+export function keyFindings(queue: QueueRow, known: KnownKeys): Finding[] {
+  return [failingKeys, fullKeys, heldKeys, backlogs, waitingSends].flatMap(
+    findingOf => findingOf(queue, known) ?? [],
+  )
 }
 
-function toldOf(keys: readonly KeyView[]): Finding[] {
-  const byKey = new Map(keys.map(one => [JSON.stringify(one.key ?? [one.available, one.blocked]), one]))
+function failingKeys(queue: QueueRow, { failures, largest }: KnownKeys): Finding | null {
+  // Keys with many dead jobs may fill the first list.
+  const failing = [...failures.keys, ...largest.keys].filter(({ retrying }) => retrying >= RETRYING_MIN)
+  if (failing.length === 0) return null
+  return finding('KEYS_FAIL', `${jobsWait(phaseCountsOf(queue).retrying, shownName(queue))} for a retry`, {
+    because: toldOf('KEYS_FAIL', failing, ({ retrying }) => many(retrying, 'retrying job')).slice(
+      0,
+      KEYS_TOLD,
+    ),
+    remedy: advice`${command('queue keys', queue, ' --by failures')} lists the failing keys. To pause one: ${command('queue set-key', queue, ' --key KEY --pause')}`,
+  })
+}
+
+function fullKeys(queue: QueueRow, { full }: KnownKeys): Finding | null {
+  if (full.total === 0) return null
+  const unfinishedOf = (one: KeyView): number =>
+    one.scheduled + one.available + one.running + one.retrying + one.blocked
+  return finding('KEYS_FULL', `${shownName(queue)} refuses new jobs for ${many(full.total, 'full key')}`, {
+    because: toldOf('KEYS_FULL', full.keys, one => many(unfinishedOf(one), 'unfinished job')),
+    remedy: advice`allow a key more jobs with ${command('queue set-key', queue, ' --key KEY --max-jobs N')}, or drop its jobs with ${command('queue purge', queue, ' --key KEY')}`,
+  })
+}
+
+function isHeld({ limitedBy, blocked }: KeyView): boolean {
+  return blocked > 0 && (limitedBy === 'paused' || limitedBy === 'hold' || limitedBy === 'rate')
+}
+
+function heldKeys(queue: QueueRow, { settings, largest, oldest }: KnownKeys): Finding | null {
+  const { held = 0, heldKeys: count } = queue.ofStatuses?.keys ?? {}
+  if (held === 0) return null
+  const keys = [...settings.keys, ...largest.keys, ...oldest.keys].filter(isHeld)
+  return finding(
+    'KEYS_HELD',
+    `${jobsWait(held, shownName(queue))} for ${count === undefined ? 'keys' : many(count, 'key')}`,
+    {
+      because: toldOf('KEY_BACKLOG', keys, backlogText).slice(0, KEYS_TOLD),
+      remedy: advice`${command('queue set-key', queue, ' --key KEY --resume')} ends a pause or a hold, and --rate gives a key another rate`,
+    },
+  )
+}
+
+function backlogs(queue: QueueRow, { largest, oldest }: KnownKeys): Finding | null {
+  const keys = [
+    ...largest.keys.filter(one => one.available + one.blocked >= BLOCKED_MIN),
+    ...oldest.keys.filter(one => one.oldestMs > LATE_MS),
+  ].filter(one => !isHeld(one))
+  if (keys.length === 0) return null
+  return finding('KEY_BACKLOG', `${shownName(queue)} has a backlog`, {
+    because: toldOf('KEY_BACKLOG', keys, backlogText),
+    remedy: advice`${command('queue keys', queue)} lists all keys, and ${command('job list', queue, ' --key KEY')} the jobs of one`,
+  })
+}
+
+function waitingSends(queue: QueueRow): Finding | null {
+  const { behindTopic = 0 } = queue.ofStatuses?.keys ?? {}
+  if (behindTopic === 0) return null
+  return finding(
+    'SENDS_WAIT',
+    `${jobsWait(behindTopic, shownName(queue))} for earlier records of its topic, to keep the order by key`,
+  )
+}
+
+function backlogText({ available, blocked, running, oldestMs }: KeyView): string {
+  return `${many(available + blocked, 'waiting job')} and ${running} running; the next has waited ${durationText(oldestMs)}`
+}
+
+function toldOf(code: FindingCode, keys: readonly KeyView[], jobsText: (key: KeyView) => string): Finding[] {
+  const byKey = new Map(
+    keys.map(one => [JSON.stringify(one.key ?? [one.available, one.blocked, one.retrying]), one]),
+  )
   return Array.from(byKey.values(), one => {
-    const name =
-      one.key === null
-        ? one.isShown
-          ? 'the jobs without a key'
-          : 'one key'
-        : `the key ${contentText(one.key)}`
-    const jobs = `${counted(one.available + one.blocked, 'job')} waiting, the next for ${durationText(one.oldestMs)}`
-    return finding(
-      'KEY_BACKLOG',
-      `${name}: ${[jobs, `${one.running} running`, keyStopText(one) ?? []].flat().join('; ')}`,
-    )
+    const unnamed = one.isShown ? 'the part without a key' : 'one key'
+    const name = one.key === null ? unnamed : `the key ${contentText(one.key)}`
+    const stop = keyStopText(one)
+    const failure = one.lastFailure === undefined ? '' : `. Its last failure: ${one.lastFailure.reason}`
+    return finding(code, `${name}${stop === null ? '' : ` (${stop})`} has ${jobsText(one)}${failure}`)
   })
 }

@@ -7,6 +7,7 @@ import type { CompactionDelayView } from '../../../shared/protocol/rest/storage-
 import type { RecoveryVerdict } from '../../controller/brokers/recovery-verdict.ts'
 import type { History } from '../../history/history.ts'
 import { isrOf, list } from '../../history/sentence.ts'
+import { advice, dmq } from './advice.ts'
 import { whyAway } from './away.ts'
 import { type Case, caseOf, isAdded, isInSync } from './case.ts'
 import { type Finding, finding } from './finding.ts'
@@ -130,7 +131,7 @@ function whyItDoesNotLead(one: Case, preferred: number): Finding {
   if (!isInSync(partition, preferred)) return whyNotInSync(one, preferred)
   return finding('BALANCE_DUE', `broker ${preferred} is up and in sync again`, {
     since: broker.statusSince,
-    remedy: `its leaderships go back by themselves after leader.balance-delay-ms; at once: dmq leader elect ${name}`,
+    remedy: advice`its leaderships go back by themselves after leader.balance-delay-ms; at once: ${dmq(`leader elect ${name}`)}`,
   })
 }
 
@@ -150,7 +151,7 @@ function notCopiedYet({ image, name }: Case, brokerId: number): Finding {
   const what = `the replica of ${name} on broker ${brokerId} has not caught up yet`
   const { moveBytesPerSecond: rate } = image.cluster
   if (rate === undefined) return finding('MOVE_WAITS', what)
-  const remedy = `moves copy at most ${counted(rate, 'byte')} per second: dmq reassign throttle --bytes-per-second allows more`
+  const remedy = advice`moves copy at most ${counted(rate, 'byte')} per second: ${dmq('reassign throttle --bytes-per-second')} allows more`
   return finding('MOVE_WAITS', what, { remedy })
 }
 
@@ -160,7 +161,7 @@ function queued({ partition, name, image, history }: Case, { target, startedAt }
   return finding('MOVE_QUEUED', `${name} is to move to ${list(target)}, and waits for its turn`, {
     since: startedAt,
     ...originOf(startOf(history, startedAt)),
-    remedy: 'dmq reassign throttle shows how many partitions are moved at a time, and changes it',
+    remedy: advice`${dmq('reassign throttle')} shows how many partitions are moved at a time, and changes it`,
     because,
   })
 }

@@ -1,4 +1,3 @@
-import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { shellWord } from '../../../shared/base/shell-word.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
@@ -8,16 +7,18 @@ import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FoundJob, OldestJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import { cancelledIn } from '../../../shared/protocol/rest/queue-counts.ts'
+import { isAtLimit, stuckKeyMsOf, unusualDeadIn } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import { withoutStack } from '../../../shared/protocol/rest/reason-groups.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
+import { type Advice, advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
+import { command, contentText, many, shownName } from './queue-words.ts'
 
 /** Jobs or a scheduler that are later than this are a finding. */
 export const LATE_MS = 60_000
 const PARTITIONS_TOLD = 5
 const LINES_TOLD = 3
-const KEY_LENGTH = 100
 
 export type KnownQueue = {
   readonly queue: QueueView
@@ -73,26 +74,17 @@ export function explainQueue(
       ? []
       : [
           finding('TIER_FAILS', `its oldest jobs cannot be read: ${jobs.unread}`, {
-            remedy: 'dmq explain says what is wrong with the bucket',
+            remedy: advice`${dmq('explain')} says what is wrong with the bucket`,
           }),
         ]),
   ]
-  const told = `queue ${shownName(queue)} has ${counted(queue.lag, 'unfinished job')}, ${
+  const told = `queue ${shownName(queue)} has ${many(queue.lag, 'unfinished job')}, ${
     known.whyUnknown === undefined
       ? 'and nothing holds it up'
       : `and nothing is known to hold it up. But its oldest jobs were not looked at: ${known.whyUnknown}`
   }`
   const first = findings.length === 0 ? [finding('HEALTHY', told)] : findings
   return jobs?.oldest == null ? first : [...first, oldestJob(jobs.oldest, jobs.isSure, queue)]
-}
-
-/** Only the commands for an existing queue know it by the name that its application gave it. */
-export function command(words: string, queue: QueueRow, rest = ''): string {
-  return `dmq ${words} ${shellWord(words === 'queue create' ? queue.name : shownName(queue))}${rest}`
-}
-
-export function shownName({ name, displayName = name }: QueueRow): string {
-  return displayName
 }
 
 /** The offset names a job only for those who may not read it, or if it was sent without an id. */
@@ -121,10 +113,10 @@ function stateText(
     running: `${worker} runs it, as ${attempt(made)}${runningSince === null ? '' : `, since ${timeText(runningSince)}`}`,
     waiting: `${attempt(made + 1)} comes at ${timeText(dueAt)}`,
     blocked: status?.children?.isWaiting ? 'it waits for its children' : 'it waits for its key',
-    dying: `it is dead after ${counted(made, 'attempt')}, and is not in the dead-letter queue yet`,
+    dying: `it is dead after ${many(made, 'attempt')}, and is not in the dead-letter queue yet`,
   }
   const text = texts[state] ?? `it is available for ${attempt(made + 1)}`
-  return reason ? `${text}. Its last failure: ${reason}` : text
+  return reason ? `${text}. Its last failure: ${withoutStack(reason)}` : text
 }
 
 function oldestJob(job: FoundJob, isSure: boolean, queue: QueueView): Finding {
@@ -139,7 +131,7 @@ function oldestJob(job: FoundJob, isSure: boolean, queue: QueueView): Finding {
 
 export function paused(queue: QueueRow): Finding[] {
   if (!queue.isPaused) return []
-  const what = `a queue is paused: ${shownName(queue)} has ${counted(queue.available, 'available job')}`
+  const what = `the queue ${shownName(queue)} is paused: it has ${many(queue.available, 'available job')}`
   return [finding('QUEUE_PAUSED', what, { remedy: command('queue resume', queue) })]
 }
 
@@ -148,7 +140,7 @@ function copied({ queue, image }: KnownQueue): Finding[] {
     .filter(topic => image.topic(topic)?.config[COPY_OF])
     .map(topic =>
       finding('TOPIC_IS_COPY', `${topic} is the target of dmq copy, so its jobs are not handed out here`, {
-        remedy: `when its workers have stopped at the source: dmq topic promote ${topic}`,
+        remedy: advice`when its workers have stopped at the source: ${dmq(`topic promote ${topic}`)}`,
       }),
     )
 }
@@ -166,9 +158,9 @@ export function partlyPromoted({ name, topics, letterTopic }: QueueRow, image: I
     .map(([topic, what]) =>
       finding(
         'TOPIC_IS_COPY',
-        `a queue is only partly promoted: ${topic} is still the target of dmq copy, so ${name} waits with ${what}`,
+        `the queue ${name} is only partly promoted: ${topic} is still the target of dmq copy, so ${what} wait`,
         {
-          remedy: `dmq topic promote ${topic}`,
+          remedy: dmq(`topic promote ${topic}`),
         },
       ),
     )
@@ -176,15 +168,16 @@ export function partlyPromoted({ name, topics, letterTopic }: QueueRow, image: I
 
 /** These limits are intended, so nothing advises to raise them. */
 function limited(queue: QueueView): Finding[] {
-  const { limitedBy, heldUntil = null, settings, available } = queue
+  const { heldUntil = null, settings, available } = queue
   const name = shownName(queue)
-  if (limitedBy == null) return []
-  const waiting = counted(available, 'available job')
+  if (!isAtLimit(queue)) return []
+  const limitedBy = queue.limitedBy ?? 'rate'
+  const waiting = many(available, 'available job')
   if (limitedBy === 'hold') {
     const what = `a handler holds the queue ${name} until ${timeText(heldUntil)}. It has ${waiting}`
     return [
       finding('QUEUE_LIMITED', what, {
-        remedy: `it goes on by itself. To end the hold now: ${command('queue resume', queue)}`,
+        remedy: advice`it goes on by itself. To end the hold now: ${command('queue resume', queue)}`,
       }),
     ]
   }
@@ -193,7 +186,7 @@ function limited(queue: QueueView): Finding[] {
     until === null
       ? `its rate${settings?.rate ? ` of ${settings.rate}` : ''}`
       : `the rate limit of its workers, until ${timeText(until)}`
-  const limit = limitedBy === 'rate' ? rate : `${counted(queue.running, 'running job')}, which is its limit`
+  const limit = limitedBy === 'rate' ? rate : `${many(queue.running, 'running job')}, which is its limit`
   return [
     finding(
       'QUEUE_LIMITED',
@@ -206,25 +199,25 @@ function skippedRuns(queue: QueueRow): Finding[] {
   const { skipping = [] } = queue.schedule ?? {}
   if (skipping.length === 0) return []
   const what = `the last run of ${skipping.map(contentText).join(', ')} was skipped, since the one before is unfinished`
-  const remedy = `${command('cron list', queue)} counts them, and ${command('job show', queue, ' NAME')} shows the unfinished run`
+  const remedy = advice`${command('cron list', queue)} counts them, and ${command('job show', queue, ' NAME')} shows the unfinished run`
   return [finding('RUNS_SKIPPED', what, { remedy })]
 }
 
 function pausedRepeats(queue: QueueRow): Finding[] {
   const { paused = 0, topic } = queue.schedule ?? {}
   if (paused === 0) return []
-  const remedy = `${command('cron list', queue)} shows which, and ${command('cron resume', queue, ' NAME')} resumes one`
-  return [finding('REPEATS_PAUSED', `${topic} has ${counted(paused, 'paused repeating job')}`, { remedy })]
+  const remedy = advice`${command('cron list', queue)} shows which, and ${command('cron resume', queue, ' NAME')} resumes one`
+  return [finding('REPEATS_PAUSED', `${topic} has ${many(paused, 'paused repeating job')}`, { remedy })]
 }
 
 export function fullSchedule({ schedule, tracked, ofStatuses }: QueueRow): Finding[] {
   if (schedule?.isFull !== true) return []
   const { topic, count, takenIds = 0, repeating = 0 } = schedule
   const waiting = tracked === undefined ? 0 : tracked.prioritized + tracked.waiting
-  const ofTracked = waiting === 0 ? '' : `${counted(waiting, 'tracked job')} that no worker has taken, `
+  const ofTracked = waiting === 0 ? '' : `${many(waiting, 'tracked job')} that no worker has taken, `
   const children = ofStatuses?.flows?.children ?? 0
-  const ofFlows = children === 0 ? '' : `${counted(children, 'link')} from parents to their children, `
-  const what = `a schedule refuses new ids: ${topic} has ${ofTracked}${ofFlows}${counted(count ?? 0, 'job')}, ${counted(takenIds, 'taken id')} and ${counted(repeating, 'repeating job')}, and its leader has no room for more`
+  const ofFlows = children === 0 ? '' : `${many(children, 'link')} from parents to their children, `
+  const what = `${topic} is full, and refuses new jobs: it has ${ofTracked}${ofFlows}${many(count ?? 0, 'job')}, ${many(takenIds, 'taken id')} and ${many(repeating, 'repeating job')}, and its leader has no room for more`
   return [
     finding('SCHEDULE_FULL', what, {
       remedy: `${waiting + children === 0 ? 'give unique jobs a shorter time' : 'start more workers'}, or give that node more --memory`,
@@ -236,7 +229,7 @@ export function droppedHistory(queue: QueueRow): Finding[] {
   const name = shownName(queue)
   const { completed = 0, failed = 0 } = queue.tracked?.droppedEarly ?? {}
   if (completed + failed === 0) return []
-  const what = `a queue has lost history to make room on its node: ${name} has dropped ${counted(failed, 'failed job')} and ${counted(completed, 'completed job')} early`
+  const what = `the queue ${name} has lost history to make room on its node: it has dropped ${many(failed, 'failed job')} and ${many(completed, 'completed job')} early`
   const remedy = 'let workers catch up with the queues of that node, or give it more --memory'
   return [finding('HISTORY_DROPPED', what, { remedy })]
 }
@@ -249,19 +242,19 @@ function limits(queue: QueueView): Finding[] {
         'LIMIT_REACHED',
         `${shownName(queue)} hands out no more jobs: ${queue.running} are running, which is the limit`,
         {
-          remedy: `raise it: ${command('queue create', queue, ' -c share.partition.max.record.locks=10000')}`,
+          remedy: advice`raise it: ${command('queue create', queue, ' -c share.partition.max.record.locks=10000')}`,
         },
       ),
     ]
   const findings = queue.partitions.flatMap(one => {
     if (one.available === 0 || one.limitedBy) return []
     const name = nameOf(one)
-    const reached = (what: string, remedy: string): Finding => finding('LIMIT_REACHED', what, { remedy })
-    const finish = `let workers finish them, or lower the attempts and the backoff: ${command('job list', queue)} lists them`
+    const reached = (what: string, remedy: Advice): Finding => finding('LIMIT_REACHED', what, { remedy })
+    const finish = advice`let workers finish them, or lower the attempts and the backoff: ${command('job list', queue)} lists them`
     if (one.running >= (queue.settings?.maxRunning ?? queue.settings?.locksMax ?? Number.POSITIVE_INFINITY))
       return reached(
         `${name} hands out no more jobs: ${one.running} are running, which is the limit`,
-        `raise it: ${command('queue create', queue, ' -c share.partition.max.record.locks=10000')}`,
+        advice`raise it: ${command('queue create', queue, ' -c share.partition.max.record.locks=10000')}`,
       )
     if (one.unfinished < one.unfinishedMax) return []
     if (!one.isLeaderFull && !queue.isCoordinatorFull)
@@ -272,7 +265,7 @@ function limits(queue: QueueView): Finding[] {
     const where = one.isLeaderFull ? 'its leader' : `the coordinator, broker ${queue.coordinator},`
     return reached(
       `${name} hands out few new jobs: ${where} has no more memory for the unfinished jobs of this queue`,
-      'give that node more --memory, or finish the jobs that wait: dmq queue list shows where they are',
+      advice`give that node more --memory, or finish the jobs that wait: ${dmq('queue list')} shows where they are`,
     )
   })
   return findings.slice(0, PARTITIONS_TOLD)
@@ -281,16 +274,16 @@ function limits(queue: QueueView): Finding[] {
 export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
   const { available, running, oldestAvailableMs } = queue
   const name = shownName(queue)
-  if (oldestAvailableMs <= lateMs || queue.limitedBy) return []
+  if (oldestAvailableMs <= lateMs || isAtLimit(queue)) return []
   const why =
     running === 0
       ? finding('NOBODY_READS', 'no worker holds a job', {
           remedy: 'start its workers; if they have ended, their logs say why',
         })
-      : finding('WORKERS_BUSY', `its workers run ${counted(running, 'job')}, and take no more`, {
+      : finding('WORKERS_BUSY', `its workers run ${many(running, 'job')}, and take no more`, {
           remedy: 'start more workers, or raise their concurrency',
         })
-  const what = `a queue is behind by ${durationText(oldestAvailableMs)}: ${name} has ${counted(available, 'available job')}`
+  const what = `the queue ${name} is behind by ${durationText(oldestAvailableMs)}: it has ${many(available, 'available job')}`
   return [finding('QUEUE_LAGS', what, { because: [why] })]
 }
 
@@ -299,26 +292,25 @@ export function hungJob(queue: QueueRow, lateMs = LATE_MS): Finding[] {
   const { oldestRunningMs = 0, limitedBy, available, schedule, ofStatuses } = queue
   const blocked = queue.blocked - (ofStatuses?.keys?.held ?? 0) - (ofStatuses?.flows?.parents ?? 0)
   const name = shownName(queue)
-  const lacksWorkers = !limitedBy && !queue.isPaused && queue.oldestAvailableMs > lateMs
+  const lacksWorkers = !isAtLimit(queue) && !queue.isPaused && queue.oldestAvailableMs > lateMs
   const harms = [
-    ...(lacksWorkers ? [`${counted(available, 'job')} that no worker takes`] : []),
-    ...(limitedBy === 'running' ? [`${counted(available, 'job')} behind its limit of running jobs`] : []),
-    ...(blocked > 0 ? [`${counted(blocked, 'job')} blocked by their keys`] : []),
+    ...(lacksWorkers ? [`${many(available, 'job')} that no worker takes`] : []),
+    ...(limitedBy === 'running' ? [`${many(available, 'job')} behind its limit of running jobs`] : []),
+    ...(blocked > 0 ? [`${many(blocked, 'job')} blocked by their keys`] : []),
     ...(schedule?.skipping?.length
       ? [`skipped runs of ${schedule.skipping.map(contentText).join(', ')}`]
       : []),
   ]
   if (oldestRunningMs <= lateMs || harms.length === 0) return []
-  const what = `a job has run for ${durationText(oldestRunningMs)}: ${name} has ${harms.join(', and ')}`
-  const remedy = `${command('job list', queue, ' --state running')} names its worker. If it hangs, restart that worker, and give the handler a timeout`
+  const what = `a job of ${name} has run for ${durationText(oldestRunningMs)}: meanwhile the queue has ${harms.join(', and ')}`
+  const remedy = advice`${command('job list', queue, ' --state running')} names its worker. If it hangs, restart that worker, and give the handler a timeout`
   return [finding('JOB_RUNS_LONG', what, { remedy })]
 }
 
 export function blockedForLong(queue: QueueRow, lateMs: number): Finding[] {
-  const { blocked, limitedBy, oldestBlockedMs = 0 } = queue
-  const name = shownName(queue)
-  if (oldestBlockedMs <= lateMs || limitedBy) return []
-  const what = `a job that waits for its key is ${durationText(oldestBlockedMs)} old: ${name} has ${counted(blocked, 'blocked job')}`
+  const stuckMs = stuckKeyMsOf(queue)
+  if (stuckMs <= lateMs || isAtLimit(queue)) return []
+  const what = `a key of ${shownName(queue)} has kept its jobs waiting for ${durationText(stuckMs)}: the queue has ${many(queue.blocked, 'blocked job')}`
   return [finding('KEY_BLOCKS', what)]
 }
 
@@ -329,21 +321,16 @@ function isolatedJobs(queue: QueueView): Finding[] {
   )
   if (count === 0) return []
   const attempts = queue.settings?.attempts ?? 3
-  const what = `the workers of ${counted(count, 'job')} have died or lost their locks, perhaps by a poison job. So a worker gets only a few of these jobs at a time, and only one for a last attempt`
+  const what = `the workers of ${many(count, 'job')} have died or lost their locks, perhaps by a poison job. So a worker gets only a few of these jobs at a time, and only one for a last attempt`
   const more =
     attempts < 3
-      ? `. With ${counted(attempts, 'attempt')}, every crash has this effect: ${command('queue create', queue, ' --attempts 3')}`
+      ? advice`. With ${many(attempts, 'attempt')}, every crash has this effect: ${command('queue create', queue, ' --attempts 3')}`
       : ''
   return [
     finding('JOBS_ISOLATED', what, {
-      remedy: `look in the logs of the workers why they have died. A poison job ends in the dead-letter queue, and the others finish${more}`,
+      remedy: advice`look in the logs of the workers why they have died. A poison job ends in the dead-letter queue, and the others finish${more}`,
     }),
   ]
-}
-
-export function contentText(content: Content): string {
-  const text = typeof content === 'string' ? content : `base64:${content?.base64}`
-  return JSON.stringify(text.length > KEY_LENGTH ? `${text.slice(0, KEY_LENGTH)}…` : text)
 }
 
 function blockingKeys({ queue, jobs }: KnownQueue): Finding[] {
@@ -357,7 +344,7 @@ function blockingKeys({ queue, jobs }: KnownQueue): Finding[] {
       const key = head?.record?.key == null ? 'one key' : `the key ${contentText(head.record.key)}`
       return finding(
         'KEY_BLOCKS',
-        `${counted(partition.longestLine!.jobs, 'job')} of ${nameOf(partition)} wait for ${key}`,
+        `${many(partition.longestLine!.jobs, 'job')} of ${nameOf(partition)} wait for ${key}`,
         {
           because: head
             ? [finding('OLDEST_JOB', `${jobText(head)} comes first: ${stateText(head, queue)}`)]
@@ -370,7 +357,7 @@ function blockingKeys({ queue, jobs }: KnownQueue): Finding[] {
 
 export function unwrittenLetters(queue: QueueRow, fault: string | null): Finding[] {
   if (fault === null) return []
-  const what = `dead letters cannot be written: ${shownName(queue)} keeps ${counted(queue.dying, 'dead job')} until they can`
+  const what = `dead letters cannot be written: ${shownName(queue)} keeps ${many(queue.dying, 'dead job')} until they can`
   return [finding('LETTERS_UNWRITTEN', what, { because: [finding('LETTERS_UNWRITTEN', fault)] })]
 }
 
@@ -381,13 +368,12 @@ function letters({ queue, image }: KnownQueue): Finding[] {
 }
 
 export function deadJobs(queue: QueueRow): Finding[] {
-  const dead = (queue.dead ?? 0) - cancelledIn(queue)
-  if (dead <= 0) return []
-  const remedy = `${command('job list', queue, ' --state dead')} shows why. When that is fixed: ${command('queue redrive', queue)}, or for one ${command('job retry', queue, ' ID')}. To drop them: ${command('queue purge', queue, ' --state dead')}`
+  const dead = unusualDeadIn(queue)
+  if (dead === 0) return []
+  const usual = queue.usualDead ? `: up to ${many(queue.usualDead, 'dead job')} would be usual` : ''
+  const remedy = advice`${command('job list', queue, ' --state dead')} shows why. When that is fixed: ${command('queue redrive', queue)}, or for one ${command('job retry', queue, ' ID')}. To drop them: ${command('queue purge', queue, ' --state dead')}`
   return [
-    finding('JOBS_DEAD', `a queue has dead jobs: ${shownName(queue)} has ${counted(dead, 'dead job')}`, {
-      remedy,
-    }),
+    finding('JOBS_DEAD', `the queue ${shownName(queue)} has ${many(dead, 'dead job')}${usual}`, { remedy }),
   ]
 }
 
@@ -407,7 +393,7 @@ function refusedJobs({ queue, refused, image }: KnownQueue): Finding[] {
         'SCHEDULE_LATE',
         `${schedule.topic} has no leader that is ready, so no scheduled job is delivered`,
         {
-          remedy: `dmq explain partition ${schedule.topic}-0`,
+          remedy: dmq(`explain partition ${schedule.topic}-0`),
         },
       ),
     ]
@@ -420,10 +406,10 @@ function refusedJobs({ queue, refused, image }: KnownQueue): Finding[] {
   return [
     finding(
       'JOB_REFUSED',
-      `the topic refuses ${counted(refused.length, 'scheduled job')}; each is tried every minute`,
+      `the topic refuses ${many(refused.length, 'scheduled job')}; each is tried every minute`,
       {
         because,
-        remedy: `change the config of the topic, or remove them: ${command('job remove', queue, ' ID')}`,
+        remedy: advice`change the config of the topic, or remove them: ${command('job remove', queue, ' ID')}`,
       },
     ),
   ]
@@ -435,8 +421,8 @@ function lost({ queue, image }: KnownQueue): Finding[] {
   const remedy =
     image.topic(topic)?.config[RETENTION_WAITS_FOR] === queue.name
       ? `retention.ms waits for this queue. Look at retention.bytes and cleanup.policy of ${topic}, and at who deletes records`
-      : `let retention wait for it: dmq topic alter ${topic} -c ${shellWord(`${RETENTION_WAITS_FOR}=${queue.name}`)}`
-  const what = `${counted(queue.deleted, 'job')} of ${shownName(queue)} got lost: records were deleted before they were finished`
+      : advice`let retention wait for it: ${dmq(`topic alter ${topic} -c ${shellWord(`${RETENTION_WAITS_FOR}=${queue.name}`)}`)}`
+  const what = `${many(queue.deleted, 'job')} of ${shownName(queue)} got lost: records were deleted before they were finished`
   return [finding('JOBS_LOST', what, { remedy })]
 }
 
@@ -450,7 +436,7 @@ function retention({ queue, image, jobs, now }: KnownQueue): Finding[] {
     return finding(
       'RETENTION_WAITS',
       `retention of ${nameOf(old)} waits at offset ${old.offset}: that job is older than retention.ms, and the log grows`,
-      { remedy: `finish the job, or drop all unfinished ones: ${command('queue purge', queue)}` },
+      { remedy: advice`finish the job, or drop all unfinished ones: ${command('queue purge', queue)}` },
     )
   })
 }
@@ -467,7 +453,7 @@ function transactions({ partitions }: QueueView): Finding[] {
       'TRANSACTION_OPEN',
       `a transaction is open in ${names}, and the jobs behind it wait for its end`,
       {
-        remedy: 'if it stays: dmq transaction list shows it, and dmq transaction abort ends it',
+        remedy: advice`if it stays: ${dmq('transaction list')} shows it, and ${dmq('transaction abort')} ends it`,
       },
     ),
   ]
@@ -484,16 +470,16 @@ export function withOtherReaders(
       readers.length === 0 &&
       queue.settings!.order !== 'key' &&
       queue.workers.every(({ protocol }) => protocol === 'http')
-    const remedy = `nobody else reads its topic, so it can be a direct queue, which is faster: ${command('queue create', queue, ' --direct')}`
-    return findings.map(one => (mayBeDirect && one.code === 'HEALTHY' ? { ...one, remedy } : one))
+    const remedy = advice`nobody else reads its topic, so it can be a direct queue, which is faster: ${command('queue create', queue, ' --direct')}`
+    return findings.map(one => (mayBeDirect && one.code === 'HEALTHY' ? { ...one, ...remedy } : one))
   }
   if (readers.length === 0) return [...findings]
   const names = readers.slice(0, PARTITIONS_TOLD).map(contentText).join(', ')
-  const what = `the jobs that are sent to the direct queue ${shownName(queue)} never enter its topic, which ${counted(readers.length, 'other group')} ${readers.length === 1 ? 'reads' : 'read'}: ${names}`
+  const what = `the jobs that are sent to the direct queue ${shownName(queue)} never enter its topic, which ${many(readers.length, 'other group')} ${readers.length === 1 ? 'reads' : 'read'}: ${names}`
   return [
     ...findings,
     finding('READERS_MISS_JOBS', what, {
-      remedy: `if they need those jobs: ${command('queue create', queue, ' --no-direct')}`,
+      remedy: advice`if they need those jobs: ${command('queue create', queue, ' --no-direct')}`,
     }),
   ]
 }

@@ -1,3 +1,5 @@
+import type { Advice } from './advice.ts'
+
 /** A fact, with its beginning and its causes. The chain of causes goes down to what the history knows. */
 export type Finding = {
   readonly code: FindingCode
@@ -8,6 +10,8 @@ export type Finding = {
   /** Metadata version that brought it about, if the history reaches back to it. */
   readonly version?: number
   readonly remedy?: string
+  /** The parts of the remedy that are commands, in their order. */
+  readonly commands?: readonly string[]
   readonly because: readonly Finding[]
 }
 
@@ -57,6 +61,9 @@ export type FindingCode =
   | 'KEY_BLOCKS'
   | 'KEYS_HELD'
   | 'KEY_BACKLOG'
+  | 'KEYS_FAIL'
+  | 'KEYS_FULL'
+  | 'SENDS_WAIT'
   | 'FLOW_WAITS'
   | 'CHILD_WAITS'
   | 'LETTERS_UNWRITTEN'
@@ -98,10 +105,10 @@ export type FindingCode =
 /** Time and version at which something came about, as far as they are known. */
 export type Origin = { readonly since?: number; readonly version?: number }
 
-export function finding(
-  code: FindingCode,
-  what: string,
-  more: Partial<Pick<Finding, 'since' | 'version' | 'remedy' | 'because'>> = {},
-): Finding {
-  return { code, what, because: [], ...more }
+export type Details = Partial<Omit<Finding, 'code' | 'what' | 'remedy'>> & {
+  readonly remedy?: string | Advice
+}
+
+export function finding(code: FindingCode, what: string, { remedy, ...more }: Details = {}): Finding {
+  return { code, what, because: [], ...more, ...(typeof remedy === 'string' ? { remedy } : remedy) }
 }

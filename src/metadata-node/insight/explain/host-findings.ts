@@ -2,9 +2,10 @@ import { counted } from '../../../shared/base/counted.ts'
 import { brokersOnHostOf, hostIdOf, replicasOnOneHost } from '../../../shared/base/hosts.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'
+import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 
-const SPREAD = 'dmq rebalance moves them apart, if there are as many hosts as replicas'
+const SPREAD = advice`${dmq('rebalance')} moves them apart, if there are as many hosts as replicas`
 
 /** Tells whether a broker is away alone, or with its whole machine. Says nothing of a broker that has a host of its own. */
 export function hostOfAbsent(image: Image, broker: Broker): Finding[] {

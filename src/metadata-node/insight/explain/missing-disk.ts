@@ -2,6 +2,7 @@ import { counted } from '../../../shared/base/counted.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { waitingRows } from '../../../shared/metadata/missing-disks.ts'
+import { type Advice, advice, dmq } from './advice.ts'
 import type { Finding } from './finding.ts'
 import { finding } from './finding.ts'
 
@@ -24,6 +25,6 @@ export function whyDiskMissing(image: Image, broker: Broker): Finding | null {
 }
 
 /** `name`: the partition that waits; `--all` for all of them. */
-export function diskRemedy(brokerIds: readonly number[], name: string): string {
-  return `start broker ${brokerIds.join(' or ')} with its disk mounted, and it leads again; if the disk is lost permanently, dmq leader elect ${name} --unclean gives up its records`
+export function diskRemedy(brokerIds: readonly number[], name: string): Advice {
+  return advice`start broker ${brokerIds.join(' or ')} with its disk mounted, and it leads again; if the disk is lost permanently, ${dmq(`leader elect ${name} --unclean`)} gives up its records`
 }

@@ -3,6 +3,7 @@ import { httpUrl } from '../../../shared/base/node-address.ts'
 import type { Service } from '../../../shared/io/services.ts'
 import type { QuorumOverview } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { votersOutside } from '../voters-outside.ts'
+import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 
 type Newcomers = NonNullable<QuorumOverview['newcomers']>
@@ -27,14 +28,14 @@ export function missingVoters(
     configured.map(({ id }) => id),
   ).ids
   if (outside.length === 0) {
-    const remedy = 'start a third metadata node, and run dmq quorum add'
+    const remedy = advice`start a third metadata node, and run ${dmq('quorum add')}`
     return count === 2 ? [finding('VOTER_MISSING', `the quorum has 2 voters: ${margin}`, { remedy })] : []
   }
 
   const missing = configured.filter(({ id }) => outside.includes(id))
   const { id, host, port } = missing[0]!
   const what = `the quorum has only ${counted(count, 'voter')} of ${configured.length}: ${margin}. Metadata nodes outside it: ${missing.map(one => one.id).join(', ')}`
-  const remedy = `start metadata node ${id}, and run dmq quorum add ${id} --url ${httpUrl(host, port)}. If it is to stay out, take it out of --voters or services.json`
+  const remedy = advice`start metadata node ${id}, and run ${dmq(`quorum add ${id} --url ${httpUrl(host, port)}`)}. If it is to stay out, take it out of --voters or services.json`
   return [
     finding(
       'VOTER_MISSING',

@@ -3,6 +3,7 @@ import { awaitsReplicas } from '../../../shared/metadata/recovery.ts'
 import { uncleanElectionAllowed } from '../../../shared/metadata/topic-config.ts'
 import type { RecoveryVerdict } from '../../controller/brokers/recovery-verdict.ts'
 import { elrOf } from '../../history/sentence.ts'
+import { type Advice, advice, dmq } from './advice.ts'
 import { whyAway } from './away.ts'
 import { type Case, isEligible } from './case.ts'
 import { type Finding, finding } from './finding.ts'
@@ -68,22 +69,22 @@ function whyItCannotLead(one: Case, brokerId: number): Finding {
   return finding(last ? 'ELIGIBLE' : 'NOT_ELIGIBLE', what, { because })
 }
 
-function remedyOf({ image, topic, partition, name }: Case): string {
+function remedyOf({ image, topic, partition, name }: Case): Advice {
   const elr = elrOf(partition)
   const { lastKnownLeader, replicas } = partition
   const wanted = elr.length > 0 ? elr : lastKnownLeader === null ? [] : [lastKnownLeader]
   const isHere = (id: number): boolean => image.broker(id) !== undefined
-  const lossy = `dmq leader elect ${name} --unclean gives up what only others hold`
+  const lossy = advice`${dmq(`leader elect ${name} --unclean`)} gives up what only others hold`
 
   if (!replicas.some(isHere))
-    return `every broker that held ${name} was removed: delete ${topic.name} (dmq topic delete ${topic.name}) and create it again`
+    return advice`every broker that held ${name} was removed: delete ${topic.name} (${dmq(`topic delete ${topic.name}`)}) and create it again`
 
   const startable = wanted.filter(isHere)
   const withoutDisk = replicas.filter(id => isHere(id) && waitsForDisk(image.broker(id)!, partition))
   if (startable.length === 0 && withoutDisk.length > 0) return diskRemedy(withoutDisk, name)
   if (wanted.length === 0 && replicas.every(id => image.isActive(id)))
-    return `no replica is known to hold every committed record: ${lossy}`
+    return advice`no replica is known to hold every committed record: ${lossy}`
   if (wanted.length === 0 || startable.length === 0)
-    return `start any broker that holds a replica of ${name} (${replicas.filter(isHere).join(', ')}); ${lossy}`
-  return `start broker ${startable.join(' or ')}, and it leads again; if its data are lost: ${lossy}`
+    return advice`start any broker that holds a replica of ${name} (${replicas.filter(isHere).join(', ')}); ${lossy}`
+  return advice`start broker ${startable.join(' or ')}, and it leads again; if its data are lost: ${lossy}`
 }

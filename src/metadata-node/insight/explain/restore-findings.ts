@@ -19,8 +19,9 @@ import { canTakeBack } from '../../controller/brokers/longest-logs.ts'
 import { judgeRecovery, type RecoveryVerdict } from '../../controller/brokers/recovery-verdict.ts'
 import type { History } from '../../history/history.ts'
 import type { StorageAsker } from '../../node/storage-requests.ts'
+import { advice, dmq } from './advice.ts'
 import { whyAway } from './away.ts'
-import { type Finding, finding } from './finding.ts'
+import { type Details, type Finding, finding } from './finding.ts'
 
 type ExplainedVerdict = RecoveryVerdict & Partial<Pick<ReportedPartition, 'faults'>>
 
@@ -47,12 +48,12 @@ type Waiting = { readonly image: Image; readonly history: History; readonly name
 /** Explains why a partition has had no leader since a recovery or a restore. */
 export function whyItWaits({ image, history, name }: Waiting, verdict: ExplainedVerdict): Finding {
   const since = image.cluster.recoveredAt!
-  const waits = (cause: string, more: Partial<Finding> = {}): Finding =>
+  const waits = (cause: string, more: Details = {}): Finding =>
     finding('NO_LEADER', `${name} has no leader since the metadata was recovered: ${cause}`, {
       since,
       ...more,
     })
-  const giveUp = `dmq leader elect ${name} --unclean`
+  const giveUp = dmq(`leader elect ${name} --unclean`)
 
   switch (verdict.kind) {
     case 'waits': {
@@ -80,7 +81,7 @@ export function whyItWaits({ image, history, name }: Waiting, verdict: Explained
           }),
         ],
         ...(steps.length > 0 && {
-          remedy: `${steps.join('; ')}; ${giveUp} gives up what only others hold${blank.length === 0 ? '' : ', and --all in place of the name does so for every partition'}`,
+          remedy: advice`${steps.join('; ')}; ${giveUp} gives up what only others hold${blank.length === 0 ? '' : ', and --all in place of the name does so for every partition'}`,
         }),
       })
     }
@@ -90,7 +91,7 @@ export function whyItWaits({ image, history, name }: Waiting, verdict: Explained
         canTakeBack(image)
           ? {}
           : {
-              remedy: `that needs metadata.version ${RECOVERIES_OUTLAST_MOVES}: dmq features upgrade. ${giveUp} goes on without that log`,
+              remedy: advice`that needs metadata.version ${RECOVERIES_OUTLAST_MOVES}: ${dmq('features upgrade')}. ${giveUp} goes on without that log`,
             },
       )
     case 'search':
@@ -98,7 +99,7 @@ export function whyItWaits({ image, history, name }: Waiting, verdict: Explained
         `broker ${verdict.brokerId} looks in the bucket for the records before offset ${verdict.to}, which no disk has${verdict.fault === null ? '' : `. That fails: ${verdict.fault}`}`,
         verdict.fault === null
           ? {}
-          : { remedy: `it is tried again by itself. ${giveUp} goes on without them` },
+          : { remedy: advice`it is tried again by itself. ${giveUp} goes on without them` },
       )
     case 'missing':
       return recordsMissing(image, name, verdict)
@@ -117,7 +118,7 @@ export function recordsMissing(image: Image, name: string, missing: Missing): Fi
     : missingInSnapshots(name, missing)
   return finding('RECORDS_MISSING', what, {
     since: cluster.recoveredAt!,
-    remedy: `${remedy}. To go on without these records: dmq leader elect ${name} --unclean`,
+    remedy: advice`${remedy}. To go on without these records: ${dmq(`leader elect ${name} --unclean`)}`,
   })
 }
 
@@ -153,7 +154,7 @@ export function keptLogs(brokerId: number, { count, logs }: NonNullable<StorageH
     'LOGS_KEPT',
     `broker ${brokerId} keeps ${counted(count, 'log')} that no partition serves: ${names}${more}`,
     {
-      remedy: `they may have records that the cluster lacks. To read or delete them: dmq broker kept-logs ${brokerId}`,
+      remedy: advice`they may have records that the cluster lacks. To read or delete them: ${dmq(`broker kept-logs ${brokerId}`)}`,
     },
   )
 }

@@ -3,6 +3,7 @@ import { sizeText } from '../../../shared/base/size-text.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { CompactionDelayView, StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
+import { type Advice, advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 import { keptLogs } from './restore-findings.ts'
 import { lostInBucket, objectsStay, outOfReach, tierFails, waitsForBucket } from './tier-findings.ts'
@@ -10,8 +11,7 @@ import { lostInBucket, objectsStay, outOfReach, tierFails, waitsForBucket } from
 /** A disk that is full later than this is no finding. */
 const FILLS_MS = 3 * 24 * 3_600_000
 
-const MAKE_ROOM =
-  'enlarge the disk, or free it: dmq topic delete-records, dmq topic alter -c retention.ms=..., dmq topic delete, or dmq reassign'
+const MAKE_ROOM = advice`enlarge the disk, or free it: ${dmq('topic delete-records')}, ${dmq('topic alter -c retention.ms=...')}, ${dmq('topic delete')}, or ${dmq('reassign')}`
 
 /** Null: the broker can write. `health`: its last report, which only the controller has. */
 export function whyCannotWrite(
@@ -21,7 +21,7 @@ export function whyCannotWrite(
   const fault = noted ?? health?.fault
   if (fault === undefined) return null
   const what = `broker ${brokerId} takes no records${fault.copies ? ' of clients' : ', and copies none'}: ${fault.reason}`
-  const remedy = `${MAKE_ROOM}. The broker then takes part again by itself`
+  const remedy = advice`${MAKE_ROOM}. The broker then takes part again by itself`
   return finding('CANNOT_WRITE', what, { remedy, ...(noted === undefined ? {} : { since: noted.since }) })
 }
 
@@ -45,8 +45,7 @@ export function storageFindings(broker: Broker, health: StorageHealth | null): F
           'CERTIFICATE_EXPIRES',
           `a certificate of broker ${brokerId} is good until ${timeText(expiresAt)}; nobody can connect after that`,
           {
-            remedy:
-              'dmq cert renew, and copy the new files to the nodes. dmq security shows those of all nodes',
+            remedy: advice`${dmq('cert renew')}, and copy the new files to the nodes. ${dmq('security')} shows those of all nodes`,
           },
         ),
     ...delayed.map(({ partition, ...delay }) => compactionDelayed(partition, brokerId, delay)),
@@ -84,15 +83,15 @@ export function recordsDamaged(brokerId: number, names: readonly string[], count
     'RECORDS_DAMAGED',
     `broker ${brokerId} cannot read some records of ${names.join(', ')}${more}: consumers wait there`,
     {
-      remedy: `they are copied from other replicas by themselves. If this stays: dmq topic damage ${names[0]}`,
+      remedy: advice`they are copied from other replicas by themselves. If this stays: ${dmq(`topic damage ${names[0]}`)}`,
     },
   )
 }
 
-const REMEDIES: Readonly<Record<string, string>> = {
+const REMEDIES: Readonly<Record<string, string | Advice>> = {
   failed:
     'it is tried again every minute. For lack of room: enlarge the disk, and lower segment.bytes of the topic',
-  transaction: 'dmq transaction list shows it, and dmq transaction abort ends it',
+  transaction: advice`${dmq('transaction list')} shows it, and ${dmq('transaction abort')} ends it`,
   replicas: 'start the brokers that are away, or move their replicas elsewhere',
 }
 
@@ -115,7 +114,7 @@ export function lostTransaction(name: string, { producerId, firstOffset }: Undec
     'TRANSACTION_LOST',
     `nobody knows how the transaction of producer ${producerId} from offset ${firstOffset} of ${name} has ended: read_committed consumers wait behind it`,
     {
-      remedy: `find out whether its records should count; then dmq transaction resolve ${name} ${firstOffset} --commit, or --abort`,
+      remedy: advice`find out whether its records should count; then ${dmq(`transaction resolve ${name} ${firstOffset} --commit`)}, or --abort`,
     },
   )
 }

@@ -1,13 +1,12 @@
 import { type Stranger, strangerName } from '../../../shared/base/strangers.ts'
+import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 
 /** `refusedBy`: a name such as `broker 101`. */
 export type Refused = { readonly refusedBy: string; readonly stranger: Stranger }
 
-const OF_COPY =
-  'if it runs on a copy of a disk, stop it, and run dmq clone on the copy. If the node has moved, stop the old process, and restart the others with the new address'
-const OF_OTHER_CLUSTER =
-  'if that is the cluster that should run here, stop the metadata nodes, move their data directories aside, and run dmq recover with the metadata-copy of each storage node. Otherwise give that node the voters of its own cluster'
+const OF_COPY = advice`if it runs on a copy of a disk, stop it, and run ${dmq('clone')} on the copy. If the node has moved, stop the old process, and restart the others with the new address`
+const OF_OTHER_CLUSTER = advice`if that is the cluster that should run here, stop the metadata nodes, move their data directories aside, and run ${dmq('recover')} with the metadata-copy of each storage node. Otherwise give that node the voters of its own cluster`
 
 /** Returns a finding for each stranger, however many nodes have refused it. */
 export function strangerFindings(all: readonly Refused[]): Finding[] {

@@ -4,6 +4,7 @@ import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'
 import { isAdopted, ownsBucket } from '../../../shared/metadata/tier.ts'
 import { hasTiers, isTiered } from '../../../shared/metadata/tier-config.ts'
 import type { StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
+import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 
 /** Explains why a recovered or cloned cluster leaves objects in the bucket. `reports`: those of its brokers. */
@@ -18,7 +19,7 @@ export function keptObjects(image: Image, reports: readonly StorageHealth[]): Fi
         'nothing is deleted in the bucket: the metadata was recovered or cloned, and another cluster may need the objects',
         {
           since: image.cluster.recoveredAt!,
-          remedy: 'only if no other cluster needs them, and never in a drill: dmq tier claim --yes',
+          remedy: advice`only if no other cluster needs them, and never in a drill: ${dmq('tier claim --yes')}`,
         },
       ),
     )
@@ -28,8 +29,7 @@ export function keptObjects(image: Image, reports: readonly StorageHealth[]): Fi
         'TIER_NEWER',
         `the bucket has records that this clone lacks: its original has uploaded ${counted(sum('objects'), 'object')} (${sizeText(sum('bytes'))}) after the snapshot`,
         {
-          remedy:
-            'in a drill, leave them: the original needs them. To serve them, clone fresh copies of the snapshots with --to-bucket-end. If the original is gone and nobody needs them: dmq tier claim --delete-newer',
+          remedy: advice`in a drill, leave them: the original needs them. To serve them, clone fresh copies of the snapshots with --to-bucket-end. If the original is gone and nobody needs them: ${dmq('tier claim --delete-newer')}`,
         },
       ),
     )
@@ -42,7 +42,7 @@ export function lostInBucket(names: readonly string[], count = names.length): Fi
     'RECORDS_DAMAGED',
     `the bucket has lost records of ${someOf(names, count)}: consumers wait there, unless the leader has them on its disk`,
     {
-      remedy: `put the objects back, for example from the versions of the bucket. Replicas that have the records upload them again by themselves. To see what is lost: dmq topic damage ${names[0]}`,
+      remedy: advice`put the objects back, for example from the versions of the bucket. Replicas that have the records upload them again by themselves. To see what is lost: ${dmq(`topic damage ${names[0]}`)}`,
     },
   )
 }
@@ -96,7 +96,7 @@ export function whyNotAdopted(image: Image, { topic, partition }: TopicPartition
   return finding(
     'TIER_WAITS',
     `no records are written or read in ${topic.name}-${partition.id}: after the recovery, its leader must first compare its log with the bucket`,
-    { remedy: 'if this lasts, dmq explain has the cause' },
+    { remedy: advice`if this lasts, ${dmq('explain')} has the cause` },
   )
 }
 

@@ -5,6 +5,14 @@ export const handleShowOverview = lookoutEndpoint(routes.showOverview, ({ lookou
 
 export const handleExplainCluster = lookoutEndpoint(routes.explainCluster, async ({ lookout }) => {
   await lookout.survey.fresh()
-  const { version, state, verdict, since, findings, servers } = await lookout.overview()
-  return { version, state, verdict, since, findings, ...(servers && { servers }) }
+  const { version, state, verdict, since, cluster, findings, servers } = await lookout.overview()
+  return {
+    version,
+    state,
+    verdict,
+    since,
+    ...(cluster && { cluster }),
+    findings,
+    ...(servers && { servers }),
+  }
 })

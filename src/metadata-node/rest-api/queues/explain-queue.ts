@@ -1,6 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
-import type { KEY_ORDERS, KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
+import type { KEY_ORDERS, KeyList } from '../../../shared/protocol/rest/key-schemas.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -75,16 +75,19 @@ function unlessRefused<T>(asking: Promise<T>): Promise<T | null> {
 }
 
 async function knownKeysOf(context: Context, queue: QueueView, caller: Caller): Promise<KnownKeys> {
-  const first = async (by: (typeof KEY_ORDERS)[number]): Promise<KeyView[]> => {
-    if (queue.ofStatuses?.keys === undefined || queue.lag === 0) return []
+  const none = { keys: [], total: 0 }
+  const first = async (by: (typeof KEY_ORDERS)[number]): Promise<KeyList> => {
+    if (queue.ofStatuses?.keys === undefined || queue.lag + (queue.schedule?.count ?? 0) === 0) return none
     const query = { by, limit: KEYS_TOLD }
     const request = requestOf(routes.listKeysAtStorage, { params: { groupId: queue.name }, query })
-    return (await unlessRefused(askAbout(context, queue.name, request, caller)))?.keys ?? []
+    return (await unlessRefused(askAbout(context, queue.name, request, caller))) ?? none
   }
   return {
     largest: await first('largest'),
     oldest: await first('oldest'),
-    withSettings: await first('settings'),
+    failures: queue.waiting === 0 ? none : await first('failures'),
+    full: await first('full'),
+    settings: await first('settings'),
   }
 }
 

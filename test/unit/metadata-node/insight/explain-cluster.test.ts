@@ -50,6 +50,7 @@ test('the verdict is the worst finding, and each partition counts once', () => {
     state: 'SERVED',
     verdict: 'Everything is served',
     since: null,
+    cluster: { state: 'SERVED', verdict: 'Everything is served', since: null },
     findings: [],
   })
   machine.lose(3)
@@ -147,21 +148,44 @@ test('dead jobs are a finding, behind those of a queue that stands still', () =>
 
   const mails = { name: 'mails', dead: 3 }
   const { state, verdict, findings } = withQueues(mails)
-  assert.deepEqual([state, verdict], ['AT_RISK', 'Everything is served, but a queue has dead jobs'])
+  assert.deepEqual([state, verdict], ['AT_RISK', 'Everything is served, but the queue mails has 3 dead jobs'])
+  assert.deepEqual(withQueues(mails).cluster, {
+    state: 'SERVED',
+    verdict: 'Everything is served',
+    since: null,
+  })
+  assert.deepEqual(
+    [3, 2].map(usualDead => withQueues({ ...mails, usualDead }).state),
+    ['SERVED', 'AT_RISK'],
+  )
+  const names = ['a', 'b', 'c', 'd']
+  assert.deepEqual(
+    withQueues(...names.map(name => ({ name, dead: 1_000 }))).findings.map(
+      ({ what, about, commands, because }) => [what, about.names, commands, because[0]!.what],
+    ),
+    [
+      [
+        '4 queues have dead jobs',
+        names,
+        ['dmq queue list', 'dmq explain queue a'],
+        'the queue a has 1,000 dead jobs',
+      ],
+    ],
+  )
   assert.match(findings[0]!.remedy!, /dmq job list mails --state dead.*dmq queue redrive mails/)
   const slow = { name: 'slow', oldestAvailableMs: 3_600_000, available: 1, running: 0 }
-  assert.match(withQueues(mails, slow).verdict, /a queue is behind/)
+  assert.match(withQueues(mails, slow).verdict, /the queue slow is behind/)
 
   const long = { name: 'long', oldestRunningMs: 3_600_000 }
   assert.equal(withQueues(long).state, 'SERVED')
   const skipping = { schedule: { skipping: ['hourly'], fault: null, lateMs: 0 } }
   for (const harm of [{ blocked: 2 }, { limitedBy: 'running', available: 2 }, skipping]) {
-    assert.match(withQueues({ ...long, ...harm }).verdict, /a job has run for/)
+    assert.match(withQueues({ ...long, ...harm }).verdict, /a job of long has run for/)
     assert.equal(withQueues({ ...long, ...harm, oldestRunningMs: 60_000 }).state, 'SERVED')
   }
   assert.match(
     withQueues({ name: 'keyed', blocked: 2, oldestBlockedMs: 3_600_000 }).verdict,
-    /waits for its key/,
+    /a key of keyed has kept its jobs waiting/,
   )
 })
 

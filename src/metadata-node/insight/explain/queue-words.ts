@@ -1,0 +1,30 @@
+import { shellWord } from '../../../shared/base/shell-word.ts'
+import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
+import { type Advice, dmq } from './advice.ts'
+
+const KEY_LENGTH = 100
+
+/** Only the commands for an existing queue know it by the name that its application gave it. */
+export function command(words: string, queue: QueueRow, rest = ''): Advice {
+  return dmq(`${words} ${shellWord(words === 'queue create' ? queue.name : shownName(queue))}${rest}`)
+}
+
+export function shownName({ name, displayName = name }: QueueRow): string {
+  return displayName
+}
+
+export function contentText(content: Content): string {
+  const text = typeof content === 'string' ? content : `base64:${content?.base64}`
+  return JSON.stringify(text.length > KEY_LENGTH ? `${text.slice(0, KEY_LENGTH)}…` : text)
+}
+
+/** Such as `4,819 jobs`. */
+export function many(count: number, noun: string): string {
+  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`
+}
+
+/** Such as `4,819 jobs of webhooks wait`. */
+export function jobsWait(count: number, where: string): string {
+  return `${many(count, 'job')} of ${where} ${count === 1 ? 'waits' : 'wait'}`
+}
