@@ -314,7 +314,7 @@ groups:
   - name: dmq-queues
     rules:
       - alert: DmqQueueBehind
-        expr: (max by (queue) (dmq_queue_oldest_available_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or dmq_queue_limited == 1)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
+        expr: (max by (queue) (dmq_queue_oldest_available_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or avg_over_time(dmq_queue_limited[5m]) > 0.5)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -328,12 +328,19 @@ groups:
           summary: A job of the queue {{ $labels.display_name }} has run for over 15 minutes, and others wait or are skipped.
           runbook: dmq job list '{{ $labels.display_name }}' --state running names its worker. If the job hangs, restart that, and give the handler a timeout.
       - alert: DmqQueueKeyBlocked
-        expr: (max by (queue) (dmq_queue_oldest_blocked_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or dmq_queue_limited == 1)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
+        expr: (max by (queue) (dmq_queue_stuck_key_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or avg_over_time(dmq_queue_limited[5m]) > 0.5)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: A job of the queue {{ $labels.display_name }} waits for its key, and is older than 15 minutes.
+          summary: A key of the queue {{ $labels.display_name }} has kept its jobs waiting for over 15 minutes.
           runbook: dmq explain queue '{{ $labels.display_name }}' names the oldest unfinished job, and what it is doing.
+      - alert: DmqQueueHeld
+        expr: max by (queue) (dmq_queue_oldest_held_seconds{scope="key"} > 3600 or (dmq_queue_oldest_held_seconds{scope="queue"} > 3600 unless on (queue) increase(dmq_queue_outcomes_total{outcome="accepted"}[1h]) > 0)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A pause or a hold keeps back a job of the queue {{ $labels.display_name }} that has waited for over an hour.
+          runbook: dmq explain queue '{{ $labels.display_name }}' says what is paused or held, and how to resume it.
       - alert: DmqQueueRunsSkipped
         expr: sum by (topic) (increase(dmq_schedule_skipped_runs_total[70m])) > 0
         for: 2h
@@ -342,7 +349,7 @@ groups:
           summary: The schedule {{ $labels.topic }} has been skipping runs of repeating jobs for two hours.
           runbook: dmq cron list, with the name of its queue, counts them. A run is skipped while the one before is unfinished.
       - alert: DmqQueueJobsDead
-        expr: (max by (queue) (dmq_queue_jobs{state="dead"} - ignoring (state) dmq_queue_cancelled_jobs) > 0) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
+        expr: (max by (queue) (dmq_queue_jobs{state="dead"} - ignoring (state) dmq_queue_cancelled_jobs) > max by (queue) (dmq_queue_usual_dead_jobs)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 1m
         labels: { severity: warning }
         annotations:

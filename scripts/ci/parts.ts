@@ -54,7 +54,7 @@ const GATE: readonly Omit<Part, 'stage'>[] = [
   {
     name: 'outside',
     about: 'one path through librdkafka, Chromium, PostgreSQL, nginx and the last release',
-    install: '.ci/clients debian python',
+    install: '.ci/clients debian python promtool',
     command: `.ci/with-postgres ${suiteOf('outside')}`,
   },
   {

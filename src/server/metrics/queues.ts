@@ -1,6 +1,6 @@
 import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
 import { phaseCountsOf } from '../../shared/protocol/rest/older-words.ts'
-import { cancelledIn } from '../../shared/protocol/rest/queue-counts.ts'
+import { cancelledIn, isAtLimit, stuckKeyMsOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Jobs } from '../../storage-node/delivery/jobs.ts'
@@ -97,6 +97,34 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
     cancelledIn,
   )
   ofEach(
+    'dmq_queue_startable_jobs',
+    'Jobs that all limits would let begin now, if there were enough workers.',
+    ({ available, startable = available }) => startable,
+  )
+  ofEach(
+    'dmq_queue_usual_dead_jobs',
+    'Up to this number of dead jobs raise no alert.',
+    ({ usualDead = 0 }) => usualDead,
+  )
+  ofEach(
+    'dmq_queue_stuck_key_seconds',
+    'Time for which a key has begun no new job, since its earlier ones run or are retried.',
+    queue => stuckKeyMsOf(queue) / 1_000,
+  )
+  exposition.gauges(
+    {
+      name: 'dmq_queue_oldest_held_seconds',
+      help: 'How long a job has waited that a pause or a hold keeps back, of its key or of the whole queue.',
+      labels: ['queue', 'scope'],
+    },
+    tell => {
+      for (const { name: queue, ofStatuses, isPaused, heldUntil, oldestAvailableMs } of queues()) {
+        tell((ofStatuses?.keys?.oldestHeldMs ?? 0) / 1_000, { queue, scope: 'key' })
+        tell(isPaused || heldUntil ? oldestAvailableMs / 1_000 : 0, { queue, scope: 'queue' })
+      }
+    },
+  )
+  ofEach(
     'dmq_queue_held_jobs',
     'Blocked jobs whose key is paused, held by a handler, or at its rate.',
     ({ ofStatuses }) => ofStatuses?.keys?.held ?? 0,
@@ -115,7 +143,7 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
   ofEach(
     'dmq_queue_limited',
     '1: a rate, a number of running jobs or a hold keeps workers from available jobs.',
-    ({ limitedBy }) => Number(limitedBy != null),
+    queue => Number(isAtLimit(queue)),
   )
   ofEach(
     'dmq_queue_lost_jobs',
