@@ -85,7 +85,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.press('Pause')
     await visit.sees(/dmq queue pause mails/)
     await visit.press('Pause')
-    await visit.sees(/a queue is paused.*the button Resume/s)
+    await visit.sees(/the queue mails is paused.*the button Resume/s)
 
     await visit.press('Retry all')
     await visit.sees(/This takes 1 dead job\..*dmq job retry mails --state dead/s, 'dialog')
@@ -205,6 +205,63 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.sees(/blocked 3/, '.states')
     assert.doesNotMatch(await visit.page.locator('main').innerText(), /Oldest blocked/)
     await scene.write('DELETE', '/queues/tenants')
+  })
+
+  test('among 10,000 keys the failing one is found with its reason, paused and purged, while a worker runs', async () => {
+    await using connection = connect({ urls: cluster.storage[0]!.url })
+    const queue = await connection.createQueue('hooks', {
+      direct: true,
+      fair: true,
+      backoff: 'fixed',
+      backoffMs: HOUR_MS,
+    })
+    const reason =
+      'POST https://hooks.initech.example/orders failed: the endpoint answers 503 Service Unavailable'
+    await queue.sendMany(
+      Array.from({ length: 10_000 }, (_, value) => ({ key: `customer-${value}`, value, delay: '1h' })),
+    )
+    await queue.sendMany(
+      Array.from({ length: 60 }, (_, value) => ({ key: value % 2 ? 'initech' : 'fine', value })),
+    )
+    const worker = queue.work(({ key }) => assert(key !== 'initech', new Error(reason)), {
+      onError: () => {},
+    })
+    await using visit = await Visit.open(browser, cluster.url, 'queues/hooks/keys?range=day')
+    await visit.sees(/30 jobs of hooks wait for a retry.*"initech".*503/s, '.findings')
+    await visit.sees(
+      /^dmq queue keys hooks --by failures$/,
+      '.findings li:first-child .inline-command:first-of-type code',
+    )
+    await visit.page.getByRole('link', { name: 'Most failures' }).click()
+    await visit.records(
+      'Keys',
+      rows =>
+        rows.map(row => [row.Key, row.Retrying, row['Last failure']]).join() ===
+        `initech,30,Error: ${reason}`,
+    )
+    await visit.isAccessible()
+    await visit.fill({ 'Name of a key': 'initech' })
+    await visit.press('Open this key')
+    await visit.sees(/^all 30\s+scheduled 0.*retrying 30/s, '.states')
+    await visit.press('Pause')
+    await visit.press('Pause')
+    await visit.sees(/State\s+paused/, '.facts')
+    await queue.send(60, { key: 'initech' })
+    await visit.press('Search')
+    await visit.records('Jobs', jobs => jobs.some(({ Latest }) => Latest === 'its key is paused'))
+    await visit.page.getByRole('link', { name: 'retrying 30' }).click()
+    await visit.records('Reasons', ([first]) => first!.Jobs === '30')
+    await visit.isAccessible()
+    await visit.press('Purge')
+    await visit.sees(/This takes 31 jobs/)
+    await visit.fill({ 'Type hooks to confirm': 'hooks' })
+    await visit.press('Remove')
+    await visit.sees(/31 jobs removed.*all 0/s)
+    assert.equal((await queue.counts()).scheduled, 10_000)
+    await visit.go('queues/hooks/keys?contains=R-9876')
+    await visit.records('Keys', rows => rows.map(({ Key }) => Key).join() === 'customer-9876')
+    await worker.close()
+    await scene.write('DELETE', '/queues/hooks')
   })
 
   test('one job is found among 5,000 dead ones, and only that one runs again', async () => {

@@ -29,9 +29,11 @@ const ROUTINE = ['AllocateProducerIdsCommand', 'ChangeTokensCommand']
 export function NowPage(): VNode | null {
   const overview = useOverview()
   const [showsAll, setShowsAll] = useState(false)
-  useTitle(overview?.verdict ?? 'Now')
+  useTitle((overview?.cluster ?? overview)?.verdict ?? 'Now')
   if (overview === null) return null
-  const { state, verdict, since, findings, topics, partitions, brokers } = overview
+  const { cluster: { state, verdict, since } = overview, topics, partitions, brokers } = overview
+  const dead = overview.findings.filter(({ code }) => code === 'JOBS_DEAD')
+  const findings = overview.findings.filter(one => !dead.includes(one))
   const hidden = showsAll ? 0 : findings.length - FINDINGS_SHOWN
   return (
     <>
@@ -69,6 +71,19 @@ export function NowPage(): VNode | null {
               Show {hidden} more
             </button>
           )}
+          {dead.length > 0 && (
+            <>
+              <h2>In your applications</h2>
+              <ul class="findings" aria-label="Dead jobs">
+                {dead.map(finding => (
+                  <li key={finding.about.name}>
+                    <Finding finding={finding} />
+                    <Subject {...finding.about} />
+                  </li>
+                ))}
+              </ul>
+            </>
+          )}
           <Charts of={{}} titles={{ rate: 'Records written', readRate: 'Read', bytes: 'On the disks' }} />
           {overview.servers !== undefined && <Servers view={overview.servers} />}
           <h2>Nodes</h2>
@@ -105,7 +120,8 @@ function KafkaAddresses({ overview: { brokers } }: { readonly overview: Overview
   )
 }
 
-function Subject({ kind, name }: RankedFinding['about']): VNode {
+function Subject({ kind, name: first, names }: RankedFinding['about']): VNode {
+  const name = names === undefined ? first : undefined
   const path =
     kind === 'quorum'
       ? [kind]

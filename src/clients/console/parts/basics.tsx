@@ -100,16 +100,22 @@ export function Empty({ children }: Parent): VNode {
   return <div class="empty">{children}</div>
 }
 
-export function Copy({ text, label = 'Copy' }: { readonly text: string; readonly label?: string }): VNode {
+/** Returns whether the text is copied, and the function that does it. */
+function useCopy(text: string): [boolean, () => Promise<void>] {
   const [copied, setCopied] = useState<string | null>(null)
   const copy = async (): Promise<void> => {
     if (navigator.clipboard === undefined) copyWithoutHttps(text)
     else await navigator.clipboard.writeText(text)
     setCopied(text)
   }
+  return [copied === text, copy]
+}
+
+export function Copy({ text, label = 'Copy' }: { readonly text: string; readonly label?: string }): VNode {
+  const [isCopied, copy] = useCopy(text)
   return (
     <button type="button" onClick={copy}>
-      {copied === text ? 'Copied' : label}
+      {isCopied ? 'Copied' : label}
     </button>
   )
 }
@@ -123,14 +129,33 @@ function copyWithoutHttps(text: string): void {
   document.execCommand('copy')
 }
 
-/** The same in a terminal. The line names this cluster, so that it cannot hit another. */
-export function Command({ line }: { readonly line: string }): VNode {
+/** A copied line names this cluster, so that it cannot hit another. */
+function forThisCluster(line: string): string {
   const isUsual = ROOT.pathname !== '/' || /^https?:\/\/localhost:909[123]$/.test(ROOT.origin)
-  const whole = isUsual ? line : `(export DMQ_BOOTSTRAP=${ROOT.origin}; ${line})`
+  return isUsual ? line : `(export DMQ_BOOTSTRAP=${ROOT.origin}; ${line})`
+}
+
+export function InlineCommand({ line }: { readonly line: string }): VNode {
+  const [isCopied, copy] = useCopy(forThisCluster(line))
+  return (
+    <span class="inline-command">
+      <code>{printable(line)}</code>
+      <button
+        type="button"
+        class={isCopied ? 'copied' : undefined}
+        aria-label={isCopied ? 'Copied' : 'Copy this command'}
+        onClick={copy}
+      />
+    </span>
+  )
+}
+
+/** The same in a terminal. */
+export function Command({ line }: { readonly line: string }): VNode {
   return (
     <div class="command">
       <code>{printable(line)}</code>
-      <Copy text={whole} label="Copy command" />
+      <Copy text={forThisCluster(line)} label="Copy command" />
     </div>
   )
 }

@@ -4,7 +4,7 @@ import type { FindingView } from '../../../shared/protocol/rest/history-schemas.
 import type { RestRequest } from '../../../shared/protocol/rest/request.ts'
 import type * as routes from '../../../shared/protocol/rest/routes.ts'
 import { useRead } from '../api/use-read.ts'
-import { type Parent, Time } from './basics.tsx'
+import { InlineCommand, type Parent, Time } from './basics.tsx'
 
 /** Advice names commands, since it is the same everywhere. These do the same here. */
 const BUTTONS: Readonly<Record<string, string>> = {
@@ -12,6 +12,8 @@ const BUTTONS: Readonly<Record<string, string>> = {
   QUEUE_LIMITED: 'the button Resume',
   JOBS_DEAD: 'the state dead on the tab Jobs shows why, and has Retry and Remove',
   JOB_RUNS_LONG: 'the state running on the tab Jobs shows its worker, and how long it has run',
+  KEYS_FAIL: 'Most failures, on the tab Keys',
+  KEYS_FULL: 'Full, on the tab Keys',
   RUNS_SKIPPED: 'the tab Repeating shows the unfinished run',
   REPEATS_PAUSED: 'Resume, on the tab Repeating',
   JOB_REFUSED: 'Remove, in the state scheduled on the tab Jobs',
@@ -19,16 +21,16 @@ const BUTTONS: Readonly<Record<string, string>> = {
 
 /** What is so, since when, why, and what to do. `children` come before the fact. */
 export function Finding({ finding, children }: Parent & { readonly finding: FindingView }): VNode {
-  const remedy = remedyOf(finding)
+  const advised = withRemedy(finding)
   return (
     <>
       <p class="fact">
         {children} <Fact {...finding} />
       </p>
       <Causes of={finding} />
-      {remedy !== undefined && (
+      {advised !== undefined && (
         <p class="remedy">
-          <b>To do</b> {printable(remedy)}
+          <b>To do</b> <Remedy {...advised} />
           {finding.code in BUTTONS && `. Or on the page of the queue: ${BUTTONS[finding.code]}`}
         </p>
       )}
@@ -36,8 +38,25 @@ export function Finding({ finding, children }: Parent & { readonly finding: Find
   )
 }
 
-function remedyOf({ remedy, because }: FindingView): string | undefined {
-  return remedy ?? because.map(remedyOf).find(Boolean)
+function withRemedy(finding: FindingView): FindingView | undefined {
+  return finding.remedy === undefined ? finding.because.map(withRemedy).find(Boolean) : finding
+}
+
+function Remedy({ remedy = '', commands = [] }: FindingView): VNode {
+  let rest = remedy
+  const parts = commands.map(line => {
+    const at = rest.indexOf(line)
+    if (at < 0) return null
+    const before = rest.slice(0, at)
+    rest = rest.slice(at + line.length)
+    return [printable(before), <InlineCommand key={line} line={line} />]
+  })
+  return (
+    <>
+      {parts}
+      {printable(rest)}
+    </>
+  )
 }
 
 function Fact({ what, since, told }: FindingView & { readonly told?: number | undefined }): VNode {

@@ -15,7 +15,8 @@ import { PLACES } from './places.ts'
 
 export function Header(): VNode {
   const [here = ''] = useStore(route).path
-  const state = useOverview()?.state ?? 'SERVED'
+  const overview = useOverview()
+  const state = (overview?.cluster ?? overview)?.state ?? 'SERVED'
   const seesCluster = useSession().cluster.includes('DESCRIBE')
   const chosen = useStore(zone)
   const open = useStore(overlay)

@@ -41,7 +41,9 @@ export function Silence(): VNode | null {
 /** Tells screen readers of changes of state, and not of numbers. */
 export function Announcer(): VNode {
   const isSilent = useSilentMs() > 0
-  const { state, findings: [worst] = [] } = pulse.value?.overview ?? {}
+  const overview = pulse.value?.overview
+  const state = (overview?.cluster ?? overview)?.state
+  const worst = overview?.findings.find(({ code }) => code !== 'JOBS_DEAD')
   const text =
     state === undefined
       ? ''

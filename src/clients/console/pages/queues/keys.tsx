@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { KeyView, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
-import { keySettingsText, keyStopText } from '../../../../shared/protocol/rest/key-text.ts'
+import { keySettingsText, keyStopText, NO_KEYS } from '../../../../shared/protocol/rest/key-text.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, typedRequest, write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
@@ -10,7 +10,7 @@ import { Empty, Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Choice, Field, numberIn, useFields } from '../../parts/fields.tsx'
 import { Table } from '../../parts/table.tsx'
-import { href, hrefWith, useQuery } from '../../state/route.ts'
+import { go, href, hrefWith, useQuery } from '../../state/route.ts'
 import { dmq } from '../../text/commands.ts'
 import { lineOf } from '../../text/content.ts'
 import { count, span } from '../../text/numbers.ts'
@@ -18,16 +18,18 @@ import { count, span } from '../../text/numbers.ts'
 const ORDERS = {
   largest: 'Largest backlogs',
   oldest: 'Oldest backlogs',
+  failures: 'Most failures',
+  full: 'Full',
   settings: 'Paused, held or with settings',
 }
 const LISTED = 50
 
 export function Keys({ queue, mayChange }: { readonly queue: string; readonly mayChange: boolean }): VNode {
-  const asked = useQuery().order
-  const by = asked === 'oldest' || asked === 'settings' ? asked : 'largest'
+  const { order: asked = '', contains: search } = useQuery()
+  const by = Object.hasOwn(ORDERS, asked) ? (asked as keyof typeof ORDERS) : 'largest'
   const { params, query } = ofGroup(queue)
   const { data, error } = useRead(
-    typedRequest(routes.listKeys, { params, query: { ...query, by, limit: LISTED } }),
+    typedRequest(routes.listKeys, { params, query: { ...query, by, search, limit: LISTED } }),
     'pulse',
   )
   const rows =
@@ -50,10 +52,12 @@ export function Keys({ queue, mayChange }: { readonly queue: string; readonly ma
           </a>
         ))}
       </nav>
+      <FindKey key={search} queue={queue} search={search} />
       <Problem error={error} />
+      {data?.unsearched && <p class="notice">{`Searching ${count(data.unsearched)} more keys…`}</p>}
       {data?.total === 0 && (
         <Empty>
-          <p>{by === 'settings' ? 'No key is paused or held, or has its own settings.' : 'No job waits.'}</p>
+          <p>{search ? 'No key of this list has that in its name.' : `N${NO_KEYS[by].slice(1)}.`}</p>
         </Empty>
       )}
       {rows.length > 0 && (
@@ -62,14 +66,23 @@ export function Keys({ queue, mayChange }: { readonly queue: string; readonly ma
           rows={rows}
           keyOf={({ name }) => name}
           columns={[
-            { title: 'Key', is: 'long', cell: view => <KeyLink queue={queue} view={view} /> },
+            { title: 'Key', is: 'key', cell: view => <KeyLink queue={queue} view={view} /> },
+            ...(rows.some(one => one.scheduled > 0)
+              ? [{ title: 'Scheduled', is: 'number wide', cell: (one: KeyView) => count(one.scheduled) }]
+              : []),
             { title: 'Available', is: 'number', cell: one => count(one.available) },
             { title: 'Running', is: 'number', cell: one => count(one.running) },
             { title: 'Retrying', is: 'number wide', cell: one => count(one.retrying) },
             { title: 'Blocked', is: 'number', cell: one => count(one.blocked) },
+            { title: 'Dead', is: 'number wide', cell: one => count(one.dead) },
             { title: 'Oldest', is: 'number wide', cell: one => span(one.oldestMs) },
             { title: 'State', cell: one => keyStopText(one) },
             { title: 'Settings', is: 'wide', cell: one => keySettingsText(one.settings) },
+            {
+              title: 'Last failure',
+              is: 'wrap reason wide',
+              cell: one => <div>{printable(one.lastFailure?.reason ?? '')}</div>,
+            },
             ...(mayChange ? [{ title: 'Actions', cell: actionsOf }] : []),
           ]}
         />
@@ -81,14 +94,41 @@ export function Keys({ queue, mayChange }: { readonly queue: string; readonly ma
   )
 }
 
-type OfKey = { readonly queue: string; readonly view: KeyView }
+function FindKey({ queue, search }: { readonly queue: string; readonly search: string | undefined }): VNode {
+  const [text, setText] = useState(search ?? '')
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    go(hrefWith({ contains: text.trim() }))
+  }
+  return (
+    <form class="tools job-search" onSubmit={submit}>
+      <input
+        type="search"
+        aria-label="Name of a key"
+        placeholder="A key, or a part of it"
+        value={text}
+        onInput={event => setText(event.currentTarget.value)}
+      />
+      <button type="submit">Search</button>
+      <button
+        type="button"
+        disabled={text === ''}
+        onClick={() => go(href(['queues', queue, 'keys'], { key: text }))}
+      >
+        Open this key
+      </button>
+    </form>
+  )
+}
+
+export type OfKey = { readonly queue: string; readonly view: KeyView }
 
 function KeyLink({ queue, view: { key, isShown } }: OfKey): VNode {
-  if (typeof key === 'string') return <a href={href(['queues', queue], { key })}>{printable(key)}</a>
+  if (typeof key === 'string') return <a href={href(['queues', queue, 'keys'], { key })}>{printable(key)}</a>
   return <span class="faint">{key === null ? (isShown ? 'no key' : 'not shown') : lineOf(key)}</span>
 }
 
-function ChangeKey({ queue, view, close }: OfKey & Closable): VNode {
+export function ChangeKey({ queue, view, close }: OfKey & Closable): VNode {
   const key = view.key as string
   const { weight, maxRunning, rate, maxJobs } = view.settings
   const [before] = useState({

@@ -19,6 +19,7 @@ import type { Rights } from './jobs/actions.ts'
 import { JobPage } from './jobs/job.tsx'
 import { addressIn } from './jobs/job-address.ts'
 import { Jobs } from './jobs/jobs.tsx'
+import { KeyPage } from './key.tsx'
 import { Keys } from './keys.tsx'
 import { Limits, limitFacts } from './limits.tsx'
 import { newAddressOf } from './old-addresses.ts'
@@ -57,11 +58,14 @@ export function QueuePage({
     onQueue: onGroup.includes('READ'),
     onSchedule: schedule === undefined || onSchedule.includes('WRITE'),
   }
-  const address = addressIn(useQuery())
+  const query = useQuery()
+  const address = addressIn(query)
   if (useRedirect(name, queue === null && error !== null)) return null
   if (queue !== null && address !== null)
     return <JobPage key={`${address.by} ${address.job}`} queue={queue} rights={rights} address={address} />
 
+  if (queue?.ofStatuses?.direct && queue.settings?.direct !== false && query.key)
+    return <KeyPage key={query.key} queue={queue} name={query.key} rights={rights} />
   const mayConfigure = onGroup.includes('ALTER_CONFIGS')
   return (
     <>
@@ -89,6 +93,7 @@ export function QueuePage({
               ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
               ...(queue.oldestBlockedMs && { 'Oldest blocked': span(queue.oldestBlockedMs) }),
               ...limitFacts(queue.settings),
+              ...(queue.usualDead && { 'Usual dead jobs': count(queue.usualDead) }),
             }}
           />
           <Charts of={{ queue: name }} titles={CHARTS} />

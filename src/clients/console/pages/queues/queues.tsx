@@ -2,6 +2,7 @@ import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
 import { PHASES, type Phase } from '../../../../shared/protocol/rest/job-phases.ts'
 import { phaseCountsOf } from '../../../../shared/protocol/rest/older-words.ts'
+import { isAtLimit, unusualDeadIn } from '../../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -16,12 +17,12 @@ import { Silent } from '../topics/topics.tsx'
 const LATE_MS = 60_000
 
 export function QueueMark({ queue }: { readonly queue: QueueRow }): VNode {
-  const { isPaused, isComplete, oldestAvailableMs, dead, letterFault } = queue
+  const { isPaused, isComplete, oldestAvailableMs, letterFault } = queue
   if (!isComplete) return <Mark look="UNKNOWN">partly unknown</Mark>
   if (isPaused) return <Mark look="MOVING">paused</Mark>
-  if (queue.limitedBy) return <Mark look="MOVING">{queue.limitedBy === 'hold' ? 'held' : 'limited'}</Mark>
+  if (isAtLimit(queue)) return <Mark look="MOVING">{queue.limitedBy === 'hold' ? 'held' : 'limited'}</Mark>
   if (oldestAvailableMs > LATE_MS) return <Mark look="AT_RISK">behind</Mark>
-  if ((dead ?? 0) > 0 || letterFault !== null) return <Mark look="AT_RISK">has dead jobs</Mark>
+  if (unusualDeadIn(queue) > 0 || letterFault !== null) return <Mark look="AT_RISK">has dead jobs</Mark>
   return <Mark look="SERVED">active</Mark>
 }
 

@@ -36,13 +36,14 @@ export function States({
   counts,
   matches: { state, phases },
 }: {
-  readonly counts: PhaseCounts
+  /** Null: nobody counts the jobs that are meant. */
+  readonly counts: PhaseCounts | null
   readonly matches: Matches
 }): VNode {
   return (
     <nav class="states" aria-label="States">
       {(['all', ...PHASES] as const).map(one => {
-        const jobs = sumOf(counts, PHASES_OF[one])
+        const jobs = counts && sumOf(counts, PHASES_OF[one])
         const isChosen = one === 'all' || state === 'all' ? one === state : phases.includes(one)
         return (
           <a
@@ -50,7 +51,10 @@ export function States({
             href={hrefWith({ state: one === 'all' ? null : one, after: null, reason: null })}
             aria-current={isChosen ? 'true' : undefined}
           >
-            {one} <b class={jobs === 0 ? 'faint' : one === 'dead' ? 'trouble' : undefined}>{count(jobs)}</b>
+            {one}{' '}
+            {counts && (
+              <b class={jobs === 0 ? 'faint' : one === 'dead' ? 'trouble' : undefined}>{count(jobs)}</b>
+            )}
           </a>
         )
       })}

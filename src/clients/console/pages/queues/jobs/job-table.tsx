@@ -1,5 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact'
+import { counted } from '../../../../../shared/base/counted.ts'
 import { printable } from '../../../../../shared/base/printable.ts'
+import { KEY_LIMITS } from '../../../../../shared/base/queue-ranges.ts'
 import { phaseOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
@@ -84,7 +86,16 @@ const NAME: Column<FoundJob> = {
   is: 'key',
   cell: ({ name }) => name && <a href={hrefWith({ jobName: name, after: null })}>{printable(name)}</a>,
 }
-const KEY: Column<FoundJob> = { title: 'Key', is: 'key wide', cell: job => lineOf(job.record?.key) }
+const KEY: Column<FoundJob> = {
+  title: 'Key',
+  is: 'key wide',
+  cell: ({ record }) =>
+    typeof record?.key === 'string' && record.key !== '' && record.key.length <= KEY_LIMITS.length ? (
+      <a href={hrefWith({ key: record.key, after: null })}>{lineOf(record.key)}</a>
+    ) : (
+      lineOf(record?.key)
+    ),
+}
 const PRIORITY: Column<FoundJob> = {
   title: 'Priority',
   is: 'number wide',
@@ -96,10 +107,10 @@ function columnsFor(jobs: readonly FoundJob[]): Column<FoundJob>[] {
   return [
     {
       title: 'Id',
-      is: 'key',
+      is: 'key id',
       cell: job =>
         hasAddress(job) ? (
-          <a data-row href={hrefWith(addressOf(job))}>
+          <a data-row href={hrefWith(addressOf(job))} title={printable(titleOf(job))}>
             {printable(titleOf(job))}
           </a>
         ) : (
@@ -112,8 +123,8 @@ function columnsFor(jobs: readonly FoundJob[]): Column<FoundJob>[] {
     { title: 'Attempts', is: 'number wide', cell: ({ attempts }) => count(attempts) },
     ...(jobs.some(({ status }) => status?.priority) ? [PRIORITY] : []),
     ...(jobs.some(({ record }) => record?.key != null) ? [KEY] : []),
-    { title: 'Data', is: 'long wide', cell: job => lineOf(job.record?.value) },
-    { title: 'Latest', is: 'long', cell: latestOf },
+    { title: 'Data', is: 'long minor wide', cell: job => lineOf(job.record?.value) },
+    { title: 'Latest', is: 'wrap reason', cell: job => <div>{latestOf(job)}</div> },
   ]
 }
 
@@ -133,11 +144,26 @@ function whenOf({ diedAt, runningSince, dueAt, status, sentAt }: FoundJob): Comp
 function latestOf(job: FoundJob): ComponentChildren {
   const { status, worker, reason } = job
   if (phaseOf(job) === 'completed') return lineOf(status?.result)
-  if (job.state !== 'running') return printable(withoutStack(reason ?? ''))
+  const failure = printable(withoutStack(reason ?? ''))
+  if (phaseOf(job) === 'blocked') return `${whyBlocked(job)}${failure && `. Last failure: ${failure}`}`
+  if (job.state !== 'running') return failure
   return (
     <>
       {status?.progress != null && <Progress json={status.progress} />}{' '}
       <span class="faint">{printable(worker ?? '')}</span>
     </>
   )
+}
+
+const OF_KEY = {
+  paused: 'its key is paused',
+  hold: 'a handler holds its key',
+  rate: 'its key is at its rate limit',
+  running: 'its key runs as many jobs as it may',
+  backoff: 'an earlier job of its key waits for a retry',
+}
+
+function whyBlocked({ status }: FoundJob): string {
+  if (status?.children?.isWaiting) return `waits for ${counted(status.children.open, 'child', 'children')}`
+  return status?.keyLimitedBy ? OF_KEY[status.keyLimitedBy] : 'waits for earlier jobs of its key'
 }

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import type { KeyView } from '../../../../../shared/protocol/rest/key-schemas.ts'
 import { phaseCountsOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob, JobPage } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
@@ -23,8 +24,14 @@ type Props = { readonly queue: QueueView; readonly rights: Rights }
 type Asked = { readonly bulk: Bulk } | { readonly action: Action; readonly jobs: readonly FoundJob[] }
 
 /** The tab Jobs. It holds the dialogs, since a change takes away the row or the button that has opened one. */
-export function Jobs({ queue, rights }: Props): VNode {
+export function Jobs({ queue, rights, ofKey }: Props & { readonly ofKey?: KeyView }): VNode {
   const matches = useMatches()
+  const counts =
+    matches.filter?.key === undefined
+      ? phaseCountsOf(queue)
+      : ofKey
+        ? { completed: null, dead: null, ...ofKey }
+        : null
   const { after } = useQuery()
   const [asked, ask] = useState<Asked | null>(null)
   const [round, setRound] = useState(0)
@@ -42,7 +49,7 @@ export function Jobs({ queue, rights }: Props): VNode {
   }
   return (
     <>
-      <States counts={phaseCountsOf(queue)} matches={matches} />
+      <States counts={counts} matches={matches} />
       <Search filter={matches.filter} again={() => setRound(round + 1)} />
       <p role="status" class="notice">
         {outcome.of === view && outcome.text}
@@ -76,7 +83,9 @@ function Found({ queue, rights, matches, after, ask }: FoundProps): VNode {
   // The list stands still while jobs are selected, or rows would move away under the pointer.
   const [selection, setSelection] = useState<{ keys: ReadonlySet<string>; of: JobPage } | null>(null)
   const page = selection?.of ?? data
-  const dead = phaseCountsOf(queue).dead ?? 0
+  const failing = (['dead', 'retrying'] as const).find(
+    one => phases.join() === one && phaseCountsOf(queue)[one],
+  )
   if (page === null) return error === null ? <p class="faint">Searching…</p> : <Problem error={error} />
 
   const selected = selection?.keys ?? new Set<string>()
@@ -85,7 +94,9 @@ function Found({ queue, rights, matches, after, ask }: FoundProps): VNode {
     <>
       <Problem error={error} />
       {!page.isComplete && <p class="notice">A partition has no leader, so some jobs are missing here.</p>}
-      {phases.join() === 'dead' && dead > 0 && <Reasons queue={queue.name} dead={dead} filter={filter} />}
+      {failing && (
+        <Reasons queue={queue.name} state={failing} jobs={phaseCountsOf(queue)[failing]!} filter={filter} />
+      )}
       {page.jobs.length === 0 ? (
         <Empty>
           <p>{emptyText(queue, matches, page.next !== null, after !== undefined)}</p>

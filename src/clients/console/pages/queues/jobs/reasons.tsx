@@ -12,15 +12,23 @@ import { count, some } from '../../../text/numbers.ts'
 
 const REASONS_SHOWN = 5
 
-type Props = { readonly queue: string; readonly dead: number; readonly filter: DeadFilter | undefined }
+type Props = {
+  readonly queue: string
+  readonly state: 'dead' | 'retrying'
+  readonly jobs: number
+  readonly filter: DeadFilter | undefined
+}
 
-/** The dead jobs that match, counted by their reasons. */
-export function Reasons({ queue, dead, filter }: Props): VNode | null {
+/** The dead or retrying jobs that match, counted by their reasons. */
+export function Reasons({ queue, state, jobs, filter }: Props): VNode | null {
   const { params, query } = ofGroup(queue)
   // While jobs die by the hundred, each count would read them all again.
-  const round = Math.round(10 * Math.log2(dead + 1))
+  const round = Math.round(10 * Math.log2(jobs + 1))
   const { data } = useRead(
-    typedRequest(routes.countReasons, { params, query: { ...query, ...filter } }),
+    typedRequest(routes.countReasons, {
+      params,
+      query: { ...query, ...filter, ...(state === 'retrying' && { state }) },
+    }),
     'never',
     round,
   )
@@ -39,13 +47,23 @@ export function Reasons({ queue, dead, filter }: Props): VNode | null {
             cell: ({ reason }) =>
               reason === '' ? 'none' : <a href={hrefWith({ reason, after: null })}>{printable(reason)}</a>,
           },
-          { title: 'Last died', is: 'number wide', cell: ({ lastDiedAt }) => <Time at={lastDiedAt} ago /> },
+          {
+            title: state === 'dead' ? 'Last died' : 'Last failed',
+            is: 'number wide',
+            cell: ({ lastDiedAt }) => lastDiedAt > 0 && <Time at={lastDiedAt} ago />,
+          },
         ]}
       />
       {(data.reasons.length > REASONS_SHOWN || data.next !== null) && (
         <p class="faint">
-          These are the most frequent reasons of the newest {some(data.count, 'dead job')}.{' '}
-          <code>{printable(dmq('job list', [queue], { '--by-reason': true }))}</code> counts all.
+          These are the most frequent reasons of the {state === 'dead' ? 'newest' : 'next'}{' '}
+          {some(data.count, `${state} job`)}.{' '}
+          <code>
+            {printable(
+              dmq('job list', [queue], { '--state': state !== 'dead' && state, '--by-reason': true }),
+            )}
+          </code>{' '}
+          counts all.
         </p>
       )}
     </>

@@ -1,0 +1,127 @@
+import type { ComponentChildren, VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { printable } from '../../../../shared/base/printable.ts'
+import { PHASES_OF } from '../../../../shared/protocol/rest/job-phases.ts'
+import type { KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
+import { keySettingsText, keyStopText } from '../../../../shared/protocol/rest/key-text.ts'
+import type { QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
+import * as routes from '../../../../shared/protocol/rest/routes.ts'
+import { ofGroup, typedRequest, write } from '../../api/client.ts'
+import { useRead } from '../../api/use-read.ts'
+import { Facts, Problem, Time, Title } from '../../parts/basics.tsx'
+import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
+import { href } from '../../state/route.ts'
+import { dmq } from '../../text/commands.ts'
+import { span } from '../../text/numbers.ts'
+import { ACTIONS, type Rights } from './jobs/actions.ts'
+import { ChangeAll } from './jobs/change-all.tsx'
+import { Jobs } from './jobs/jobs.tsx'
+import { ChangeKey, type OfKey } from './keys.tsx'
+
+type Props = { readonly queue: QueueView; readonly name: string; readonly rights: Rights }
+
+/** One key of a direct queue, with its jobs. */
+export function KeyPage({ queue, name, rights }: Props): VNode {
+  const { params, query } = ofGroup(queue.name)
+  const [changes, setChanges] = useState(0)
+  const [outcome, setOutcome] = useState('')
+  const { data, error } = useRead(
+    typedRequest(routes.listKeys, { params, query: { ...query, key: name } }),
+    'pulse',
+    changes,
+  )
+  const view = data?.keys[0]
+  const after =
+    (close: () => void) =>
+    (text = ''): void => {
+      close()
+      setOutcome(text)
+      setChanges(changes + 1)
+    }
+  const purge = {
+    queue: queue.name,
+    action: ACTIONS.find(one => one.name === 'remove')!,
+    phases: PHASES_OF.unfinished,
+    filter: { key: name },
+  }
+  const above = (
+    <>
+      <a href={href(['queues', queue.name])}>{printable(queue.displayName ?? queue.name)}</a> /{' '}
+      <a href={href(['queues', queue.name, 'keys'])}>Keys</a>
+    </>
+  )
+  return (
+    <>
+      <Title name={name} above={above}>
+        {view && rights.onSchedule && (
+          <>
+            <Opener label={isStopped(view) ? 'Resume' : 'Pause'}>
+              {close => <PauseKey queue={queue.name} view={view} close={() => after(close)()} />}
+            </Opener>
+            <Opener label="Settings">
+              {close => <ChangeKey queue={queue.name} view={view} close={() => after(close)()} />}
+            </Opener>
+            {rights.onQueue && (
+              <Opener label="Purge">
+                {close => <ChangeAll queue={queue} bulk={purge} close={close} onDone={after(close)} />}
+              </Opener>
+            )}
+          </>
+        )}
+      </Title>
+      <Problem error={error} />
+      {view && <Facts of={factsOf(view)} />}
+      {outcome !== '' && (
+        <p role="status" class="notice">
+          {outcome}
+        </p>
+      )}
+      {(view || error) && <Jobs key={changes} queue={queue} rights={rights} {...(view && { ofKey: view })} />}
+    </>
+  )
+}
+
+function factsOf(view: KeyView): Record<string, ComponentChildren> {
+  const { lastFailure, oldestMs, settings } = view
+  return {
+    State: keyStopText(view) ?? 'active',
+    ...(oldestMs > 0 && { 'Next job has waited': span(oldestMs) }),
+    Settings: keySettingsText(settings) || "the queue's",
+    ...(lastFailure && {
+      'Last failure': (
+        <>
+          {printable(lastFailure.reason)}{' '}
+          <span class="faint">
+            <Time at={lastFailure.at} ago />
+          </span>
+        </>
+      ),
+    }),
+  }
+}
+
+function isStopped({ limitedBy }: KeyView): boolean {
+  return limitedBy === 'paused' || limitedBy === 'hold'
+}
+
+function PauseKey({ queue, view, close }: OfKey & Closable): VNode {
+  // The dialog keeps its meaning if somebody else does the same meanwhile.
+  const [isPaused] = useState(!isStopped(view))
+  const key = view.key as string
+  const verb = isPaused ? 'Pause' : 'Resume'
+  return (
+    <Dialog title={`${verb} the key ${printable(key)}`} close={close}>
+      <ActionForm
+        verb={verb}
+        command={dmq('queue set-key', [queue], { '--key': key, [`--${verb.toLowerCase()}`]: true })}
+        run={() => write(routes.setKey, { ...ofGroup(queue), body: { key, isPaused } }).then(close)}
+      >
+        <p>
+          {isPaused
+            ? 'None of its jobs begins. Running ones finish, and sends are still accepted.'
+            : 'Its jobs begin again.'}
+        </p>
+      </ActionForm>
+    </Dialog>
+  )
+}
