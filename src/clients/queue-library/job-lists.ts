@@ -1,7 +1,7 @@
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checked } from './checks.ts'
-import type { QueueError } from './errors.ts'
+import { QueueError } from './errors.ts'
 import { askAboutJobs, infoOf } from './job-info.ts'
 import { keyInRequest } from './key-in-request.ts'
 import {
@@ -41,12 +41,32 @@ export class JobLists<Value> {
     first: Promise<JobPage<Value>>,
     filter: JobFilter & Pick<PageFilter, 'needsContent'>,
   ): AsyncGenerator<JobInfo<Value>> {
-    let page = await first
+    let page = await this.#whole({ ...filter, limit: filter.limit ?? LISTED }, first)
     yield* page
     while (page.next !== null && filter.limit === undefined) {
-      page = await this.#page({ ...filter, after: page.next, limit: PAGE })
+      page = await this.#whole({ ...filter, after: page.next, limit: PAGE })
       yield* page
     }
+  }
+
+  /** A loop over the jobs cannot see `isComplete`. So it waits for the next leader, or fails. */
+  async #whole(filter: PageFilter, first = this.#page(filter)): Promise<JobPage<Value>> {
+    const {
+      shared: { nodes },
+      name,
+    } = this.#queue
+    let page = await first
+    const end = performance.now() + nodes.timeoutMs
+    for (let failures = 1; !page.isComplete; failures++) {
+      if (performance.now() >= end)
+        throw new QueueError(
+          'LEADER_NOT_AVAILABLE',
+          `a partition of ${name} does not give its records, so this list would lack jobs. Try again; dmq explain queue ${name} says more`,
+        )
+      await nodes.pauseAfter(failures, null)
+      page = await this.#page(filter)
+    }
+    return page
   }
 
   /** A node ends its search after some seconds. Here a page is short only if it is the last. */

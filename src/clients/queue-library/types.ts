@@ -383,7 +383,7 @@ export type JobPage<Value> = JobInfo<Value>[] & {
   readonly isComplete: boolean
 }
 
-/** Resolves with one page. As an iterable it yields the jobs of all pages. */
+/** Resolves with one page. As an iterable it yields the jobs of all pages, or throws if it would miss some. */
 export type JobList<Value> = Promise<JobPage<Value>> & AsyncIterable<JobInfo<Value>>
 
 export type PurgeOptions = {

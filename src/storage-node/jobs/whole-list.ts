@@ -228,8 +228,8 @@ class WholeList {
     const { phases: all, filter, limit } = this.#request
     const phases = all.filter(phase => phase === 'dead' || phase === 'completed')
     const request = { phases, filter, after: this.#cursor.after, limit: limit - this.#jobs.length }
-    const { jobs, next } = await mergedList(this.#sources, request, this.#access.clock)
-    return { jobs: jobs.map(found => ({ ...found, cursor: '' })), next, isFiltered: true }
+    const { jobs, next, isComplete } = await mergedList(this.#sources, request, this.#access.clock)
+    return { jobs: jobs.map(found => ({ ...found, cursor: '' })), next, isComplete, isFiltered: true }
   }
 
   async #compare(asked: Traces[], shown?: Traces[]): Promise<boolean[]> {

@@ -58,7 +58,15 @@ export const listJobs = idempotent(
     topics: Type.Array(Text, { description: 'whose jobs are listed' }),
     readable: Type.Array(Text, { description: 'those of them whose records and reasons are shown' }),
   }),
-  JobList,
+  Type.Object({
+    ...JobList.properties,
+    lacks: Type.Optional(
+      Type.Enum(['jobs', 'records'], {
+        description:
+          'a leader was silent: the jobs that no worker has reached are missing, or only the records of the others',
+      }),
+    ),
+  }),
 )
 
 /** For each partition of a topic: all from `next` on is unfinished but for `removed`, and before it only `ranges` are. */

@@ -8,7 +8,7 @@ import { isRedriveGroup, shareRulesOf } from '../../../shared/metadata/share-con
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { DyingJobs, GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
-import type { JobList, JobView, ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { JobView, ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { JobState, QueuePartition, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { bucketTroubleOf } from '../../broker/tiers/bucket-trouble.ts'
@@ -35,6 +35,7 @@ const NO_JOBS = new ShareState({ progress: NO_PROGRESS, ranges: [] })
 type Subject = RequestIn<typeof messages.describeQueue>
 type Peek = RequestIn<typeof messages.peekRecords>[number]
 type JobsRequest = RequestIn<typeof messages.listJobs>
+type Listed = ResponseIn<typeof messages.listJobs>
 
 type Share = GroupPosition & { readonly topic: string; readonly state: ShareState }
 
@@ -181,24 +182,28 @@ export class CoordinatorSide {
     }
   }
 
-  async #jobs(request: JobsRequest): Promise<JobList> {
+  async #jobs(request: JobsRequest): Promise<Listed> {
     const { group, partition, limit, topics } = request
     const groups = await this.#groupsWith(group)
     const jobs: JobView[] = []
+    let lacks: Listed['lacks']
     for (const share of this.#sharesOf(groups, request)) {
       if (jobs.length > limit) break
       const isWanted = (partition ?? share.partition) === share.partition && topics.includes(share.topic)
-      if (isWanted) jobs.push(...(await this.#jobsIn(share, request, limit + 1 - jobs.length)))
+      if (!isWanted) continue
+      const own = await this.#jobsIn(share, request, limit + 1 - jobs.length)
+      jobs.push(...own.jobs)
+      if (lacks !== 'jobs') lacks = own.lacks ?? lacks
     }
     check(group, await groups.committed())
-    return { jobs: jobs.slice(0, limit), hasMore: jobs.length > limit }
+    return { jobs: jobs.slice(0, limit), hasMore: jobs.length > limit, ...(lacks && { lacks }) }
   }
 
   async #jobsIn(
     share: Share,
     { state: wanted, from, readable }: JobsRequest,
     max: number,
-  ): Promise<JobView[]> {
+  ): Promise<Omit<Listed, 'hasMore'>> {
     const { state, topic, partition } = share
     const [log] = await this.#logsOf([share])
     const moment = this.#moment(share, log?.start)
@@ -230,23 +235,26 @@ export class CoordinatorSide {
       removed: [...state.progress.removed],
       mayPause: true,
     }
-    for (const [offset, record] of await this.#peek(topic, peek))
+    const records = await this.#peek(topic, peek)
+    if (records === null && peek.unmet + jobs.size > 0)
+      return { jobs: [...jobs.values()], lacks: peek.unmet > 0 ? 'jobs' : 'records' }
+    for (const [offset, record] of records ?? [])
       jobs.set(offset, {
         ...(jobs.get(offset) ?? viewOf(offset, 'available')),
         sentAt: record.timestamp,
         record: mayRead ? record : null,
       })
-    return [...jobs.values()]
+    return { jobs: [...jobs.values()] }
   }
 
-  /** Asks the leader again wherever it has paused. Throws if that cannot be done in time, since a short list passes for a whole one. */
-  async #peek(topic: string, first: Peek): Promise<[number, ShownRecord][]> {
+  /** Asks the leader again wherever it has paused. Throws if that cannot be done in time, since a short list passes for a whole one. Null: it is silent. */
+  async #peek(topic: string, first: Peek): Promise<[number, ShownRecord][] | null> {
     const { clock } = this.#broker
     const end = clock.monotonic() + PEEK_TIMEOUT_MS
     const found: [number, ShownRecord][] = []
     for (let asked = first; ; ) {
       const peeked = await this.#peekOnce(asked, end)
-      if (peeked === null && asked === first) return []
+      if (peeked === null && asked === first) return null
       if (peeked === null)
         throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${first.partition} has no leader now; try again`)
       const records = peeked.filter((one): one is [number, ShownRecord] => one[1] !== null)

@@ -7,7 +7,6 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { DROPPED_STATES } from '../../../shared/protocol/peers/job-codes.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { JobList } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { OpenQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { QueuePartition } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -97,7 +96,7 @@ export class Queues {
     return this.#ask(messages.listQueueTopics, { group })
   }
 
-  jobs(request: RequestIn<typeof messages.listJobs>): Promise<JobList> {
+  jobs(request: RequestIn<typeof messages.listJobs>): Promise<ResponseIn<typeof messages.listJobs>> {
     return this.#ask(messages.listJobs, request)
   }
 

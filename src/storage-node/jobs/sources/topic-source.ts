@@ -3,7 +3,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import type { JobList, JobView, ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { JobView, ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { phaseOf, phasesOfRecords, recordStateOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
@@ -88,10 +88,10 @@ export class TopicSource implements JobSource {
       this.#page((phase && recordStateOf(phase)) ?? undefined, request, bounds),
       (phase ?? 'available') !== 'available' || this.#doLeadersAnswer(),
     ])
-    return { ...page, isComplete }
+    return { ...page, isComplete: isComplete && page.isComplete !== false }
   }
 
-  /** Only its leader knows the jobs of a partition that no worker has reached, and a list does not tell that it was silent. */
+  /** Only its leader knows the jobs of a partition that no worker has reached, and a coordinator of release 0.7 does not tell that it was silent. */
   async #doLeadersAnswer(): Promise<boolean> {
     const names = new Set(this.#topics.topics.map(({ name }) => name))
     return (await this.count()).partitions.every(({ topic, end }) => end !== null || !names.has(topic))
@@ -110,6 +110,7 @@ export class TopicSource implements JobSource {
     const limit = Math.min(request.limit, PAGE_MAX)
     const jobs: SourcePage['jobs'][number][] = []
     let room = SEARCHED_BYTES
+    let isComplete = true
     for (const [i, { topic, partition }] of all.entries()) {
       if (i < first) continue
       const from = Math.max(i === first ? firstOffset : 0, bounds?.starts?.[i] ?? 0)
@@ -117,6 +118,9 @@ export class TopicSource implements JobSource {
       if (from >= end) continue
       const asked = { state, partition, from, limit: limit - jobs.length }
       const listed = await this.#views(topic, asked)
+      // No filter finds a job without its record.
+      if (listed.lacks === 'jobs' || (listed.lacks === 'records' && request.filter !== null))
+        isComplete = false
       const views = listed.jobs.filter(({ offset }) => offset < end)
       const hasMore = listed.hasMore && views.length === listed.jobs.length
       const whole = request.filter === null ? undefined : await this.#wholeRecords(topic, views, room)
@@ -124,18 +128,18 @@ export class TopicSource implements JobSource {
         const record = whole?.records.get(view.offset) ?? view.record
         const content = { id: record && jobIdOf(record.headers, view), record }
         jobs.push({ ...this.#foundOf(topic, view, content), cursor: `${i}:${view.offset + 1}` })
-        if (view.offset === whole?.endsAt) return { jobs, next: jobs.at(-1)!.cursor }
+        if (view.offset === whole?.endsAt) return { jobs, next: jobs.at(-1)!.cursor, isComplete }
       }
       room -= whole?.bytes ?? 0
-      if (hasMore || jobs.length === limit) return { jobs, next: jobs.at(-1)!.cursor }
+      if (hasMore || jobs.length === limit) return { jobs, next: jobs.at(-1)!.cursor, isComplete }
     }
-    return { jobs, next: null }
+    return { jobs, next: null, isComplete }
   }
 
   #views(
     { name }: Topic,
     asked: Pick<RequestIn<typeof messages.listJobs>, 'state' | 'partition' | 'from' | 'limit'>,
-  ): Promise<JobList> {
+  ): Promise<ResponseIn<typeof messages.listJobs>> {
     const topics = [name]
     return this.#records.jobs.queues.jobs({
       ...asked,
