@@ -9,9 +9,9 @@ import { PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
 
 let scene: Scene
 before(async () => {
-  const users = { office: { manage: ['orders', 'rows'] }, relay: { produce: ['events'], work: ['events'] } }
+  const users = { mailer: { work: ['mails'], consume: ['dlq.mails'] }, oncall: { roles: ['operator'] }, office: { manage: ['orders', 'rows'] }, relay: { produce: ['events'], work: ['events'] } }
   const queues = Object.fromEntries(
-    ['orders', 'steps', 'rows', 'events'].map(name => [name, { direct: true }]),
+    ['orders', 'steps', 'rows', 'events', 'mails'].map(name => [name, { direct: true }]),
   )
   scene = await Scene.start({ queues, security: { users } })
 })
@@ -43,6 +43,20 @@ test('a retry that may not append has retried no job of any state', async () => 
   const { body } = await changeJobs('office', 'orders', { action: 'retry', state: 'all', append: true })
   assert.equal(body.error.code, 'TOPIC_AUTHORIZATION_FAILED')
   assert.equal((await orders.job('later'))!.phase, 'scheduled')
+})
+
+test('a worker neither purges nor removes many jobs, and an operator does so only without a filter', async () => {
+  await queueOf('admin', 'mails').send({}, { key: 'acme' })
+  for (const [user, change] of [
+    ['mailer', { action: 'purge' }],
+    ['mailer', { action: 'remove' }],
+    ['oncall', { action: 'purge', filter: { key: 'acme' } }],
+  ] as const)
+    for (const dryRun of [true, false]) {
+      const { body } = await changeJobs(user, 'mails', { ...change, state: 'unfinished', dryRun })
+      assert.equal(body.error?.code, 'TOPIC_AUTHORIZATION_FAILED', `${user} ${change.action}`)
+    }
+  assert.equal(await queueOf('oncall', 'mails').purge(), 1)
 })
 
 test('a preview does not name the queue of a parent that the caller may not know of', async () => {
