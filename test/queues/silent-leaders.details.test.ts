@@ -42,6 +42,16 @@ describe('a leader that does not give its records', () => {
       assert.equal(body.error?.code, 'LEADER_NOT_AVAILABLE')
     })
 
+  test('makes a retry of dead jobs say that it has not met all', async t => {
+    const queue = await queueIn(shared.scene, 'dead', 'plain')
+    await queue.send(['a'])
+    await shared.scene.kill(queue.name, 1)
+    silence(t)
+    t.mock.method(shared.scene.cluster.nodes.running[0]!.jobs.receiver, 'receive', async () => [])
+    const { staysDead } = await queue.changeAll({ action: 'retry', state: 'dead' })
+    assert.match(`${staysDead.stalled}`, /cannot be taken now/)
+  })
+
   test('makes a loop over the jobs wait, at its first page and at a later one', async t => {
     const queue = await queueIn(shared.scene, 'waits', 'plain')
     await queue.send(named('a', 150))
