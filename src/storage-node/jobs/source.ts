@@ -48,6 +48,8 @@ export type Found = {
   readonly letters: readonly DeadLetter[]
   /** What the leader tells of a status that it has listed. */
   readonly listed?: Pick<ListedStatus, 'sequence' | 'origin'>
+  /** Its job has a status that has left this record since it was read. That status stands for the job. */
+  readonly isSuperseded?: boolean
 }
 
 /** What the sources note while one job is looked for. */

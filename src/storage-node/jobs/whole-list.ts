@@ -145,7 +145,8 @@ class WholeList {
   /** Adds the jobs of a source's page until this page is full. Resolves with where that source goes on; null: it has no more. */
   async #take(stage: Stage, { jobs: all, next, isFiltered }: SourcePage): Promise<string | null> {
     const { phases, filter, limit } = this.#request
-    const isMeant = ({ job, listed }: Found): boolean => {
+    const isMeant = ({ job, listed, isSuperseded }: Found): boolean => {
+      if (isSuperseded) return false
       if (!phases.includes(job.phase as Phase) || !(isFiltered || (filter?.(searchedOf(job)) ?? true)))
         return false
       if (stage === 'finished')

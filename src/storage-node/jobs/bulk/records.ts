@@ -130,7 +130,7 @@ async function changePlain(bulk: Bulk, all: readonly Found[]): Promise<void> {
       : await changeAt(access, topics, action === 'retry' ? action : 'remove', positions)
   // Where all jobs are tracked, one that has begun since it was listed has a status now. The next stage counts that.
   const { tracksAll } = shareRulesOf(access.node.image.cluster, topics.queue)
-  for (const [i, { job }] of all.entries())
-    if (results[i] !== 'unchanged' && !(tracksAll && results[i] === 'wasRunning'))
+  for (const [i, { job, isSuperseded }] of all.entries())
+    if (!isSuperseded && results[i] !== 'unchanged' && !(tracksAll && results[i] === 'wasRunning'))
       count(bulk, job.phase as Phase)
 }

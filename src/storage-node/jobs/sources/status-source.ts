@@ -180,7 +180,8 @@ export class StatusSource implements JobSource {
     const jobs = page.jobs.map(found => {
       const candidates = mayHaveStatus(found) ? idsOf(found.job).flatMap(id => known.get(id) ?? []) : []
       const own = candidates.find(({ status }) => isRecordOf(status, found.job))
-      if (own === undefined) return found
+      if (own === undefined)
+        return candidates.some(one => wasRecordOf(one, found.job)) ? { ...found, isSuperseded: true } : found
       const { topic, phase, isDying, partition, offset, diedAt } = found.job
       const { job } = this.listedOf(schedule, own)
       return {
@@ -387,6 +388,13 @@ function hasRunHeader(job: AnyJob): boolean {
 function idsOf(job: AnyJob): string[] {
   const beside = idBeside(job.id!, { partition: job.partition!, offset: job.offset! })
   return hasRunHeader(job) ? [job.id!] : [job.id!, beside]
+}
+
+function wasRecordOf({ status, origin }: ListedStatus, job: AnyJob): boolean {
+  if (job.phase === 'dead') return false
+  const run = runHeaderOf(job)
+  if (run !== undefined) return runHeaderIn(run).addedAt === status.addedAt
+  return origin?.partition === job.partition && origin.offset === job.offset
 }
 
 /** A status hears the position of its record only after that is written. */
