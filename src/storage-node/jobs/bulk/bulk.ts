@@ -38,6 +38,8 @@ export const Cursor = Type.Object({
   after: Type.Optional(Type.String()),
   /** By partition, the end of the topic when its stage began. */
   ends: Type.Optional(Offsets),
+  /** So many records of jobs that are removed and counted stay in the topic, whose partitions were at their limit. */
+  strays: Type.Optional(Type.Integer({ minimum: 0 })),
   redrive: Type.Optional(RedrivePlace),
 })
 export type Cursor = Static<typeof Cursor>
@@ -74,6 +76,13 @@ export function count({ done: { tally } }: Pick<Bulk, 'done'>, phase: Phase, job
 
 export function hasAll({ phases }: BulkRequest, wanted: readonly Phase[]): boolean {
   return wanted.every(phase => phases.includes(phase))
+}
+
+/** True if the stage of the topic drops whole ranges. Those cannot tell available from blocked, and have running jobs only with all others. */
+export function dropsTopicRanges(bulk: Bulk): boolean {
+  const { dropsRanges, phases } = bulk
+  const isOfStates = !phases.includes('running') && phases.includes('available') === phases.includes('blocked')
+  return dropsRanges && (isOfStates || hasAll(bulk, IN_TOPIC))
 }
 
 /** The phases of the unfinished jobs that have a record in the topic. */

@@ -11,8 +11,9 @@ import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { searchedOf } from '../searched.ts'
 import type { Found } from '../source.ts'
-import { changeAt, positionOf } from '../sources/positions.ts'
-import { type Bulk, count, hasAll, IN_TOPIC, PAGE, type Stage } from './bulk.ts'
+import { positionOf, requireDecided } from '../sources/positions.ts'
+import { hasRunHeader } from '../sources/status-source.ts'
+import { type Bulk, count, dropsTopicRanges, hasAll, IN_TOPIC, PAGE, type Stage } from './bulk.ts'
 
 export const changeRecords: Stage = async bulk => {
   const { action, dropsRanges, sources, cursor } = bulk
@@ -23,13 +24,7 @@ export const changeRecords: Stage = async bulk => {
       : recordStateOf(phase) !== null && !(dropsRanges && phase === 'dead')
   const phases = bulk.phases.filter(isMeant)
   if (phases.length === 0) return true
-  if (dropsRanges && hasAll(bulk, IN_TOPIC)) return dropAll(bulk)
-  if (
-    dropsRanges &&
-    !phases.includes('running') &&
-    phases.includes('available') === phases.includes('blocked')
-  )
-    return dropStates(bulk, phases)
+  if (dropsTopicRanges(bulk)) return hasAll(bulk, IN_TOPIC) ? dropAll(bulk) : dropStates(bulk, phases)
   cursor.ends ??= endsOf((await sources.topic.count()).partitions)
   return changePage(bulk, phases)
 }
@@ -46,11 +41,18 @@ function ownEndsOf({ topics }: Bulk, partitions: readonly QueuePartition[]): num
   return endsOf(partitions.filter(({ topic }) => topic === topics.queue))
 }
 
+/** Counts those that are not left over from jobs which the leader of the schedule has counted. */
+function countRecords(bulk: Bulk, phase: Phase, records: number): void {
+  const { strays = 0 } = bulk.cursor
+  count(bulk, phase, records - strays)
+  if (strays > 0) bulk.cursor.strays = Math.max(0, strays - records)
+}
+
 async function dropAll(bulk: Bulk): Promise<true> {
   await untilLettersAreWritten(bulk)
   const partitions = await bulk.access.jobs.queues.dropAll(bulk.topics.queue)
   const dropped = phasesOfRecords(partitions)
-  for (const phase of IN_TOPIC) count(bulk, phase, dropped[phase])
+  for (const phase of IN_TOPIC) countRecords(bulk, phase, dropped[phase]!)
   // Those that have died since were running when the purge began. The others cannot get their dead letters.
   count(bulk, 'running', dropped.dead!)
   bulk.cursor.ends = ownEndsOf(bulk, partitions)
@@ -76,7 +78,7 @@ async function dropStates(bulk: Bulk, phases: readonly Phase[]): Promise<true> {
   if (phases.includes('retrying'))
     count(bulk, 'retrying', await access.jobs.queues.drop(topics.queue, 'waiting', partitions))
   if (phases.includes('available'))
-    count(bulk, 'available', await access.jobs.queues.drop(topics.queue, 'available', partitions))
+    countRecords(bulk, 'available', await access.jobs.queues.drop(topics.queue, 'available', partitions))
   cursor.ends = ownEndsOf(bulk, partitions)
   return true
 }
@@ -127,10 +129,14 @@ async function changePlain(bulk: Bulk, all: readonly Found[]): Promise<void> {
   const results =
     isDryRun || all.length === 0
       ? []
-      : await changeAt(access, topics, action === 'retry' ? action : 'remove', positions)
+      : await access.jobs.leaders.change(topics.queue, action === 'retry' ? action : 'remove', positions)
   // Where all jobs are tracked, one that has begun since it was listed has a status now. The next stage counts that.
   const { tracksAll } = shareRulesOf(access.node.image.cluster, topics.queue)
-  for (const [i, { job, isSuperseded }] of all.entries())
-    if (!isSuperseded && results[i] !== 'unchanged' && !(tracksAll && results[i] === 'wasRunning'))
-      count(bulk, job.phase as Phase)
+  for (const [i, { job, isSuperseded }] of all.entries()) {
+    const isTaken = isDryRun || results[i] === 'changed' || (results[i] === 'wasRunning' && !tracksAll)
+    if (!isTaken || isSuperseded) continue
+    if (hasRunHeader(job)) countRecords(bulk, job.phase as Phase, 1)
+    else count(bulk, job.phase as Phase)
+  }
+  requireDecided(topics.queue, results)
 }

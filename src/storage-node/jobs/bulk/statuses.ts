@@ -10,7 +10,7 @@ import type { Stepped } from '../../delivery/bulk/bulk-changes.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import { statusesNotServed } from '../faults.ts'
-import { type Bulk, count, hasAll, IN_TOPIC, type Stage } from './bulk.ts'
+import { type Bulk, count, dropsTopicRanges, hasAll, IN_TOPIC, type Stage } from './bulk.ts'
 
 /** Lets the leader select the jobs that are there now. Resolves with their number. */
 export async function selectStatuses(bulk: Bulk, facts: ScheduleFacts): Promise<number> {
@@ -24,7 +24,7 @@ export const changeStatuses: Stage = async bulk =>
 export const changeAdopted: Stage = async bulk => {
   const { action, dropsRanges, isDryRun, cursor, access, topics } = bulk
   const { isDirect, tracksAll } = shareRulesOf(access.node.image.cluster, topics.queue)
-  const droppedBefore = dropsRanges ? cursor.ends : undefined
+  const droppedBefore = dropsTopicRanges(bulk) ? cursor.ends : undefined
   if (
     action === 'retry' ||
     isDryRun ||
@@ -44,14 +44,11 @@ export const purgeLateDead: Stage = async bulk =>
 
 function wantedOf(bulk: Bulk): Wanted {
   const { action, phases, filter, test, dropsRanges } = bulk
-  // A purge takes the available and the blocked records of the topic as one range.
-  const isRange =
-    dropsRanges && !phases.includes('running') && phases.includes('available') === phases.includes('blocked')
   return {
     action,
     phases: [...phases],
     ...(test !== null && { filter: filter! }),
-    takesQueued: action !== 'retry' && (isRange || hasAll(bulk, IN_TOPIC)),
+    takesQueued: action !== 'retry' && (dropsTopicRanges(bulk) || hasAll(bulk, IN_TOPIC)),
     takesLettered: dropsRanges,
   }
 }
@@ -110,7 +107,7 @@ async function step(bulk: Bulk, wanted: Wanted, dropsLetters = !bulk.dropsRanges
     isDryRun,
   })
   // Nothing else tells the queue of these, so a failure must not make the caller repeat the step. Workers pass over such records.
-  await access.jobs.tracked.followUp(topics.queue, followUps)
+  await tellQueue(bulk, wanted, followUps)
   // Single records are found only in a queue with one topic.
   if (leftLetters.length > 0 && topics.topics.length === 1) {
     const taken = await (dropsLetters
@@ -128,6 +125,23 @@ async function step(bulk: Bulk, wanted: Wanted, dropsLetters = !bulk.dropsRanges
   done.spared += spared
   delete cursor.leader
   return true
+}
+
+/** What becomes of the records of removed jobs decides which stage counts them. */
+async function tellQueue(bulk: Bulk, { phases, droppedBefore }: Wanted, all: Stepped['followUps']): Promise<void> {
+  const { access: { jobs, node }, topics: { queue }, cursor } = bulk
+  await jobs.tracked.followUp(queue, all.filter(({ type }) => type !== 'remove'))
+  const topic = node.image.topic(queue)
+  const removals = all
+    .filter(({ type, partition }) => type === 'remove' && partition < (topic?.rows.length ?? 0))
+    .map(({ partition, offset }) => ({ topicId: topic!.id, partition, offset }))
+  const results = removals.length === 0 ? [] : await jobs.leaders.change(queue, 'remove', removals)
+  for (const [i, { partition, offset }] of removals.entries()) {
+    if (results[i] === 'tooMany') cursor.strays = (cursor.strays ?? 0) + 1
+    // The leader has left its count to the range, but it was in another state when that was dropped.
+    const wasThere = results[i] === 'changed' || results[i] === 'wasRunning'
+    if (wasThere && offset < (droppedBefore?.[partition] ?? 0)) count(bulk, IN_TOPIC.find(one => phases.includes(one))!)
+  }
 }
 
 async function ask(

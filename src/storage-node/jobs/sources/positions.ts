@@ -15,13 +15,17 @@ export async function changeAt(
   positions: readonly JobPosition[],
 ): Promise<ChangeResult[]> {
   const results = await jobs.leaders.change(group, action, positions)
+  requireDecided(queue, results)
+  return results
+}
+
+export function requireDecided(queue: string, results: readonly ChangeResult[]): void {
   if (results.includes(UNKNOWN)) throw unknownOutcome(queue)
   if (results.includes('tooMany'))
     throw new DmqError(
       'TOO_MANY_REMOVED',
       `${REMOVED_MAX} removed jobs of this partition lie far ahead of its workers, which is the limit. Try again when they have reached some, or purge the queue`,
     )
-  return results
 }
 
 export function positionOf(topic: Topic, { job }: Found): JobPosition {

@@ -380,7 +380,7 @@ function runHeaderOf({ record }: AnyJob): string | undefined {
   return typeof value === 'string' ? value : undefined
 }
 
-function hasRunHeader(job: AnyJob): boolean {
+export function hasRunHeader(job: AnyJob): boolean {
   return runHeaderOf(job) !== undefined
 }
 
