@@ -16,7 +16,7 @@ import type { QueueTopics, Sources } from '../source.ts'
 import { type Bulk, type BulkRequest, Cursor, type Done, PAGE, type Stage } from './bulk.ts'
 import { changeDelayed } from './delayed.ts'
 import { changeLetters } from './letters.ts'
-import { changeRecords } from './records.ts'
+import { changeRecords, endsOf } from './records.ts'
 import { changeAdopted, changeStatuses, purgeLateDead, scheduleFactsOf, selectStatuses } from './statuses.ts'
 
 /** Statuses go before the topic, since a job whose record alone is dropped runs again. */
@@ -91,6 +91,9 @@ async function begin(bulk: Bulk): Promise<number> {
   // After the selection, so a job whose dead letter is written in between is in one of the two. One that is retried and dies again is in neither.
   if (action === 'retry' && phases.includes('dead') && !isDryRun && topics.letters !== null)
     cursor.redrive = await firstRedrivePlace(access, topics)
+  // The jobs that earlier stages make due get records, and may fail before the stage of the topic.
+  if (action === 'retry' && phases.includes('retrying'))
+    cursor.ends = endsOf((await bulk.sources.topic.count()).partitions)
   return selected
 }
 

@@ -36,7 +36,7 @@ export const Cursor = Type.Object({
   leader: Type.Optional(LeaderPlace),
   /** In the source of the stage. */
   after: Type.Optional(Type.String()),
-  /** By partition, the end of the topic when its stage began. */
+  /** By partition, the end of the topic when its stage began; for a retry, when that did. */
   ends: Type.Optional(Offsets),
   /** So many records of jobs that are removed and counted stay in the topic, whose partitions were at their limit. */
   strays: Type.Optional(Type.Integer({ minimum: 0 })),

@@ -29,7 +29,7 @@ export const changeRecords: Stage = async bulk => {
   return changePage(bulk, phases)
 }
 
-function endsOf(partitions: readonly QueuePartition[]): number[] {
+export function endsOf(partitions: readonly QueuePartition[]): number[] {
   return partitions.map(({ topic, partition, end }) => {
     if (end !== null) return end
     throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
