@@ -187,7 +187,7 @@ export const ERRORS = {
     409,
     -1,
     false,
-    'The search for a job ended before the oldest record, so the job may exist. Name it by its offset.',
+    'The search for a job ended before the oldest record, so the job may exist: name it by its offset. Or a list has lost its place: begin it again.',
   ),
   TOO_MANY_REMOVED: row(
     409,

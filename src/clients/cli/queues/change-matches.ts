@@ -44,6 +44,7 @@ export async function changeMatches(session: Session, groupId: string, change: C
     const failure = asFailure(error)
     throw failure.reworded({ message: `${textOf(sums)}, and others may be left: ${failure.message}` })
   }
+  if (sums.mayMiscount) note('COUNT_UNCERTAIN', 'a leader has changed meanwhile, so the count may be off')
   const { stalled } = sums.staysDead
   if (stalled === null) return sums
   throw new RequestFailed('OVERLOADED', `${textOf(sums)}, but ${stalled}. Run it again later`, {

@@ -12,6 +12,7 @@ export type ChangeSums = {
   readonly spared: number
   readonly cancelled: number
   readonly left: number
+  readonly mayMiscount: boolean
   readonly flows?: FlowsTouched | undefined
   readonly staysDead: StayingDead
 }
@@ -22,6 +23,7 @@ export const NOTHING_CHANGED: ChangeSums = {
   spared: 0,
   cancelled: 0,
   left: 0,
+  mayMiscount: false,
   staysDead: { deleted: 0, unusable: 0, idTaken: 0, stalled: null },
 }
 
@@ -50,6 +52,7 @@ export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'>): Cha
     spared: sums.spared + page.spared,
     cancelled: sums.cancelled + (page.cancelled ?? 0),
     left: page.left ?? 0,
+    mayMiscount: sums.mayMiscount || page.mayMiscount === true,
     flows: page.flows ?? sums.flows,
     staysDead: {
       deleted: before.deleted + deleted,

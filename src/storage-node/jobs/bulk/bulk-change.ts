@@ -16,6 +16,7 @@ import type { QueueTopics, Sources } from '../source.ts'
 import { type Bulk, type BulkRequest, Cursor, type Done, PAGE, type Stage } from './bulk.ts'
 import { changeDelayed } from './delayed.ts'
 import { changeLetters } from './letters.ts'
+import { countElsewhere, epochsOf } from './miscounts.ts'
 import { changeRecords, endsOf } from './records.ts'
 import { changeAdopted, changeStatuses, purgeLateDead, scheduleFactsOf, selectStatuses } from './statuses.ts'
 
@@ -32,7 +33,7 @@ const STAGES: readonly Stage[] = [
 /** A request begins no further step after this time, so its client can show progress. */
 const REQUEST_MS = 1_000
 
-export type BulkPage = Done & { readonly next: string | null }
+export type BulkPage = Done & { readonly next: string | null; readonly mayMiscount?: boolean }
 
 export function bulkOf(access: JobAccess, topics: QueueTopics, sources: Sources, request: BulkRequest): Bulk {
   const test = jobTestOf(request.filter)
@@ -55,6 +56,7 @@ export async function changeSome(bulk: Bulk, after: string | undefined): Promise
   const stopAt = access.clock.monotonic() + REQUEST_MS
   const page = (): BulkPage => ({
     ...done,
+    mayMiscount: cursor.epochs !== undefined && cursor.epochs !== epochsOf(bulk),
     next: cursor.stage < STAGES.length ? Buffer.from(JSON.stringify(cursor)).toString('base64url') : null,
   })
   if (after !== undefined) Object.assign(cursor, cursorIn(after))
@@ -76,7 +78,7 @@ export async function changeSome(bulk: Bulk, after: string | undefined): Promise
   return page()
 }
 
-/** Fixes which jobs are meant, and changes nothing. Resolves with how many of them the leader of the schedule has. */
+/** Fixes which jobs are meant, and changes nothing. Resolves with about how many there are to look at. */
 async function begin(bulk: Bulk): Promise<number> {
   const { access, topics, action, phases, isDryRun, dropsRanges, cursor } = bulk
   const copy = access.node.image.topic(scheduleNameOf(topics.queue))
@@ -94,7 +96,9 @@ async function begin(bulk: Bulk): Promise<number> {
   // The jobs that earlier stages make due get records, and may fail before the stage of the topic.
   if (action === 'retry' && phases.includes('retrying'))
     cursor.ends = endsOf((await bulk.sources.topic.count()).partitions)
-  return selected
+  const others = isDryRun ? 0 : await countElsewhere(bulk, facts)
+  if (others > 0) cursor.epochs = epochsOf(bulk)
+  return Math.max(selected, others)
 }
 
 /** Without a filter the counts of a queue tell what a change would take. Only the flows need a look at the jobs, and get one step. */

@@ -40,6 +40,8 @@ export const Cursor = Type.Object({
   ends: Type.Optional(Offsets),
   /** So many records of jobs that are removed and counted stay in the topic, whose partitions were at their limit. */
   strays: Type.Optional(Type.Integer({ minimum: 0 })),
+  /** The sum of the leader epochs at the beginning. Left out: no new leader can spoil the count. */
+  epochs: Type.Optional(Type.Integer()),
   redrive: Type.Optional(RedrivePlace),
 })
 export type Cursor = Static<typeof Cursor>

@@ -34,6 +34,7 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
     left = 0,
     relatives = [],
     staysDead,
+    mayMiscount,
     next,
   } = await queue.changeMany({ action, phases, filter, isDryRun, append }, after)
   const counts = purgedOf(tally, phases)
@@ -47,6 +48,7 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
     spared,
     ...(next !== null && left > 0 && { left }),
     ...(relatives.length > 0 && { flows }),
+    ...(mayMiscount && { mayMiscount }),
     ...(staysDead && { staysDead }),
     ...(action === 'retry' && spared > 0 && { spared: 0, cancelled: spared }),
     next,

@@ -78,12 +78,13 @@ export async function changeMatches(
   onProgress: (text: string) => void,
 ): Promise<string> {
   const { done } = bulk.action
-  const { changed, spared, cancelled, staysDead } = await run(bulk, append ? { append } : {}, sums =>
+  const { changed, spared, cancelled, staysDead, mayMiscount } = await run(bulk, append ? { append } : {}, sums =>
     onProgress(`${some(sums.changed, 'job')} ${done} so far.`),
   )
   const { deleted, unusable, idTaken, stalled } = staysDead
   return [
     `${some(changed, 'job')} ${done}.`,
+    mayMiscount && 'A leader has changed meanwhile, so that count may be off.',
     spared > 0 && `Left, since they are the next runs of job schedulers: ${count(spared)}.`,
     cancelled > 0 && `Left out, since their flows are cancelled: ${count(cancelled)}.`,
     deleted > 0 && `Still dead, since their records are deleted: ${count(deleted)}.`,
