@@ -1,7 +1,7 @@
 // Purges, bulk retries and bulk removals, while their jobs move between the states.
 
 import assert from 'node:assert/strict'
-import { describe, type TestContext, test } from 'node:test'
+import { describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
@@ -9,23 +9,10 @@ import { DmqError } from '../../src/shared/base/errors.ts'
 import { BulkChanges } from '../../src/storage-node/delivery/bulk/bulk-changes.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
-import { KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
+import { afterFirstRead, KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 const OF_KEY = { action: 'purge', state: 'unfinished', filter: { key: 'gone' } } as const
-
-/** Runs `act` once, when a change has read its first page of the topic. */
-function afterFirstRead(t: TestContext, act: () => Promise<unknown>): void {
-  const { walk } = TopicSource.prototype
-  t.mock.method(TopicSource.prototype, 'walk').mock.mockImplementationOnce(async function (
-    this: TopicSource,
-    ...given
-  ) {
-    const page = await walk.apply(this, given)
-    await act()
-    return page
-  })
-}
 
 describe('changes of many jobs', () => {
   const shared = sharedScene(1)

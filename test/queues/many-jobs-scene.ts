@@ -1,5 +1,6 @@
 // A queue whose jobs a test moves by hand between the requests of a bulk change or of a list.
 
+import type { TestContext } from 'node:test'
 import { until } from '../../harness/until.ts'
 import type { ChangedJobs, ChangeJobsBody } from '../../src/shared/protocol/rest/bulk-schemas.ts'
 import { type Change, changeAll } from '../../src/shared/protocol/rest/change-all.ts'
@@ -7,6 +8,7 @@ import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import type { DeliveryScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -20,6 +22,19 @@ export type Kind = keyof typeof KINDS
 
 export const named = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, i) => `${prefix}-${i}`)
+
+/** Runs `act` once, when a change or a list has read its first page of the topic. */
+export function afterFirstRead(t: TestContext, act: () => Promise<unknown>): void {
+  const { walk } = TopicSource.prototype
+  t.mock.method(TopicSource.prototype, 'walk').mock.mockImplementationOnce(async function (
+    this: TopicSource,
+    ...given
+  ) {
+    const page = await walk.apply(this, given)
+    await act()
+    return page
+  })
+}
 
 export async function queueIn(
   scene: DeliveryScene,
