@@ -56,7 +56,9 @@ describe('the report of a change of many jobs', () => {
     const running = await shared.scene.take(queue.name, 1)
     const { queues } = shared.scene.cluster.nodes.running[0]!.jobs
     const drop = queues.drop.bind(queues)
-    t.mock.method(queues, 'drop', (...given: Parameters<typeof drop>) => drop(...given).finally(() => queue.fail(running)))
+    t.mock.method(queues, 'drop', (...given: Parameters<typeof drop>) =>
+      drop(...given).finally(() => queue.fail(running)),
+    )
     const { changed } = await queue.changeAll({ action: 'purge', state: 'retrying' })
     assert.equal(changed + (await queue.list({})).length, 1)
   })
@@ -83,9 +85,13 @@ describe('the report of a change of many jobs', () => {
     const queue = await newQueue('plain')
     await shared.scene.schedule(queue.name, 'later', HOUR_MS)
     const { act } = ScheduleSource.prototype
-    t.mock.method(ScheduleSource.prototype, 'act', function (this: ScheduleSource, ...given: Parameters<typeof act>) {
-      return act.apply(this, given).finally(() => queue.fail(1))
-    })
+    t.mock.method(
+      ScheduleSource.prototype,
+      'act',
+      function (this: ScheduleSource, ...given: Parameters<typeof act>) {
+        return act.apply(this, given).finally(() => queue.fail(1))
+      },
+    )
     const { changed } = await queue.changeAll({ action: 'retry', state: 'delayed' })
     assert.deepEqual([changed, await queue.list({ state: 'retrying' })], [1, ['later']])
   })
@@ -107,7 +113,9 @@ test('only the coordinator retries dead jobs, and a count that a new leader may 
   const scene = new DeliveryScene(cluster)
   const queue = await queueIn(scene, 'mails', 'plain')
   const responses = await Promise.all(
-    cluster.storage.map(({ url }) => ask('POST', `${url}/api/v1/storage/queues/mails/change-jobs`, RETRY_DEAD)),
+    cluster.storage.map(({ url }) =>
+      ask('POST', `${url}/api/v1/storage/queues/mails/change-jobs`, RETRY_DEAD),
+    ),
   )
   assert.equal(responses.filter(({ body }) => /does not coordinate/.test(body.error?.message)).length, 2)
 
@@ -117,7 +125,8 @@ test('only the coordinator retries dead jobs, and a count that a new leader may 
   assert.deepEqual([calm.changed, calm.mayMiscount], [600, false])
   await scene.kill('mails', 600)
   const { mayMiscount } = await queue.changeAll(RETRY_DEAD, async request => {
-    if (request === 1) await scene.bounce(await scene.leaderOf('dlq.mails'), ['mails', 'mails.scheduled', 'dlq.mails'])
+    if (request === 1)
+      await scene.bounce(await scene.leaderOf('dlq.mails'), ['mails', 'mails.scheduled', 'dlq.mails'])
   })
   assert.equal(mayMiscount, true)
 })

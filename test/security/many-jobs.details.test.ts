@@ -9,7 +9,12 @@ import { PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
 
 let scene: Scene
 before(async () => {
-  const users = { mailer: { work: ['mails'], consume: ['dlq.mails'] }, oncall: { roles: ['operator'] }, office: { manage: ['orders', 'rows'] }, relay: { produce: ['events'], work: ['events'] } }
+  const users = {
+    mailer: { work: ['mails'], consume: ['dlq.mails'] },
+    oncall: { roles: ['operator'] },
+    office: { manage: ['orders', 'rows'] },
+    relay: { produce: ['events'], work: ['events'] },
+  }
   const queues = Object.fromEntries(
     ['orders', 'steps', 'rows', 'events', 'mails'].map(name => [name, { direct: true }]),
   )

@@ -80,7 +80,11 @@ export const ChangedJobs = Type.Object({
     count('cancelled jobs, which a retry leaves out. Only a retry by its id revives one'),
   ),
   left: Type.Optional(count('how many jobs with a status are still to be looked at')),
-  mayMiscount: Type.Optional(Type.Boolean({ description: 'true: a leader has changed since the first request, so the sum of the counts may be off' })),
+  mayMiscount: Type.Optional(
+    Type.Boolean({
+      description: 'true: a leader has changed since the first request, so the sum of the counts may be off',
+    }),
+  ),
   flows: Type.Optional(FlowsTouched),
   staysDead: Type.Optional(StayingDead),
   next: Nullable(

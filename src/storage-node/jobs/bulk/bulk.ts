@@ -83,7 +83,8 @@ export function hasAll({ phases }: BulkRequest, wanted: readonly Phase[]): boole
 /** True if the stage of the topic drops whole ranges. Those cannot tell available from blocked, and have running jobs only with all others. */
 export function dropsTopicRanges(bulk: Bulk): boolean {
   const { dropsRanges, phases } = bulk
-  const isOfStates = !phases.includes('running') && phases.includes('available') === phases.includes('blocked')
+  const isOfStates =
+    !phases.includes('running') && phases.includes('available') === phases.includes('blocked')
   return dropsRanges && (isOfStates || hasAll(bulk, IN_TOPIC))
 }
 

@@ -5,7 +5,10 @@ import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { type Bulk, IN_TOPIC } from './bulk.ts'
 
 /** Resolves with about how many records, delayed jobs and dead letters a change has to look at. */
-export async function countElsewhere({ access, topics, phases }: Bulk, { schedule }: ScheduleFacts): Promise<number> {
+export async function countElsewhere(
+  { access, topics, phases }: Bulk,
+  { schedule }: ScheduleFacts,
+): Promise<number> {
   const { queues } = access.jobs
   let count = phases.includes('scheduled') ? (schedule?.count ?? 0) : 0
   if (IN_TOPIC.some(phase => phases.includes(phase)))

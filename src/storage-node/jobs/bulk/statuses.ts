@@ -128,9 +128,20 @@ async function step(bulk: Bulk, wanted: Wanted, dropsLetters = !bulk.dropsRanges
 }
 
 /** What becomes of the records of removed jobs decides which stage counts them. */
-async function tellQueue(bulk: Bulk, { phases, droppedBefore }: Wanted, all: Stepped['followUps']): Promise<void> {
-  const { access: { jobs, node }, topics: { queue }, cursor } = bulk
-  await jobs.tracked.followUp(queue, all.filter(({ type }) => type !== 'remove'))
+async function tellQueue(
+  bulk: Bulk,
+  { phases, droppedBefore }: Wanted,
+  all: Stepped['followUps'],
+): Promise<void> {
+  const {
+    access: { jobs, node },
+    topics: { queue },
+    cursor,
+  } = bulk
+  await jobs.tracked.followUp(
+    queue,
+    all.filter(({ type }) => type !== 'remove'),
+  )
   const topic = node.image.topic(queue)
   const removals = all
     .filter(({ type, partition }) => type === 'remove' && partition < (topic?.rows.length ?? 0))
@@ -140,7 +151,8 @@ async function tellQueue(bulk: Bulk, { phases, droppedBefore }: Wanted, all: Ste
     if (results[i] === 'tooMany') cursor.strays = (cursor.strays ?? 0) + 1
     // The leader has left its count to the range, but it was in another state when that was dropped.
     const wasThere = results[i] === 'changed' || results[i] === 'wasRunning'
-    if (wasThere && offset < (droppedBefore?.[partition] ?? 0)) count(bulk, IN_TOPIC.find(one => phases.includes(one))!)
+    if (wasThere && offset < (droppedBefore?.[partition] ?? 0))
+      count(bulk, IN_TOPIC.find(one => phases.includes(one))!)
   }
 }
 

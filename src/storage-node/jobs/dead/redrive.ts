@@ -161,7 +161,12 @@ export class Redrive {
   /** A partition also hands out nothing if it has no leader or is damaged, and it passes over letters that the bucket does not give. */
   async #hasMore(topic: string, partition: number, end: number): Promise<boolean> {
     const asked = { group: this.#group, topic, topics: [topic], readable: [], partition }
-    const { jobs, lacks } = await this.#records.jobs.queues.jobs({ ...asked, state: 'available', from: 0, limit: 1 })
+    const { jobs, lacks } = await this.#records.jobs.queues.jobs({
+      ...asked,
+      state: 'available',
+      from: 0,
+      limit: 1,
+    })
     if (lacks === 'jobs') return true
     return (jobs[0]?.offset ?? end) < end || this.#records.client.leaderOf(topic, partition) === null
   }

@@ -78,8 +78,10 @@ export async function changeMatches(
   onProgress: (text: string) => void,
 ): Promise<string> {
   const { done } = bulk.action
-  const { changed, spared, cancelled, staysDead, mayMiscount } = await run(bulk, append ? { append } : {}, sums =>
-    onProgress(`${some(sums.changed, 'job')} ${done} so far.`),
+  const { changed, spared, cancelled, staysDead, mayMiscount } = await run(
+    bulk,
+    append ? { append } : {},
+    sums => onProgress(`${some(sums.changed, 'job')} ${done} so far.`),
   )
   const { deleted, unusable, idTaken, stalled } = staysDead
   return [
