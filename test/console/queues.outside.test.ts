@@ -209,14 +209,14 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
 
   test('among 10,000 keys the failing one is found with its reason, paused and purged, while a worker runs', async () => {
     await using connection = connect({ urls: cluster.storage[0]!.url })
-    const queue = await connection.createQueue('hooks', {
+    const queue = await connection.createQueue('webhooks', {
       direct: true,
       fair: true,
       backoff: 'fixed',
       backoffMs: HOUR_MS,
     })
     const reason =
-      'POST https://hooks.initech.example/orders failed: the endpoint answers 503 Service Unavailable'
+      'POST https://webhooks.initech.example/orders failed: the endpoint answers 503 Service Unavailable'
     await queue.sendMany(
       Array.from({ length: 10_000 }, (_, value) => ({ key: `customer-${value}`, value, delay: '1h' })),
     )
@@ -226,10 +226,10 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     const worker = queue.work(({ key }) => assert(key !== 'initech', new Error(reason)), {
       onError: () => {},
     })
-    await using visit = await Visit.open(browser, cluster.url, 'queues/hooks/keys?range=day')
-    await visit.sees(/30 jobs of hooks wait for a retry.*"initech".*503/s, '.findings')
+    await using visit = await Visit.open(browser, cluster.url, 'queues/webhooks/keys?range=day')
+    await visit.sees(/30 jobs of webhooks wait for a retry.*"initech".*503/s, '.findings')
     await visit.sees(
-      /^dmq queue keys hooks --by failures$/,
+      /^dmq queue keys webhooks --by failures$/,
       '.findings li:first-child .inline-command:first-of-type code',
     )
     await visit.page.getByRole('link', { name: 'Most failures' }).click()
@@ -254,14 +254,14 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.isAccessible()
     await visit.press('Purge')
     await visit.sees(/This takes 31 jobs/)
-    await visit.fill({ 'Type hooks to confirm': 'hooks' })
+    await visit.fill({ 'Type webhooks to confirm': 'webhooks' })
     await visit.press('Remove')
     await visit.sees(/31 jobs removed.*all 0/s)
     assert.equal((await queue.counts()).scheduled, 10_000)
-    await visit.go('queues/hooks/keys?contains=R-9876')
+    await visit.go('queues/webhooks/keys?contains=R-9876')
     await visit.records('Keys', rows => rows.map(({ Key }) => Key).join() === 'customer-9876')
-    await worker.close()
-    await scene.write('DELETE', '/queues/hooks')
+    await worker.stop()
+    await scene.write('DELETE', '/queues/webhooks')
   })
 
   test('one job is found among 5,000 dead ones, and only that one runs again', async () => {
