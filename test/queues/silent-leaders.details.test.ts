@@ -6,6 +6,7 @@ import { ask } from '../../harness/http.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
+import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
 
@@ -50,6 +51,21 @@ describe('a leader that does not give its records', () => {
     t.mock.method(shared.scene.cluster.nodes.running[0]!.jobs.receiver, 'receive', async () => [])
     const { staysDead } = await queue.changeAll({ action: 'retry', state: 'dead' })
     assert.match(`${staysDead.stalled}`, /cannot be taken now/)
+  })
+
+  test('makes a list that could not learn its end say so, and its cursor stays valid', async t => {
+    const queue = await queueIn(shared.scene, 'endless', 'plain')
+    await queue.send(['a', 'b'])
+    const { count } = TopicSource.prototype
+    t.mock.method(TopicSource.prototype, 'count').mock.mockImplementationOnce(async function (
+      this: TopicSource,
+    ) {
+      const facts = await count.call(this)
+      return { ...facts, partitions: facts.partitions.map(one => ({ ...one, end: null })) }
+    })
+    const { next, isComplete } = await queue.page({ limit: 1 })
+    assert.equal((await queue.page({ after: next })).jobs[0]!.id, 'b')
+    assert.equal(isComplete, false)
   })
 
   test('makes a loop over the jobs wait, at its first page and at a later one', async t => {

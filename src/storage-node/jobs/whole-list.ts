@@ -61,6 +61,8 @@ type Cursor = Static<typeof Cursor>
 
 /** Tells its cursors from those of {@link mergedList}. */
 const PREFIX = 'w.'
+/** For a partition whose leader is silent. With more digits, `parsedJson` would not return a number. */
+const UNKNOWN_END = 1e13
 
 export async function listJobs(
   access: JobAccess,
@@ -180,10 +182,10 @@ class WholeList {
     if (stage === 'finished') return this.#finished()
     if (stage === 'tail' && this.#topics.schedule === null) return NO_JOBS
     if (cursor.after === undefined) await this.#noteBounds(stage)
-    return statuses.addedTo(
-      await topic.walk(null, request, { starts: cursor.starts, ends: cursor.ends ?? [] }),
-      request,
-    )
+    const page = await topic.walk(null, request, { starts: cursor.starts, ends: cursor.ends ?? [] })
+    // The tail would not know where it begins.
+    const lacksEnd = cursor.after === undefined && cursor.ends!.includes(UNKNOWN_END)
+    return statuses.addedTo(lacksEnd ? { ...page, isComplete: false } : page, request)
   }
 
   /** Without an end, a list would follow a busy sender for ever. */
@@ -192,7 +194,7 @@ class WholeList {
     const names = new Set(this.#topics.topics.map(({ name }) => name))
     const partitions = (await this.#sources.topic.count()).partitions.filter(({ topic }) => names.has(topic))
     const starts = stage === 'tail' ? (cursor.ends ?? []) : []
-    cursor.ends = partitions.map(({ end }) => end ?? Number.MAX_SAFE_INTEGER)
+    cursor.ends = partitions.map(({ end }) => end ?? UNKNOWN_END)
     cursor.starts = partitions.map(({ lag, end }, i) => (lag === 0 && end !== null ? end : (starts[i] ?? 0)))
   }
 
