@@ -44,6 +44,8 @@ const Wanted = Type.Object({
    */
   adoptedSince: Type.Optional(number),
   droppedBefore: Type.Optional(Type.Array(number)),
+  /** The caller has removed all matching records before these offsets, also those that workers had locked. */
+  removedBefore: Type.Optional(Type.Array(number)),
 })
 export type Wanted = Static<typeof Wanted>
 

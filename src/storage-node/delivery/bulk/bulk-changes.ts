@@ -5,6 +5,7 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { Status } from '../../queues/tracked/status.ts'
+import { RemovedRecords } from '../runs/removed-records.ts'
 import { hasKind } from '../schedule/tracked-keys.ts'
 import { move } from '../tracked/changes.ts'
 import { type JobTest, jobTestOf, searchedIn } from '../tracked/job-filter.ts'
@@ -45,6 +46,7 @@ type Run = Step & {
 }
 
 export class BulkChanges {
+  readonly removed: RemovedRecords
   readonly #store: Store
   readonly #walks: Walks<Walk>
   readonly #betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
@@ -54,6 +56,7 @@ export class BulkChanges {
     this.#store = store
     this.#walks = new Walks(store.broker.clock, REST_MS, () => store.table.size)
     this.#betweenLetters = betweenLetters
+    this.removed = new RemovedRecords(store.broker.clock)
   }
 
   dropOld(): void {
@@ -90,6 +93,8 @@ export class BulkChanges {
   /** In a transaction, so that the table has all requests that have come before. */
   #begin({ counters }: Transaction, step: Step, test: JobTest | null): Run {
     const boundary = step.boundary ?? { offset: this.#store.schedule.held.end, sequence: counters.lastTurn }
+    if (step.boundary === undefined && step.wanted.removedBefore)
+      this.removed.add(step.wanted.removedBefore, test)
     const known = step.boundary && this.#walks.get(step.id)
     const walk = known ?? this.#walks.set(step.id, this.#select(step.wanted, test))
     const stepped = {

@@ -26,12 +26,14 @@ import {
 } from '../../queues/tracked/status.ts'
 import { inQueue, stepTo, withdrawing, withNewRun } from '../../queues/tracked/step.ts'
 import { isKnownRun } from '../tracked/counters.ts'
+import { searchedIn } from '../tracked/job-filter.ts'
 import { isOwnHeader } from '../tracked/own-headers.ts'
 import { enterWindow } from '../tracked/rate-window.ts'
 import { replace } from '../tracked/set-aside.ts'
 import { carryOut, dataRecord, keyHashOf, strandLetter, tellQueue } from '../tracked/steps.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { viewOf } from '../tracked/views.ts'
+import type { RemovedRecords } from './removed-records.ts'
 import { type RunHeader, runAt, runHeaderIn, settingsIn } from './run-record.ts'
 
 export type Beginner = {
@@ -40,6 +42,7 @@ export type Beginner = {
   readonly window: RateWindow | undefined
   readonly times: JobTimes
   readonly hasRoom: () => boolean
+  readonly removed?: RemovedRecords
   /** Returns the sequence number that is kept for a record, if one is. */
   readonly turnOf?: (job: Beginning) => number | null | undefined
   /** True if the record has had its status, whose job may be finished and gone by now. */
@@ -156,12 +159,21 @@ async function adopt(
   if ((known !== undefined && !isFinished(known)) || (await transaction.status(beside))?.origin === run)
     return begin(transaction, { ...job, id: beside }, beginner)
   if (job.id.length > TRACKED_LIMITS.idLength || job.id === '' || !beginner.hasRoom()) return 'untracked'
-  if (known !== undefined) await replace(transaction, known)
 
   const text = (name: string): string | undefined => {
     const value = record.headers.findLast(one => one.name === name)?.value
     return typeof value === 'string' ? value : undefined
   }
+  const name = text(NAME_HEADER)?.slice(0, 1_000)
+  const data = dataRecord(job.id, {
+    ...record,
+    headers: record.headers.filter(one => !isOwnHeader(one.name)),
+  })
+  const { id, partition, offset } = job
+  const searched = () => searchedIn({ id, name, position: { partition, offset } }, data)
+  if (!job.isRedriven && beginner.removed?.has(partition, offset, searched)) return 'unknown'
+  if (known !== undefined) await replace(transaction, known)
+
   const dueAt = Number(text(SCHEDULE_HEADERS.dueAt))
   // After a restore, the record may be all that is left of a tracked job.
   const {
@@ -171,7 +183,7 @@ async function adopt(
   } = settingsIn(job.run ?? text(RUN_HEADER) ?? '', transaction.store)
   const status: Unsent = {
     id: job.id,
-    name: text(NAME_HEADER)?.slice(0, 1_000),
+    name,
     keyHash: keyHashOf(record.key),
     // Later attempts get what the library makes of this record.
     runId: firstCharacters(
@@ -185,9 +197,7 @@ async function adopt(
     attemptsMax,
     backoff,
     addedAt: header?.addedAt ?? record.timestamp,
-    dataAt: transaction.add(
-      dataRecord(job.id, { ...record, headers: record.headers.filter(one => !isOwnHeader(one.name)) }),
-    ),
+    dataAt: transaction.add(data),
     revision: header?.revision ?? 0,
     run,
     origin: run,

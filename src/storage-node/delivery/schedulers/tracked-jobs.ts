@@ -272,7 +272,14 @@ export class TrackedJobs {
         // The asking node has not heard yet that the queue is direct. It gives the record back, and the intake gets it.
         if (this.store.rules.isDirect) return 'unknown'
         const hasRoom = (): boolean => this.#roomCheck(transaction)(1) === null
-        return begin(transaction, jobs[i]!, { worker, window, times, hasRoom, wasTakenIn })
+        return begin(transaction, jobs[i]!, {
+          worker,
+          window,
+          times,
+          hasRoom,
+          wasTakenIn,
+          removed: this.bulkChanges.removed,
+        })
       },
       (i, begun) => (results[i] = begun),
     )

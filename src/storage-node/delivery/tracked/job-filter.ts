@@ -58,7 +58,13 @@ function hasText({ id, name, position, reason, key, value, headers }: Searched, 
 
 /** `data`: the record with the key, value and headers of the job. Null: it was deleted. */
 export function searchedIn(
-  { id, name, position, failures, postponed }: Status,
+  {
+    id,
+    name,
+    position,
+    failures,
+    postponed,
+  }: Pick<Status, 'id' | 'name' | 'position' | 'failures' | 'postponed'>,
   data: KeyAndValue | null,
 ): Searched {
   return {

@@ -33,7 +33,11 @@ export const changeAdopted: Stage = async bulk => {
   )
     return true
   const phases = bulk.phases.filter(phase => !dropsRanges || phase !== 'dead')
-  const adopted = { adoptedSince: Math.max(0, cursor.scheduleEnd), ...(droppedBefore && { droppedBefore }) }
+  const adopted = {
+    adoptedSince: Math.max(0, cursor.scheduleEnd),
+    ...(droppedBefore && { droppedBefore }),
+    ...(hasAll(bulk, IN_TOPIC) && { removedBefore: cursor.ends }),
+  }
   return selectAndStep(bulk, { ...wantedOf(bulk), phases, ...adopted })
 }
 
