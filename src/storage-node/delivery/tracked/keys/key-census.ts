@@ -81,7 +81,8 @@ export async function keysWith(
     names.set(keyHash, typeof name === 'string' ? name.slice(0, SEARCHED.length).toLowerCase() : '')
     if (unread.length % 200 === 199) await nextTurn(clock)
   }
-  const [exact, wanted] = [keyHashOf(text), text.toLowerCase()]
+  const exact = keyHashOf(text)
+  const wanted = text.toLowerCase()
   return {
     found: all.filter(({ keyHash }) => keyHash === exact || names.get(keyHash)?.includes(wanted)),
     unread: unread.length,
