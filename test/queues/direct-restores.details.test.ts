@@ -134,14 +134,28 @@ describe('a direct queue whose schedule is restored', () => {
       'passed',
       ['a0', 'a1', 'a2', 'b3'].map(value => ({ key: value[0], value })),
     )
-    // The snapshot has the first round, with one record of each key.
-    const { receiver } = scene.cluster.nodes.running[0]!.jobs
+    // The snapshot has the first round, which gets only one record of each key here.
+    const { receiver, leaders } = scene.cluster.nodes.running[0]!.jobs
     const receive = receiver.receive.bind(receiver)
     const resumed = Promise.withResolvers<void>()
     let rounds = 0
     t.mock.method(receiver, 'receive', async (asked: Parameters<typeof receive>[0]) => {
       if (asked.group === 'passed' && ++rounds > 1) await resumed.promise
-      return receive(asked)
+      const jobs = await receive(asked)
+      if (asked.group !== 'passed' || rounds > 1) return jobs
+      const passed = jobs.splice(1, 2)
+      await leaders.acknowledge(
+        'passed',
+        passed.map(({ partition, offset, stateEpoch, lock }) => ({
+          topicId: asked.topicId,
+          partition,
+          offset,
+          stateEpoch,
+          lock,
+          type: 'giveBack',
+        })),
+      )
+      return jobs
     })
     assert.deepEqual(await queue.finish(2), ['a0', 'b3'])
     await until('the first round is over', async () => rounds > 1)
