@@ -14,7 +14,7 @@ import type { Store } from '../tracked/store.ts'
 import type { StoredNote, Transaction } from '../tracked/transaction.ts'
 import { noteRelatives } from './relatives.ts'
 import { isLettered, phaseOfStatus, verdictOn, wasThereAt } from './rules.ts'
-import { keyTestOf, partsOf, type Selected, Selection } from './selection.ts'
+import { partsOf, type Selected, Selection } from './selection.ts'
 import { Walks } from './walks.ts'
 
 type Step = Omit<RequestIn<typeof messages.changeMany>, 'topicId'>
@@ -115,12 +115,11 @@ export class BulkChanges {
     const parts = partsOf(this.#store, { phases, hasQueued, hasLettered: takesLettered, lettersSince })
     // A parent that heard of its children's end first would fail or run.
     parts.sort((a, b) => Number(b.list === 'blocked') - Number(a.list === 'blocked'))
-    const isWanted = keyTestOf(this.#store, test?.keyHash, adoptedSince)
-    const selection = new Selection(
-      this.#store,
-      wanted.freesIds ? [...parts, { list: 'notes' }] : parts,
-      isWanted,
-    )
+
+    const selection = new Selection(this.#store, wanted.freesIds ? [...parts, { list: 'notes' }] : parts, {
+      keyHash: test?.keyHash,
+      since: adoptedSince,
+    })
     return { selection, size: selection.size, next: 0, spared: 0, tally: {}, relatives: [] }
   }
 

@@ -8,7 +8,7 @@ import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import { NotNow } from '../schedule/not-now.ts'
 import { LISTED_BYTES, listedOf } from '../tracked/phases.ts'
 import type { Store } from '../tracked/store.ts'
-import { keyTestOf, partsOf, Selection } from './selection.ts'
+import { partsOf, Selection } from './selection.ts'
 import { ShownJobs } from './shown-jobs.ts'
 import { Walks } from './walks.ts'
 
@@ -92,7 +92,7 @@ export class Lists {
     const sequence = store.lastSequence
     const parts = partsOf(store, { phases: PHASES_OF.unfinished, hasQueued: true, hasLettered: false })
     return {
-      selection: new Selection(store, parts, keyTestOf(store, keyHash, changedSince), max),
+      selection: new Selection(store, parts, { keyHash, since: changedSince }, max),
       boundary: { offset: store.schedule.held.end, sequence },
     }
   }

@@ -5,6 +5,9 @@ import type { DelayedPart, List, RowTest } from '../../queues/tracked/status-tab
 import { areKeysKnown } from '../tracked/keys/old-keys.ts'
 import type { Store } from '../tracked/store.ts'
 
+/** Up to so many jobs are found faster by their key than in a walk through all. */
+const SMALL_KEY = 5_000
+
 /** Rows of one list. `waitsForKey`: they could run but for their keys. */
 export type Part = {
   readonly list: List | DelayedPart
@@ -22,8 +25,23 @@ export class Selection {
   readonly size: number
   readonly #parts: readonly { readonly part: Part; readonly ids: Float64Array }[]
 
-  /** `isWanted`: for the rows of all parts. */
-  constructor({ table }: Store, parts: readonly Part[], isWanted: RowTest, max = Number.POSITIVE_INFINITY) {
+  /** `since`: only the rows that were written from this offset on. */
+  constructor(
+    store: Store,
+    parts: readonly Part[],
+    { keyHash: key, since }: { readonly keyHash: number | undefined; readonly since: number | undefined },
+    max = Number.POSITIVE_INFINITY,
+  ) {
+    const {
+      table,
+      keys: { lanes },
+    } = store
+    const isWanted = keyTestOf(store, key, since)
+    const isSmallKey =
+      key !== undefined &&
+      lanes !== null &&
+      areKeysKnown(store) &&
+      (lanes.get(key)?.waiting ?? 0) <= SMALL_KEY
     let size = 0
     this.#parts = parts.map(part => {
       const own = part.isWanted
@@ -32,7 +50,10 @@ export class Selection {
           ? isWanted
           : (keyHash, sortKey, turn, offset) =>
               isWanted(keyHash, sortKey, turn, offset) && own(keyHash, sortKey, turn, offset)
-      const ids = table.idsIn(part.list, test, max - size)
+      const ids =
+        isSmallKey && (part.list === 'ready' || part.list === 'prioritized')
+          ? table.idsOfKey(key, part.list, test, max - size)
+          : table.idsIn(part.list, test, max - size)
       size += ids.length / 2
       return { part: { list: part.list, waitsForKey: part.waitsForKey === true }, ids }
     })
@@ -50,7 +71,7 @@ export class Selection {
 }
 
 /** Returns a test for the rows that were written since an offset, which passes over most jobs with other keys. */
-export function keyTestOf(store: Store, wanted: number | undefined, since = 0): RowTest {
+function keyTestOf(store: Store, wanted: number | undefined, since = 0): RowTest {
   // Release 0.6 has stored rows without the hashes of their keys.
   const alsoWanted = areKeysKnown(store) ? wanted : 0
   return (keyHash, _sortKey, _turn, offset) =>
