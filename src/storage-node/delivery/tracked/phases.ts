@@ -8,7 +8,7 @@ import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
 import { isJobList, type JobList, originOf, type Status } from '../../queues/tracked/status.ts'
 import type { Place, Row, StatusTable } from '../../queues/tracked/status-table.ts'
 import { shownRecord } from '../shares/shown-record.ts'
-import { ageOf, keyCountsOf, oldestAvailableMsOf } from './keys/key-ages.ts'
+import { ageOf, isOlder, keyCountsOf, oldestAvailableMsOf } from './keys/key-ages.ts'
 import { keyHashOf } from './steps.ts'
 import type { Store } from './store.ts'
 import { isLetterDue } from './upkeep.ts'
@@ -65,12 +65,15 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
 
 /** A job with a priority gets a new record whenever it was recalled, so the topic cannot tell its age. */
 function longestWaiting(table: StatusTable): Row | undefined {
-  let oldest = table.first('ready')
-  for (const list of ['prioritized', 'offered'] as const)
+  let oldest: Row | undefined
+  for (const list of ['ready', 'prioritized', 'offered'] as const)
     for (let end = table.count(list), looks = 0; end > 0 && looks < PRIORITIES_MAX; looks++) {
-      end = table.countUpTo(list, table.slice(list, end - 1, end)[0]!.sortKey - 1)
-      const first = table.slice(list, end, end + 1)[0]!
-      if (oldest === undefined || first.turn < oldest.turn) oldest = first
+      const { sortKey } = table.slice(list, end - 1, end)[0]!
+      // Jobs that go first have negative numbers, so the oldest stands next to zero.
+      const zero = table.countBefore(list, { sortKey, turn: 0 })
+      for (const row of table.slice(list, Math.max(0, zero - 1), Math.min(end, zero + 1)))
+        if (oldest === undefined || isOlder(row, oldest)) oldest = row
+      end = table.countUpTo(list, sortKey - 1)
     }
   return oldest
 }

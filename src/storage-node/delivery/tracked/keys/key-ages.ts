@@ -91,8 +91,10 @@ function oldestIn(table: StatusTable, { keyHash, waiting }: Lane): Row {
   let oldest = at(0)
   for (let end = waiting, looks = 0; end > 0 && looks < LOOKED_AT.priorities; looks++) {
     const { sortKey } = at(end - 1)
+    const zero = lowerBound(end, rank => at(rank).sortKey < sortKey || at(rank).turn < 0)
+    for (const rank of [Math.max(0, zero - 1), Math.min(zero, end - 1)])
+      if (isOlder(at(rank), oldest)) oldest = at(rank)
     end = lowerBound(end, rank => at(rank).sortKey < sortKey)
-    if (isOlder(at(end), oldest)) oldest = at(end)
   }
   return oldest
 }
