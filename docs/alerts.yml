@@ -313,9 +313,10 @@ groups:
   # dmq_queue_info adds the name that its application gave a queue. A controller of release 0.6 lacks it, and raises no alert that has it.
   - name: dmq-queues
     rules:
+      # The median, since a key with a slow rate has no available job for a while after each start.
       - alert: DmqQueueBehind
-        expr: (max by (queue) (dmq_queue_oldest_available_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or avg_over_time(dmq_queue_limited[5m]) > 0.5)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
-        for: 5m
+        expr: (max by (queue) (quantile_over_time(0.5, dmq_queue_oldest_available_seconds[10m])) > 900 unless on (queue) (max_over_time(dmq_queue_paused[5m]) == 1 or avg_over_time(dmq_queue_limited[10m]) > 0.5)) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
+        for: 2m
         labels: { severity: warning }
         annotations:
           summary: A job of the queue {{ $labels.display_name }} is available, and older than 15 minutes.

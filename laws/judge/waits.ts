@@ -109,12 +109,14 @@ function* postponedJobHasAReason(facts: Facts): Iterable<true | Breach> {
 
 function* ageIsTrue(facts: Facts): Iterable<true | Breach> {
   for (const standstill of facts.standstills) {
+    const { oldestMs, jobs } = standstill.views.main!
+    const openKeys = new Set(jobs.filter(({ state }) => state === 'available').map(({ key }) => key))
     const waitedMs = waitedMsAt(
       facts,
       standstill,
-      ({ state, waitsForChildren }) => state === 'available' || (state === 'blocked' && !waitsForChildren),
+      ({ state, key, waitsForChildren }) =>
+        state === 'available' || (state === 'blocked' && !waitsForChildren && openKeys.has(key)),
     )
-    const { oldestMs } = standstill.views.main!
     if (waitedMs > LATE_MS)
       yield oldestMs >= waitedMs - 2_000 ||
         breach(

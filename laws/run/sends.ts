@@ -229,8 +229,14 @@ export const SENDS: Steps = {
         opts: bullOptionsOf(draft, scene.world),
       }))
       return send(stage, call, drafts, async () => {
-        const added = await scene.bullQueue(drafts[0]!.job.queue).addBulk(bulk)
-        return added.map(({ id }, i) => heardOfBullmq(drafts[i]!, id))
+        const outcomes = await scene
+          .bullQueue(drafts[0]!.job.queue)
+          .addBulk(bulk)
+          .then(
+            added => added.map(({ id }) => id),
+            (error: QueueError) => error.outcomes ?? Promise.reject(error),
+          )
+        return outcomes.map((one, i) => (one instanceof Error ? one : heardOfBullmq(drafts[i]!, one)))
       })
     },
   },

@@ -96,3 +96,19 @@ test(
       )
   },
 )
+
+test(
+  'a key with a slow rate raises the alert if it waits for workers most of the time',
+  unlessInstalled(PROMTOOL),
+  () => {
+    const scrapes = Array.from({ length: 30 }, (_, minute) =>
+      Object.entries({ starved: minute % 4 > 0, served: minute % 4 === 3 }).flatMap(
+        ([queue, waits]): Sample[] => [
+          { name: 'dmq_queue_oldest_available_seconds', labels: { queue }, value: waits ? 1_000 : 0 },
+          { name: 'dmq_queue_info', labels: { queue, display_name: queue }, value: 1 },
+        ],
+      ),
+    )
+    assertQueueAlerts(scrapes, 1, [{ alertname: 'DmqQueueBehind', queue: 'starved' }])
+  },
+)
