@@ -81,6 +81,26 @@ describe('the report of a change of many jobs', () => {
     })
   })
 
+  test('a purge of dead jobs does not count those that another queue adds to its dead-letter queue meanwhile', async t => {
+    const { scene } = shared
+    const [own, other] = [await newQueue('plain'), await newQueue('plain')]
+    await scene.configure(other.name, { 'errors.deadletterqueue.topic.name': `dlq.${own.name}` })
+    const killOneEach = async () => {
+      for (const queue of [own, other]) {
+        await queue.send(['a'])
+        await scene.kill(queue.name, 1)
+      }
+    }
+    await killOneEach()
+    const { queues } = scene.cluster.nodes.running[0]!.jobs
+    const dropAll = queues.dropAll.bind(queues)
+    t.mock.method(queues, 'dropAll', (...given: Parameters<typeof dropAll>) =>
+      killOneEach().then(() => dropAll(...given)),
+    )
+    assert.equal((await own.changeAll({ action: 'purge', state: 'dead' })).changed, 2)
+    assert.equal((await other.phases()).dead, 2)
+  })
+
   test('a delayed job that fails at once is not retried a second time', async t => {
     const queue = await newQueue('plain')
     await shared.scene.schedule(queue.name, 'later', HOUR_MS)

@@ -7,6 +7,7 @@ import type { Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { searchDead } from '../dead/dead-jobs.ts'
 import { letterIn, letterTestOf } from '../dead/letter.ts'
 import { LetterStatuses } from '../dead/letter-statuses.ts'
+import { countOthersIn } from '../dead/own-letters.ts'
 import { Redrive } from '../dead/redrive.ts'
 import type { DeadLetter } from '../source.ts'
 import { type Bulk, count, PAGE, type Stage } from './bulk.ts'
@@ -36,7 +37,17 @@ async function dropAll(bulk: Bulk): Promise<true> {
   if (letters === null) return true
   const ofOthers = await sources.letters.countOfOthers()
   const dropped = await queues.redrives.run(() => queues.dropAll(redriveGroupOf(topics.queue), letters.name))
-  count(bulk, 'dead', dropped.reduce((sum, { lag }) => sum + lag, 0) - ofOthers)
+  let own = dropped.reduce((sum, { lag }) => sum + lag, 0)
+  if (ofOthers !== null) {
+    // The jobs of the other queues have gone on dying since they were counted.
+    const since = dropped.map(({ partition, end }) => ({
+      partition,
+      start: ofOthers.ends[partition] ?? 0,
+      end: end ?? 0,
+    }))
+    own -= ofOthers.count + (await countOthersIn(access, topics.queue, letters.name, since))
+  }
+  count(bulk, 'dead', own)
   return true
 }
 

@@ -7,7 +7,7 @@ import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { rangesFrom } from '../../topics/records-from.ts'
+import { type Range, rangesFrom } from '../../topics/records-from.ts'
 import { TopicReader } from '../../topics/topic-reader.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { Unfinished } from './dead-jobs.ts'
@@ -80,6 +80,20 @@ export async function countOwnLetters(
     if (error instanceof DmqError) return null
     throw error
   }
+}
+
+/** Counts the records in these ranges that are no dead letters of a queue. */
+export async function countOthersIn(
+  { client }: RecordAccess,
+  queue: string,
+  letterTopic: string,
+  ranges: readonly Range[],
+): Promise<number> {
+  let count = 0
+  const filled = ranges.filter(({ start, end }) => start < end)
+  for await (const chunk of new TopicReader(client, letterTopic, filled).read())
+    count += chunk.filter(({ headers }) => letterIn(queue, headers) === null).length
+  return count
 }
 
 function knownOf({ jobs }: RecordAccess, name: string): Known {

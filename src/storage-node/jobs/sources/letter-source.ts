@@ -85,13 +85,13 @@ export class LetterSource implements JobSource {
     return { phases: { ...NO_COUNTS, dead: count - lettersOfDying }, lettersOfDying }
   }
 
-  /** Counts the dead letters of other queues that this one has not passed over yet. */
-  async countOfOthers(): Promise<number> {
+  /** Counts the dead letters of other queues that this one has not passed over yet. Null: no other queue writes there. */
+  async countOfOthers(): Promise<LetterCount | null> {
     const { queue, letters } = this.#topics
-    if (!isShared(this.#records.broker.clusterView.image, queue, letters!.name)) return 0
+    if (!isShared(this.#records.broker.clusterView.image, queue, letters!.name)) return null
     const counted = await this.#records.jobs.queues.countLetters(queue, letters!.name)
     const own = counted && (await this.#countOwn(letters!.name, counted))
-    if (own !== null) return counted!.count - own
+    if (own !== null) return { count: counted!.count - own, ends: counted!.ends }
     throw new DmqError(
       'COORDINATOR_NOT_AVAILABLE',
       `the dead letters in ${letters!.name} cannot be counted now. Try again`,
