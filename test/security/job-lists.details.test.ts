@@ -158,6 +158,32 @@ describe('rights on the list of all jobs, and on changes of many', () => {
     await lacks(/READ.*hooks.scheduled/, 'both', path, { key: 'acme', isPaused: false })
   })
 
+  test('an operator reads no reason of a key or of a postponed attempt, and searches neither', async () => {
+    const queue = '/storage/queues/calls'
+    await done('admin', '/queues', { name: 'calls', partitions: 1, direct: true, lockMs: 3_600_000 })
+    await cluster.caughtUp()
+    await done('admin', `${queue}/tracked/change`, {
+      changes: [{ add: { id: 'a', key: 'acme', value: '1' } }],
+    })
+    const [{ receipt }] = (await done('admin', `${queue}/receive`, { waitMs: 60_000 })).records
+    const release = [{ receipt, counts: false, delayMs: 3_600_000, reason: 'private' }]
+    await done('admin', `${queue}/acknowledge`, { release })
+    for (const [route, body] of [
+      ['keys'],
+      ['keys?key=acme'],
+      ['keys', { key: 'acme', weight: 1 }],
+      ['search?state=retrying'],
+      ['job?id=a'],
+      ['tracked/read', { ids: ['a'] }],
+    ] as const) {
+      const reads = async (user: string) =>
+        JSON.stringify(await done(user, `${queue}/${route}`, body)).includes('private')
+      assert.deepEqual([await reads('admin'), await reads('operator')], [true, false], route)
+    }
+    for (const route of ['keys?search=ac', 'reasons?state=retrying'])
+      await lacks(/READ.*calls/, 'operator', `${queue}/${route}`)
+  })
+
   test('a change of many jobs needs the rights of a purge, and with a filter those of its search', async () => {
     for (const path of ['/queues/mails/change-jobs', `${QUEUE}/change-jobs`])
       for (const action of ['retry', 'remove']) {

@@ -4,6 +4,7 @@ import { LIMIT_CONFIGS } from '../../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
+import type { KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
@@ -22,6 +23,11 @@ function requireDirect(context: StorageContext, queue: string, what: string): To
   const schedule = directScheduleOf(context.node.image, queue)
   if (schedule === null) throw new DmqError('INVALID_REQUEST', needsDirect(queue, what))
   return schedule
+}
+
+/** For an operator who may not read the schedule: the reason of a failure may quote its job. */
+function withoutReason({ lastFailure: _, ...view }: KeyView): KeyView {
+  return view
 }
 
 export const handleListKeys = storageEndpoint(
@@ -44,13 +50,13 @@ export const handleListKeys = storageEndpoint(
     if (list === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
     if (access.sees(reading)) return list
     const hidden = asked.key === undefined && { key: null, isShown: false }
-    return { ...list, keys: list.keys.map(({ lastFailure: _, ...one }) => ({ ...one, ...hidden })) }
+    return { ...list, keys: list.keys.map(one => ({ ...withoutReason(one), ...hidden })) }
   },
 )
 
 export const handleSetKey = storageEndpoint(
   routes.setKeyAtStorage,
-  async (context, { params, query, body }) => {
+  async (context, { params, query, body, caller }) => {
     const queue = nameIn(params.groupId, query)
     const schedule = requireDirect(context, queue, 'the settings of one key need')
     const rate = checkOwnConfig('group', LIMIT_CONFIGS.ratePerKey, body.rate ?? '', undefined, undefined)
@@ -66,7 +72,8 @@ export const handleSetKey = storageEndpoint(
     if (view === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
     const isIgnored = (body.weight ?? 1) !== 1 && !shareRulesOf(context.node.image.cluster, queue).isFair
     const warning = `the weight is stored, and has no effect until the queue is fair: dmq queue create ${queue} --fair`
-    if (view !== 'noRoom') return isIgnored ? { ...view, warning } : view
+    const mayRead = context.security.accessOf(caller).sees(onTopic('READ', schedule.name))
+    if (view !== 'noRoom') return { ...(mayRead ? view : withoutReason(view)), ...(isIgnored && { warning }) }
     throw new DmqError(
       'SCHEDULE_FULL',
       `the leader of ${schedule.name} has no room for another key. Let workers catch up, or raise its --memory`,

@@ -33,5 +33,6 @@ export function requireStatuses(context: StorageContext, queue: string): Topic {
 /** As an operator sees it, who may not read the schedule. */
 export function bareStatus({ data: _, resultError: __, runId: ___, ...job }: JobStatus): JobStatus {
   const failures = job.failures.map(failure => ({ ...failure, reason: '' }))
-  return { ...job, name: null, progress: null, result: null, failures, fields: {} }
+  const postponed = job.postponed && { postponed: { ...job.postponed, reason: '' } }
+  return { ...job, ...postponed, name: null, progress: null, result: null, failures, fields: {} }
 }
