@@ -111,6 +111,7 @@ export const PURGES_TAKE_DYING_JOBS = 20
 export const BULLMQ_QUEUES_ARE_MARKED = 21
 export const RESULT_ERRORS_ARE_STORED = 21
 export const LEADERS_SELECT_JOBS = 21
+export const KEYS_CAN_BE_SEARCHED = 21
 export const DROPPED_LOCKS_ARE_STORED = 21
 export const DEAD_FLOWS_ARE_SET_ASIDE = 21
 export const DEAD_JOBS_CAN_BE_USUAL = 21
