@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { until } from '../../harness/until.ts'
 import { droppedRowsIn } from '../../src/storage-node/delivery/tracked/dropped-locks.ts'
+import { listKeys } from '../../src/storage-node/delivery/tracked/keys/key-views.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { queueIn } from './many-jobs-scene.ts'
 
@@ -24,5 +26,38 @@ describe('keys at level 20', () => {
     await shared.scene.take('removed', 1)
     await queue.change([{ remove: { id: 'a1', evenIfActive: true } }])
     assert.deepEqual(droppedRowsIn(queue.tracked().store.table), [])
+  })
+})
+
+describe('the names of keys', () => {
+  const shared = sharedScene(1)
+
+  for (const [name, asked] of Object.entries({ list: {}, search: { search: 'CM' } }))
+    test(`a ${name} names the keys whose jobs begin while it reads`, async t => {
+      const queue = await queueIn(shared.scene, name, 'direct', { fair: true })
+      for (const key of ['acme-1', 'acme-2']) await queue.send([key], key)
+      const { store } = queue.tracked()
+      const reads = t.mock.method(store, 'recordAt', async (offset: number) => {
+        reads.mock.restore()
+        await shared.scene.take(name, 2)
+        return store.recordAt(offset)
+      })
+      const { keys } = await until('all are searched', async () => {
+        const list = await listKeys(store, asked)
+        return list.unsearched === undefined ? list : undefined
+      })
+      assert.deepEqual(
+        keys.map(({ key }) => key),
+        ['acme-1', 'acme-2'],
+      )
+    })
+
+  test('the names of keys that are gone make room for a search', async () => {
+    const queue = await queueIn(shared.scene, 'many', 'direct')
+    await queue.send(['a1'], 'acme')
+    const { store } = queue.tracked()
+    const names = store.keys.searchedNames()
+    for (let keyHash = 1; keyHash <= 200_000; keyHash++) names.set(keyHash, 'gone')
+    assert.equal((await listKeys(store, { search: 'cm' })).total, 1)
   })
 })

@@ -15,30 +15,25 @@ const SEARCH_MS = 1_000
 /** A search looks at so many keys, and at so many characters of each. */
 const SEARCHED = { keys: 200_000, length: 200 }
 
-/** The offsets are those of statuses; -1: there is none. `failed`: dead, and not cancelled. */
-export type Counted = {
-  dead: number
-  failed: number
-  completed: number
-  lastFailureAt: number
-  anyAt: number
-}
+/** `failed`: dead, and not cancelled. `lastFailureAt`: the offset of a status; -1: there is none. */
+export type Counted = { dead: number; failed: number; completed: number; lastFailureAt: number }
 export type Census = ReadonlyMap<number, Counted>
-export const UNCOUNTED: Readonly<Counted> = { dead: 0, failed: 0, completed: 0, lastFailureAt: -1, anyAt: -1 }
+export const UNCOUNTED: Readonly<Counted> = { dead: 0, failed: 0, completed: 0, lastFailureAt: -1 }
 
-/** Goes through the rows of the jobs that do not wait in a lane, and reads no record. With `only`: of one key, and its completed jobs too. */
+/** Goes through the rows of retrying and dead jobs, and reads no record. With `only`: of one key, and its completed jobs too. */
 export function censusOf(table: StatusTable, only?: number): Census {
   const census = new Map<number, Counted>()
-  const lists = ['scheduled', 'blocked', 'active', 'retrying', 'failed', 'completed'] as const
+  const lists = ['retrying', 'failed', 'completed'] as const
   for (const list of only === undefined ? lists.slice(0, -1) : lists)
     table.each(list, (keyHash, _sortKey, turn, offset) => {
-      if (keyHash !== (only ?? keyHash)) return
-      const own = census.get(keyHash) ?? census.set(keyHash, { ...UNCOUNTED, anyAt: offset }).get(keyHash)!
+      if (keyHash !== (only ?? keyHash)) return true
+      const own = census.get(keyHash) ?? census.set(keyHash, { ...UNCOUNTED }).get(keyHash)!
       const hasFailed = list === 'failed' && (marksIn(turn) & MARKS.cancelled) === 0
       own.dead += Number(list === 'failed')
       own.failed += Number(hasFailed)
       own.completed += Number(list === 'completed')
       if (hasFailed || list === 'retrying') own.lastFailureAt = Math.max(own.lastFailureAt, offset)
+      return true
     })
   return census
 }
@@ -48,15 +43,32 @@ export async function statusIn(store: Store, offset: number): Promise<Status | u
   return value == null ? undefined : JSON.parse(value.toString())
 }
 
-/** Returns the offset of some status with this key. */
-export function anyJobOf(store: Store, census: Census, keyHash: number): number {
-  return store.keys.required.table.ofKey(keyHash, 0)?.offset ?? census.get(keyHash)?.anyAt ?? -1
+/** A key, and the offset of some status that has it; -1: there is none. */
+export type Sample = { readonly lane: Lane; at: number }
+
+/** Finds a job of each key at one moment, since workers move and finish them while their records are read. */
+export function samplesOf(store: Store, census: Census, lanes: readonly Lane[]): Sample[] {
+  const { table } = store.keys.required
+  const missing = new Map<number, Sample>()
+  const samples = lanes.map(lane => {
+    const { dead, lastFailureAt } = census.get(lane.keyHash) ?? UNCOUNTED
+    const sample = { lane, at: table.ofKey(lane.keyHash, 0)?.offset ?? lastFailureAt }
+    if (sample.at < 0 && lane.unfinished + dead > 0) missing.set(lane.keyHash, sample)
+    return sample
+  })
+  for (const list of ['active', 'blocked', 'failed', 'retrying', 'scheduled'] as const)
+    table.each(list, (keyHash, _sortKey, _turn, offset) => {
+      const sample = missing.get(keyHash)
+      if (sample !== undefined && missing.delete(keyHash)) sample.at = offset
+      return missing.size > 0
+    })
+  return samples
 }
 
-export async function nameOfKey(store: Store, census: Census, keyHash: number): Promise<Content> {
+export async function nameOfKey(store: Store, { lane: { keyHash }, at }: Sample): Promise<Content> {
   const row = store.rowOf('keySettings', keyHash) ?? store.rowOf('keyHold', keyHash)
   if (row !== undefined) return (await store.valueAt<{ key: Content }>(row))?.key ?? null
-  const status = await statusIn(store, anyJobOf(store, census, keyHash))
+  const status = await statusIn(store, at)
   return status === undefined ? null : shortened(keyIn(await store.dataAt(status.dataAt)))
 }
 
@@ -69,16 +81,24 @@ export async function keysWith(
 ): Promise<{ readonly found: Lane[]; readonly unread: number }> {
   const { clock } = store.broker
   const names = store.keys.searchedNames()
-  const end = clock.monotonic() + SEARCH_MS
+  const unknown = all.filter(({ keyHash }) => !names.has(keyHash))
+  // Keys come and go, and the names of those that are gone must not take the room of new ones.
+  if (names.size + unknown.length > SEARCHED.keys) {
+    const present = new Set(all.map(({ keyHash }) => keyHash))
+    for (const keyHash of names.keys()) if (!present.has(keyHash)) names.delete(keyHash)
+  }
   // In the order of the log, neighbours share the read of their batch.
-  const unread = all
-    .filter(({ keyHash }) => !names.has(keyHash))
-    .map(({ keyHash }) => ({ keyHash, at: anyJobOf(store, census, keyHash) }))
-    .sort((a, b) => b.at - a.at)
+  const unread = samplesOf(store, census, unknown).sort((a, b) => b.at - a.at)
+  const end = clock.monotonic() + SEARCH_MS
   while (unread.length > 0 && clock.monotonic() < end && names.size < SEARCHED.keys) {
-    const { keyHash } = unread.pop()!
-    const name = await nameOfKey(store, census, keyHash)
-    names.set(keyHash, typeof name === 'string' ? name.slice(0, SEARCHED.length).toLowerCase() : '')
+    const sample = unread.pop()!
+    const name = await nameOfKey(store, sample)
+    // A name that cannot be read now may come with the next job of its key.
+    if (name !== null)
+      names.set(
+        sample.lane.keyHash,
+        typeof name === 'string' ? name.slice(0, SEARCHED.length).toLowerCase() : '',
+      )
     if (unread.length % 200 === 199) await nextTurn(clock)
   }
   const exact = keyHashOf(text)

@@ -11,12 +11,13 @@ import { isCancelled } from '../../../queues/tracked/status.ts'
 import type { Store } from '../store.ts'
 import { ageOf, isOlder } from './key-ages.ts'
 import {
-  anyJobOf,
   type Census,
   type Counted,
   censusOf,
   keysWith,
   nameOfKey,
+  type Sample,
+  samplesOf,
   statusIn,
   UNCOUNTED,
 } from './key-census.ts'
@@ -64,9 +65,10 @@ export async function listKeys(
   const { found, unread } =
     search === undefined ? { found: all, unread: 0 } : await keysWith(store, census, all, search)
   const keys: KeyView[] = []
-  for (const lane of firstOf(found, limit, goesFirst, () => true).first)
-    keys.push(await viewOf(store, census, lane))
-  return { keys, total: found.length, ...(unread > 0 && { unsearched: unread }) }
+  // During a search a key may have finished its last job.
+  const { first, total } = firstOf(found, limit, goesFirst, has)
+  for (const sample of samplesOf(store, census, first)) keys.push(await viewOf(store, census, sample))
+  return { keys, total, ...(unread > 0 && { unsearched: unread }) }
 }
 
 export async function viewOfKey(store: Store, named: Pick<KeysAsked, 'key' | 'keySha256'>): Promise<KeyView> {
@@ -74,11 +76,13 @@ export async function viewOfKey(store: Store, named: Pick<KeysAsked, 'key' | 'ke
   const keyHash = wantedKeyOf(named)!.hash
   const census = censusOf(store.table, keyHash)
   lanes.wake()
-  const view = await viewOf(store, census, lanes.get(keyHash) ?? new Lane(keyHash), named.key)
+  const [sample] = samplesOf(store, census, [lanes.get(keyHash) ?? new Lane(keyHash)])
+  const view = await viewOf(store, census, sample!, named.key)
   return { ...view, completed: census.get(keyHash)?.completed ?? 0 }
 }
 
-async function viewOf(store: Store, census: Census, lane: Lane, given?: string): Promise<KeyView> {
+async function viewOf(store: Store, census: Census, sample: Sample, given?: string): Promise<KeyView> {
+  const { lane } = sample
   const { keyHash, scheduled, unblocked: available, running, retrying } = lane
   const { dead, lastFailureAt } = census.get(keyHash) ?? UNCOUNTED
   const counts = {
@@ -101,10 +105,10 @@ async function viewOf(store: Store, census: Census, lane: Lane, given?: string):
   const { key: _, ...settings } =
     (await store.valueAt<StoredSettings>(store.rowOf('keySettings', keyHash))) ?? {}
   // Where no job of the key is dead or in a backoff, its next one may be a retry.
-  const failed = await statusIn(store, lastFailureAt < 0 ? anyJobOf(store, census, keyHash) : lastFailureAt)
+  const failed = await statusIn(store, lastFailureAt < 0 ? sample.at : lastFailureAt)
   const last = failed === undefined || isCancelled(failed) ? undefined : lastSetbackOf(failed)
   return {
-    key: given ?? (await nameOfKey(store, census, keyHash)),
+    key: given ?? (await nameOfKey(store, sample)),
     isShown: true,
     ...counts,
     oldestMs: await ageOf(store, first),
