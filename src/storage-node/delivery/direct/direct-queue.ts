@@ -283,7 +283,11 @@ export class DirectQueue {
       if (outcome !== 'postponed') directOutcomes[outcome === 'dropped' ? 'removed' : outcome] += 1
       if (outcome === 'accepted' || outcome === 'released' || outcome === 'rejected')
         times!.countRun(before.startedAt!, now)
-      this.#store.keys.lanes?.ended(before.keyHash ?? 0, now - before.startedAt!)
+      this.#store.keys.lanes?.ended(
+        before.keyHash ?? 0,
+        now - before.startedAt!,
+        outcome === 'accepted' || hasDied,
+      )
       directOutcomes.died += Number(hasDied)
     }
     if (this.locks.size + this.locks.droppedCount > 0) this.#expiry.runWithin(LOOK_MS)

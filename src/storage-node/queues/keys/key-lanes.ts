@@ -257,8 +257,9 @@ export class KeyLanes implements Watcher {
     }
   }
 
-  ended(keyHash: number, attemptMs: number): void {
+  ended(keyHash: number, attemptMs: number, isFinished: boolean): void {
     const lane = this.#all.get(keyHash)
+    if (isFinished && lane?.wait) lane.wait.movedAt = this.#now()
     if (lane !== undefined) lane.ownMeanMs = ownMeanWith(lane.ownMeanMs, attemptMs)
     this.meanMs = meanWith(this.meanMs, attemptMs)
   }
@@ -295,7 +296,7 @@ export class KeyLanes implements Watcher {
     if (lane.waiting === 0) lane.wait = null
     else if (by < 0) {
       if (priority !== lane.priority || turn !== lane.turn) return
-      lane.wait.firstJobLeft(turn, now)
+      lane.wait.firstJobLeft(priority, turn, now)
       const next = this.table.ofKey(lane.keyHash, 0)!
       lane.priority = next.sortKey
       lane.turn = next.turn

@@ -8,12 +8,14 @@ const AT_LIMIT = { ms: 60_000, starts: 10 }
 export class KeyWait {
   /** False: no limit has held this backlog, so the age of its jobs says it all. */
   wasHeld = false
-  /** When the key last began a job that it had not tried before, or else when its backlog began. */
+  /** When the key last finished a job or began one that it had not tried before, or else when its backlog began. */
   movedAt: number
   #lostMs = 0
   #graceMs = 0
   #countedAt: number
   #heldUntil = 0
+  /** Of the newest job that has begun. */
+  #lastPriority = 0
   #lastTurn = 0
   #atLimitMs = 0
   #startsAtLimit = 0
@@ -44,10 +46,11 @@ export class KeyWait {
     this.wasHeld ||= until > now
   }
 
-  /** A job that comes again has its old turn, or a negative one. */
-  firstJobLeft(turn: number, now: number): void {
+  /** A job that comes again has its old turn, or a negative one. Several may come again and again, if they run at once. */
+  firstJobLeft(priority: number, turn: number, now: number): void {
     this.#startsAtLimit += 1
-    if (turn < 0 || turn === this.#lastTurn) return
+    if (turn < 0 || (priority === this.#lastPriority && turn <= this.#lastTurn)) return
+    this.#lastPriority = priority
     this.#lastTurn = turn
     this.movedAt = now
   }

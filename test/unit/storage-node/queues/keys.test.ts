@@ -48,7 +48,7 @@ function newQueue(config: Record<string, string>) {
     finish({ id, key, since = clock.now }: Job) {
       jobs.delete(id)
       table.delete([id, 0])
-      queue.lanes.ended(key, clock.now - since)
+      queue.lanes.ended(key, clock.now - since, true)
     },
     ofKey(list: 'keyHolds' | 'keyRates' | 'keySettings', key: number, placing: object | null) {
       const id = [1e9 * list.length + key + (list === 'keyRates' ? 5e8 : 0), 1] as const
@@ -424,4 +424,21 @@ test('the lanes lose the jobs whose records are deleted', () => {
   const [, kept] = [queue.add(1), queue.add(1), queue.add(2)]
   queue.table.deleteBefore(kept!.turn)
   assert.deepEqual([queue.lanes.sums.waiting, queue.take(1)], [2, [kept]])
+})
+
+test('a key does not move while the same jobs come again and again, but when one finishes or a new one begins', () => {
+  const queue = newQueue(FAIR)
+  times(9, () => queue.add(1))
+  const stillMs = () => queue.clock.now - queue.lanes.get(1)!.wait!.movedAt
+  for (let round = 1; round <= 3; round++) {
+    for (const { id } of queue.take(3))
+      queue.table.set({ id: [id, 0], offset: id, list: 'ready', sortKey: 0, turn: id, keyHash: 1 })
+    queue.clock.now += 1_000
+  }
+  assert.equal(stillMs(), 3_000)
+  queue.finish(queue.take(3)[0]!)
+  assert.equal(stillMs(), 0)
+  queue.clock.now += 1_000
+  queue.take(1)
+  assert.equal(stillMs(), 0)
 })
