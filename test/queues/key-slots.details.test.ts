@@ -47,4 +47,36 @@ describe('the slots of a direct queue', () => {
     receiver.wake(source.group, source.topicId)
     assert.equal(await within('the wake', looking), 'woken')
   })
+
+  for (const [hold, fair] of [
+    ['holdsKey', true],
+    ['holdsKey', false],
+    ['holdsQueue', true],
+    ['holdsQueue', false],
+  ] as const)
+    test(`after ${hold} its job is first again, also before its delay is looked at, with fair ${fair}`, async t => {
+      const { scene } = shared
+      const queue = await queueIn(scene, `${hold}-${fair}`, 'direct', { fair })
+      await queue.send(['a1', 'a2'], 'a')
+      const [job] = await scene.take(queue.name, 1)
+      const { routine } = queue.tracked().dispatcher
+      for (const name of ['run', 'runWithin'] as const) t.mock.method(routine, name, async () => {})
+      await scene.acknowledge(queue.name, {
+        release: [{ receipt: job!.receipt, delayMs: HOUR_MS, counts: false, [hold]: true }],
+      })
+      const { dueAt } = (await queue.read({ ids: ['a1'] })).jobs[0]!
+      if (hold === 'holdsQueue') assert.equal((await scene.describe(queue.name)).heldUntil, dueAt)
+      await scene.advance(HOUR_MS)
+      assert.deepEqual(valuesOf(await scene.take(queue.name, 1)), ['a1'])
+    })
+
+  test('a job that is put off without a hold goes last, so that it cannot starve the job that it waits for', async () => {
+    const { scene } = shared
+    const queue = await queueIn(scene, 'polling', 'direct')
+    await queue.send(['polls', 'awaited'], 'a')
+    const [job] = await scene.take('polling', 1)
+    await scene.acknowledge('polling', { release: [{ receipt: job!.receipt, delayMs: 1, counts: false }] })
+    await queue.until({ polls: 'waiting' })
+    assert.deepEqual(valuesOf(await scene.take('polling', 1)), ['awaited'])
+  })
 })

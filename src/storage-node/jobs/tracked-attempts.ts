@@ -216,12 +216,25 @@ async function endTracked(
   if (schedule === UNKNOWN) return all.map(() => UNKNOWN)
   if (schedule === null) return all.map(one => (isDirect(one) ? 'lockLost' : one))
   const endings = all.map(
-    ({ hash, partition, offset, lock, type, result, resultError, reason, delayMs, holdsKey }): Ending => ({
+    ({
+      hash,
+      partition,
+      offset,
+      lock,
+      type,
+      result,
+      resultError,
+      reason,
+      delayMs,
+      holdsKey,
+      holdsQueue,
+    }): Ending => ({
       hash: hash!,
       partition,
       offset,
       ...(type === 'renew' && { renews: true }),
       ...(resultError !== undefined && { resultError }),
+      ...(holdsQueue && { holdsQueue }),
       end: {
         lock,
         outcome: OUTCOMES[type as keyof typeof OUTCOMES],

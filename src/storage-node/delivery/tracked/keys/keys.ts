@@ -35,6 +35,11 @@ export class Keys {
     return hasLimits || table.count('keyHolds') + table.count('keySettings') > 0
   }
 
+  /** No hold of a key has ended later. It is known also if keys make no difference since then. */
+  get lastHoldEnd(): number {
+    return this.#lanes?.lastHoldEnd ?? 0
+  }
+
   get required(): KeyLanes {
     const { rules, table, schedule } = this.#store
     this.#isUsed = true
