@@ -4,10 +4,11 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { until, within } from '../../harness/until.ts'
+import { isAtLimit } from '../../src/shared/protocol/rest/queue-counts.ts'
 import { droppedRowsIn } from '../../src/storage-node/delivery/tracked/dropped-locks.ts'
 import { WaitingLine } from '../../src/storage-node/delivery/workers/waiting-line.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
-import { queueIn } from './many-jobs-scene.ts'
+import { named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 describe('the slots of a direct queue', () => {
@@ -78,5 +79,41 @@ describe('the slots of a direct queue', () => {
     await scene.acknowledge('polling', { release: [{ receipt: job!.receipt, delayMs: 1, counts: false }] })
     await queue.until({ polls: 'waiting' })
     assert.deepEqual(valuesOf(await scene.take('polling', 1)), ['awaited'])
+  })
+
+  test("a queue is at its workers' rate limit between two full windows, and no longer when they fall behind", async () => {
+    const { scene } = shared
+    const queue = await queueIn(scene, 'window', 'direct', { lockMs: 12 * HOUR_MS })
+    await queue.send(named('job', 20))
+    const window = { max: 4, ms: 2 * HOUR_MS }
+    const take = (max: number) =>
+      queue.change([{ take: { worker: 'w', request: '', max, lockMs: 0, window } }])
+    const seen = async () => {
+      const view = await scene.describe('window')
+      return [isAtLimit(view), view.startable]
+    }
+    await take(3)
+    assert.deepEqual(await seen(), [false, 17])
+    await take(1)
+    assert.deepEqual(await seen(), [true, 4])
+    await scene.advance(window.ms)
+    assert.deepEqual(await seen(), [true, 4])
+    await take(1)
+    await scene.advance(window.ms / 2)
+    assert.deepEqual(await seen(), [false, 15])
+    await take(1)
+    assert.deepEqual(await seen(), [true, 4])
+  })
+
+  test('the slot of a removed job is free at the next leader when its lock is over', async () => {
+    const { scene } = shared
+    const queue = await queueIn(scene, 'lapsed', 'direct', { maxRunningPerKey: 1, lockMs: HOUR_MS })
+    await queue.send(['a1', 'a2'], 'a')
+    await scene.take('lapsed', 1)
+    await queue.change([{ remove: { id: 'a1', evenIfActive: true } }])
+    await scene.bounce(1, ['lapsed', 'lapsed.scheduled'])
+    await queue.untilPhases({ blocked: 1 })
+    await scene.advance(HOUR_MS)
+    assert.deepEqual(valuesOf(await scene.take('lapsed', 1)), ['a2'])
   })
 })
