@@ -20,13 +20,17 @@ export type Counted = { dead: number; failed: number; completed: number; lastFai
 export type Census = ReadonlyMap<number, Counted>
 export const UNCOUNTED: Readonly<Counted> = { dead: 0, failed: 0, completed: 0, lastFailureAt: -1 }
 
-/** Goes through the rows of retrying and dead jobs, and reads no record. With `only`: of one key, and its completed jobs too. */
-export function censusOf(table: StatusTable, only?: number): Census {
+/** Goes through the rows of these lists, and reads no record. For `only` a few keys that is much faster. */
+export function censusOf(
+  table: StatusTable,
+  lists: readonly ('retrying' | 'failed' | 'completed')[],
+  only?: readonly Lane[],
+): Census {
   const census = new Map<number, Counted>()
-  const lists = ['retrying', 'failed', 'completed'] as const
-  for (const list of only === undefined ? lists.slice(0, -1) : lists)
+  const wanted = only && new Set(only.map(({ keyHash }) => keyHash))
+  for (const list of wanted?.size === 0 ? [] : lists)
     table.each(list, (keyHash, _sortKey, turn, offset) => {
-      if (keyHash !== (only ?? keyHash)) return true
+      if (wanted?.has(keyHash) === false) return true
       const own = census.get(keyHash) ?? census.set(keyHash, { ...UNCOUNTED }).get(keyHash)!
       const hasFailed = list === 'failed' && (marksIn(turn) & MARKS.cancelled) === 0
       own.dead += Number(list === 'failed')

@@ -58,7 +58,7 @@ export async function listKeys(
   if (wantedKeyOf(named) !== null) return { keys: [await viewOfKey(store, named)], total: 1 }
   const lanes = store.keys.required
   lanes.wake()
-  const census = censusOf(store.table)
+  const census = censusOf(store.table, ['failed'])
   const { has, goesFirst } = ordersOf(store, census)[by]
   const onlyDead = census.keys().filter(keyHash => lanes.get(keyHash) === undefined)
   const all = [...lanes.all, ...onlyDead.map(keyHash => new Lane(keyHash))].filter(has)
@@ -67,16 +67,18 @@ export async function listKeys(
   const keys: KeyView[] = []
   // During a search a key may have finished its last job.
   const { first, total } = firstOf(found, limit, goesFirst, has)
-  for (const sample of samplesOf(store, census, first)) keys.push(await viewOf(store, census, sample))
+  const ofFirst = censusOf(store.table, ['retrying', 'failed'], first)
+  for (const sample of samplesOf(store, ofFirst, first)) keys.push(await viewOf(store, ofFirst, sample))
   return { keys, total, ...(unread > 0 && { unsearched: unread }) }
 }
 
 export async function viewOfKey(store: Store, named: Pick<KeysAsked, 'key' | 'keySha256'>): Promise<KeyView> {
   const lanes = store.keys.required
   const keyHash = wantedKeyOf(named)!.hash
-  const census = censusOf(store.table, keyHash)
   lanes.wake()
-  const [sample] = samplesOf(store, census, [lanes.get(keyHash) ?? new Lane(keyHash)])
+  const own = [lanes.get(keyHash) ?? new Lane(keyHash)]
+  const census = censusOf(store.table, ['retrying', 'failed', 'completed'], own)
+  const [sample] = samplesOf(store, census, own)
   const view = await viewOf(store, census, sample!, named.key)
   return { ...view, completed: census.get(keyHash)?.completed ?? 0 }
 }
