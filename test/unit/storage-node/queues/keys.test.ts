@@ -442,3 +442,37 @@ test('a key does not move while the same jobs come again and again, but when one
   queue.take(1)
   assert.equal(stillMs(), 0)
 })
+
+test('a key that comes during long jobs gets no credit for their time', () => {
+  const queue = newQueue(FAIR)
+  times(9, () => queue.add(1))
+  const long = queue.take(4)
+  queue.clock.now += 3_600_000
+  times(9, () => queue.add(2))
+  for (const job of long) queue.finish(job)
+  assert.ok(work(queue, 4, () => 10, 500).shares.get(1)! > 0.45)
+})
+
+test('keys that have come and gone without a start do not put off the next one', () => {
+  const queue = newQueue(FAIR)
+  times(9, () => queue.add(1))
+  for (let key = 3; key < 1_000; key++) queue.table.delete([queue.add(key).id, 0])
+  queue.add(2)
+  assert.match(keysOf(queue.take(3)), /2/)
+})
+
+test('one attempt of an hour hardly changes what is expected of the next', () => {
+  const queue = newQueue(FAIR)
+  times(100, () => queue.lanes.ended(1, 10, true))
+  queue.lanes.ended(1, 3_600_000, true)
+  assert.ok(queue.lanes.meanMs < 30)
+})
+
+test('a long pause of a key excuses no lack of workers after it', () => {
+  const queue = newQueue(FAIR)
+  queue.add(1)
+  queue.ofKey('keyHolds', 1, { sortKey: PAUSED })
+  queue.clock.now += 86_400_000
+  queue.ofKey('keyHolds', 1, null)
+  assert.equal(queue.lanes.get(1)!.wait!.lostMsAt(queue.clock.now + 60_000), 59_000)
+})
