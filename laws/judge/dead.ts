@@ -14,15 +14,29 @@ function mayBeDropped({ world }: Facts, job: Job): boolean {
   return job.keepsNothing || job.isIdShared || world.settings.historyMax !== undefined
 }
 
+/** True if the node may have been full without any completed flow. A child takes a row, and its link another. */
+function mayLackRoom(facts: Facts, from: number, to: number): boolean {
+  const { room } = facts.world
+  if (room === null) return false
+  const kept = facts.jobs.filter(job => {
+    const { asked, outcome } = facts.sendOf(job)
+    return asked < to && outcome !== 'refused'
+  })
+  const isOpen = (job: Job | undefined): number =>
+    Number(job !== undefined && !facts.mayHaveSucceeded(job, from))
+  return kept.reduce((rows, job) => rows + isOpen(job) + isOpen(facts.job(job.parent ?? '')), 0) >= room
+}
+
 function* deadJobStays(facts: Facts): Iterable<true | Breach> {
   for (const [i, after] of facts.standstills.entries()) {
     const before = facts.standstills[i - 1]
     if (before === undefined) continue
+    const isFull = mayLackRoom(facts, before.at, after.at)
     for (const job of facts.listableJobs.filter(one => facts.listedAt(before, one)?.state === 'dead')) {
       const isTouched =
         facts.mayBeRemoved(job, after.at, job.parent === null ? before.at : 0) ||
         facts.mayBeRetried(job, before.at, after.at)
-      if (!isTouched && !mayBeDropped(facts, job))
+      if (!isTouched && !mayBeDropped(facts, job) && !(isFull && job.queue === 'main'))
         yield facts.listedAt(after, job)?.state === 'dead' ||
           breach(`${job.name} is dead no more, and nobody has asked for that`, [job], before, after)
     }

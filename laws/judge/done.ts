@@ -13,7 +13,7 @@ export const DONE: Law = {
 function* successIsConfirmed(facts: Facts): Iterable<true | Breach> {
   for (const job of facts.jobs) {
     const run = facts.runsOf(job).find(one => isSuccess(job, one) && isWithinLock(facts, job, one))
-    if (run === undefined) continue
+    if (run === undefined || isRetriedBesideFailedChild(facts, job, run)) continue
     // A child that is added again brings those of its own children with it that are no longer kept.
     const mayBeForgotten = !facts.keepsStatus(job) || facts.mayBeRemoved(job, NEVER)
     if (job.parent !== null && mayBeForgotten && facts.mayBeRetried(job, run.begun, NEVER)) continue
@@ -36,6 +36,16 @@ function* unstorableResultFailsOnce(facts: Facts): Iterable<true | Breach> {
         breach(`${job.name} has done its work again, for a result that cannot be stored`, [job])
     }
   }
+}
+
+/** BullMQ's own retry runs a parent without its failed children, and BullMQ then refuses to complete it. */
+function isRetriedBesideFailedChild(facts: Facts, job: Job, { begun }: Run): boolean {
+  return (
+    facts
+      .childrenOf(job)
+      .some(child => facts.mayHaveDied(child, begun) && !facts.mayHaveSucceeded(child, begun)) &&
+    facts.retriesOf(job).some(({ isOfBullmq, asked }) => isOfBullmq && asked < begun)
+  )
 }
 
 function isSuccess({ parent }: Job, { end, library }: Run): boolean {
