@@ -114,8 +114,10 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
     )
     if (workers.begun > begun) progressAt = performance.now()
     if (left.every(({ state }) => state === 'running')) break
-    if (left.some(({ state }) => state === 'available') && workers.begun === begun) continue
-    if (left.some(({ state }) => state !== 'available')) {
+    const isStalled = left.some(({ state }) => state === 'available') && workers.begun === begun
+    // On a full node, finished jobs give way only after a minute.
+    if (isStalled && world.room === null) continue
+    if (isStalled || left.some(({ state }) => state !== 'available')) {
       await scene.leap(left.some(({ state }) => state === 'scheduled') ? 1.1 * DELAY_MS : 1.3 * HOUR_MS)
       progressAt = performance.now()
       // Under order by key, each round may let only one job of a backlog fail and come again.

@@ -28,7 +28,7 @@ function mayWaitForRoom(facts: Facts, job: Job, standstill: Standstill): boolean
   return (
     facts.world.room !== null &&
     facts.seenAt(job.name) > standstill.at &&
-    standstill !== facts.standstills.at(-1) &&
+    !standstill.isEnd &&
     facts.ancestorsOf(job).some(one => facts.listedAt(standstill, one) !== undefined)
   )
 }
