@@ -426,4 +426,30 @@ describe('the messages of a flow', () => {
     const { unusable, reopened } = await shared.scene.write('POST', `/queues/${above}/redrive`, {})
     assert.deepEqual([unusable, reopened], [1, 0])
   })
+
+  test('a cancel holds for the children that an earlier retry has not reached', async t => {
+    const { below, upper, lower, add, child, untilOrdered } = await newFlow()
+    const ids = ['dead', 'waiting', 'removed']
+    await add(...ids.map(id => child(id)))
+    await reject(below)
+    await upper.until({ p: 'failed' })
+    let passes: string | null = null
+    const away = intercept(t, ({ about }, send) => (about === passes ? send() : UNKNOWN))
+    await lower.change([{ remove: { id: 'removed' } }])
+    for (const change of [{ move: { id: 'p' } }, { cancel: { id: 'p' } }]) {
+      await upper.change([change])
+      await untilOrdered()
+    }
+    passes = 'links'
+    await until(
+      'the cancel has arrived',
+      async () => (await upper.tracked().flows.counts())!.unsent.length === 0,
+    )
+    away.mock.restore()
+    await until(
+      'no link is open',
+      async () => (await upper.read({ ids: ['p'] })).jobs[0]!.children!.open === 0,
+    )
+    assert.deepEqual(await lower.states(...ids), ['failed', undefined, undefined])
+  })
 })

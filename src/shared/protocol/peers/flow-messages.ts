@@ -36,6 +36,8 @@ const Order = Type.Object({
   type: Type.Enum(['remove', 'cancel', 'removeWaiting']),
   id: text,
   token: text,
+  /** Of its link. Release 0.7 leaves it out. */
+  round: optional(number),
   reach: optional(Reach),
 })
 /** `id`: of the child. */

@@ -143,13 +143,17 @@ async function resultOfJob(
 export async function takeOrder(
   transaction: Transaction,
   from: string,
-  { type, id, token, reach }: Order,
+  { type, id, token, round = 0, reach }: Order,
 ): Promise<FlowResult> {
-  const status = await transaction.status(id)
-  if (!isChildOf(status, from, token)) {
+  const known = await transaction.status(id)
+  if (!isChildOf(known, from, token)) {
     const name = reportName({ parent: { queue: from, token }, id })
     return (await transaction.row('report', name)) === undefined ? 'missing' : 'done'
   }
+  // A cancel may have replaced a retry that had not arrived. The add that follows the cancel would pass for that retry.
+  const hasMissedRetry = type === 'cancel' && round > known.parent.round
+  const status = hasMissedRetry ? { ...known, parent: { ...known.parent, round } } : known
+  if (hasMissedRetry) transaction.put(status)
   if (type === 'cancel' && (status.children !== undefined || isFinished(status)))
     await cancel(transaction, status, reach)
   else if (type === 'remove' || (!isFinished(status) && (type === 'cancel' || status.list !== 'active'))) {

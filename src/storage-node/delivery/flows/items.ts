@@ -3,6 +3,7 @@
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
+import { isCancelled } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import type { StoredLink, StoredReport } from '../tracked/flow-rows.ts'
@@ -18,7 +19,7 @@ import {
 } from '../tracked/flow-rows.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
-import { settleLink } from './settle-link.ts'
+import { parentOf, settleLink } from './settle-link.ts'
 
 /** Undefined: its child has nothing to hear. */
 export async function itemOfLink(
@@ -29,7 +30,7 @@ export async function itemOfLink(
   const link = isLive(row) ? await store.valueAt<StoredLink>(row, 'link') : undefined
   if (link === undefined) return undefined
   const { id, token, order, reach, parentId, parentBullmqQueue, family, round, ifFailed, branch } = link
-  if (order !== undefined) return { type: order, id, token, ...(reach && { reach: [...reach] }) }
+  if (order !== undefined) return { type: order, id, token, round, ...(reach && { reach: [...reach] }) }
   const parent = {
     id: parentId,
     family,
@@ -102,13 +103,7 @@ export async function afterResponse(
 ): Promise<'needsJobs' | undefined> {
   const isMissing = result === 'missing' && link.state !== 'completed' && !link.isGone
   const { store } = transaction
-  if (
-    isMissing &&
-    item.type === 'add' &&
-    !isRenamed(store, link) &&
-    (await jobsOf(store, link)) !== undefined
-  )
-    return 'needsJobs'
+  if (isMissing && item.type === 'add' && (await mayAddAgain(transaction, link))) return 'needsJobs'
   if (link.state === 'leaving') return void dropLink(transaction, link)
   const plain = { ...link, order: undefined, reach: undefined }
   if (typeof result === 'object' && 'refused' in result)
@@ -119,9 +114,16 @@ export async function afterResponse(
       plain,
       item.type === 'add'
         ? { outcome: 'lost', reason: whyMissing(store, link) }
-        : { outcome: 'removed', reason: 'it was removed' },
+        : { outcome: item.type === 'cancel' ? 'lost' : 'removed', reason: 'it was removed' },
     )
   // Only the response to an add tells whether its child has finished meanwhile.
   else if (link.order !== undefined) (link.state === 'open' ? sendLink : putLink)(transaction, plain)
   return undefined
+}
+
+async function mayAddAgain(transaction: Transaction, link: StoredLink): Promise<boolean> {
+  const { store } = transaction
+  const parent = await parentOf(transaction, link)
+  if (parent !== undefined && isCancelled(parent)) return false
+  return !isRenamed(store, link) && (await jobsOf(store, link)) !== undefined
 }

@@ -3,7 +3,7 @@
 import { tooLargeFor } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Report } from '../../queues/tracked/family.ts'
 import { isOfBullmq, linkAfter } from '../../queues/tracked/family.ts'
-import { isCancelled } from '../../queues/tracked/status.ts'
+import { isCancelled, type Status } from '../../queues/tracked/status.ts'
 import type { StoredLink } from '../tracked/flow-rows.ts'
 import { dropLink, linkName, putLink, withoutJobs, withResult } from '../tracked/flow-rows.ts'
 import { carryOut } from '../tracked/steps.ts'
@@ -12,6 +12,12 @@ import type { Transaction } from '../tracked/transaction.ts'
 export type Word = Report & {
   readonly result?: string | undefined
   readonly takesParent?: boolean | undefined
+}
+
+/** Undefined: it is gone, or another job has its id. */
+export async function parentOf(transaction: Transaction, link: StoredLink): Promise<Status | undefined> {
+  const found = await transaction.status(link.parentId)
+  return found?.children?.number === link.family ? found : undefined
 }
 
 /** The link must be confirmed. It is changed also if its parent is gone, or a later leader would add its child again. */
@@ -29,8 +35,7 @@ export async function settleLink(transaction: Transaction, before: StoredLink, g
           reason: tooLargeFor(store.queue, 'the result for its parent', bytes, store.jobBytesMax),
         }
       : given
-  const found = await transaction.status(before.parentId)
-  const parent = found?.children?.number === before.family ? found : undefined
+  const parent = await parentOf(transaction, before)
   const after = linkAfter(before, word, parent !== undefined && isCancelled(parent))
   if (after === null) dropLink(transaction, before)
   else
