@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
 import { until } from '../../harness/until.ts'
+import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
-import { sharedScene } from './delivery-scene.ts'
+import { headersOf, sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
 const FLOW_LISTS = ['links', 'reports', 'orders', 'parts', 'unborn'] as const
@@ -398,7 +399,13 @@ describe('the messages of a flow', () => {
     const { flows } = upper.tracked()
     const descendants = Array.from({ length: 8 }, (_, i) => child(`c${i}`, 'x'.repeat(200_000)))
     const stored = Promise.withResolvers<void>()
-    const parent = () => ({ id: 'p', key: undefined, bullmqQueue: undefined, children: undefined })
+    const parent = () => ({
+      id: 'p',
+      runId: undefined,
+      key: undefined,
+      bullmqQueue: undefined,
+      children: undefined,
+    })
     void flows.staging.with({ descendants, parent }, () => new Promise(() => stored.resolve()))
     await stored.promise
     await upper.tracked().store.schedule.committed()
@@ -451,5 +458,23 @@ describe('the messages of a flow', () => {
       async () => (await upper.read({ ids: ['p'] })).jobs[0]!.children!.open === 0,
     )
     assert.deepEqual(await lower.states(...ids), ['failed', undefined, undefined])
+  })
+
+  test('a child that arrives while its dead parent is set aside keeps its runId when it is added again', async t => {
+    const { above, below, upper, lower, add, child } = await newFlow()
+    const away = intercept(t, ({ items }, send) => (items[0].id === 'late' ? UNKNOWN : send()))
+    await add({ queue: above, id: 'failing', value: 'failing' }, child('late'))
+    await reject(above)
+    await shared.scene.arrived(`dlq.${above}`, 2)
+    await upper.change([{ add: { id: 'p', value: 'next', replaces: ['failed'] } }])
+    away.mock.restore()
+    const [first] = await shared.scene.take(below, 1)
+    await lower.change([{ remove: { id: 'late', evenIfActive: true } }])
+    await upper.change([{ remove: { id: 'p' } }])
+    await upper.redrive()
+    const [second] = await shared.scene.take(below, 1)
+    const [before, after] = [first, second].map(job => `${headersOf(job!)[SCHEDULE_HEADERS.runId]}`)
+    assert.match(before!, /^late@/)
+    assert.equal(after, before)
   })
 })

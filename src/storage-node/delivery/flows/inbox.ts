@@ -122,6 +122,7 @@ export class Inbox {
           ? undefined
           : {
               id: item.id,
+              runId: job!.past?.runId,
               key: job!.key,
               bullmqQueue: job!.bullmqQueue,
               branch: branchBelow(above),

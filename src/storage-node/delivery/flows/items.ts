@@ -5,7 +5,7 @@ import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.t
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import { isCancelled } from '../../queues/tracked/status.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
-import { idHash } from '../schedule/id-hash.ts'
+import { withRunId } from '../tracked/child-run-id.ts'
 import type { StoredLink, StoredReport } from '../tracked/flow-rows.ts'
 import {
   dropLink,
@@ -42,20 +42,17 @@ export async function itemOfLink(
     ...(branch !== undefined && { branch }),
   }
   const stored = withJobs && !isRenamed(store, link) ? await jobsOf(store, link) : undefined
-  const jobs = stored?.with(0, await withRunId(store, link, stored[0]!))
+  const jobs = stored?.with(0, await identified(store, link, stored[0]!))
   const isOrphan = isOrphaned(store, link)
   return { type: 'add', id, parent, ...(jobs && { jobs }), ...(isOrphan && { isOrphan }) }
 }
 
-/** A retry or a restore may add a child again. With a run id from a clock, its handler would take it for other work. */
-async function withRunId(store: Store, link: StoredLink, child: Descendant): Promise<Descendant> {
+/** A link that release 0.7 has stored lacks the run id of its child. */
+async function identified(store: Store, link: StoredLink, child: Descendant): Promise<Descendant> {
+  if (child.past?.runId !== undefined) return child
   const parent = await store.statusAt(store.rowOf('status', link.parentId))
   const above = parent?.children?.number === link.family ? runIdOfJob(parent) : link.token
-  const [hash] = idHash(Buffer.from(`${link.parentQueue} ${link.queue} ${above}`))
-  return {
-    ...child,
-    past: { attempts: 0, starts: 0, runId: `${link.id}@${hash.toString(36)}`, ...child.past },
-  }
+  return withRunId(child, link.parentQueue, above)
 }
 
 /** The queues that the link of such a copy names belong to the original, whose children must not run once more. */

@@ -191,7 +191,13 @@ export function withStagedLinks<T>(
   const { id = '', descendants } = (add ?? attach ?? end)!
   const parent = async (transaction: Transaction): Promise<NewParent | Status | undefined> => {
     if (add !== undefined)
-      return { id: id.toWellFormed(), key: add.key, bullmqQueue: add.bullmqQueue, children: undefined }
+      return {
+        id: id.toWellFormed(),
+        runId: add.past?.runId,
+        key: add.key,
+        bullmqQueue: add.bullmqQueue,
+        children: undefined,
+      }
     const status = await transaction.status(id.toWellFormed())
     const { lock } = (attach ?? end)!
     return status && (lock === undefined || endRule(status, { token: lock }) === 'end') ? status : undefined
