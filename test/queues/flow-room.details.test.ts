@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { DeliveryScene } from './delivery-scene.ts'
+import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
+import { DeliveryScene, valuesOf } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
 
 const children = (queue: string, prefix: string, count: number, more = {}) =>
@@ -56,6 +57,8 @@ test('a handler waits for room only while workers can free it, and not for ever'
   const codes = []
   for (let i = 0; i < 16; i++) codes.push(await attach('second', 10))
   assert.deepEqual(codes, [...Array(15).fill('SCHEDULE_FULL'), 'NO_ROOM_FOR_CHILDREN'])
+  scene.leaveRoom(t, 'jobs.scheduled', 95)
+  assert.equal(await attach('second', 100), 'SCHEDULE_FULL')
 })
 
 test('the links of a completed parent give way before any dead job, and dead jobs only as far as they must', async t => {
@@ -73,4 +76,33 @@ test('the links of a completed parent give way before any dead job, and dead job
   scene.leaveRoom(t, 'jobs.scheduled', 0)
   await queue.add(named('later', 3))
   assert.partialDeepStrictEqual((await queue.read({})).counts, { waiting: 43, failed: 97 })
+})
+
+test('a flow goes on at a node that is far beyond its limit, a thousand children at a time', async t => {
+  const { scene, queue, add } = await start(t)
+  const away = t.mock.method(scene.cluster.nodes.running[0]!.jobs.tracked, 'carryFlows', async () => UNKNOWN)
+  await add('flat', children('jobs', 'row', 1_200, { keepCompleted: { count: 0 } }))
+  scene.leaveRoom(t, 'jobs.scheduled', -1_100)
+  away.mock.restore()
+  await until('children wait for room', async () =>
+    (await scene.describe('jobs')).ofStatuses!.flows!.unsent.some(({ reason }) => reason?.includes('no room')),
+  )
+  assert.equal((await queue.phases()).available, 1_000)
+  for (let i = 0; i < 3; i++) await scene.accept('jobs', await scene.take('jobs', 400))
+  await queue.until({ flat: 'waiting' })
+})
+
+test('sends that have filled the node do not keep out the records for which they wait', async t => {
+  const { scene } = await start(t)
+  const queue = await queueIn(scene, 'ordered', 'direct', { order: 'key' })
+  await queue.write(['before'], 'k')
+  await queue.send(['sent', ...named('more', 50)], 'k')
+  await queue.write(['after'], 'k')
+  scene.leaveRoom(t, 'ordered.scheduled', -30)
+  for (const value of ['before', 'sent']) {
+    const jobs = await scene.take('ordered', 1)
+    assert.deepEqual(valuesOf(jobs), [value])
+    await scene.accept('ordered', jobs)
+  }
+  assert.deepEqual(await queue.states('after'), [undefined])
 })

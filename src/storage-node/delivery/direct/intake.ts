@@ -64,6 +64,8 @@ export class Intake {
   #away: readonly number[] = []
   /** True: records may be locked that no round will acknowledge. */
   #mayHoldRecords = true
+  /** True: the node had no room for all records of the last round. */
+  #lacksRoom = false
   #settledAt = 0
   #wantedUntil = 0
   /** `waiting`: for records. `full`: for room among its jobs. */
@@ -171,6 +173,7 @@ export class Intake {
       const jobs = await this.#receive(target, wanted, waitMs)
       this.#state = jobs.length === 0 ? 'waiting' : 'busy'
       const isTaken = jobs.length === 0 || (await this.#takeInOrGiveBack(target, jobs))
+      this.#lacksRoom &&= jobs.length > 0
       await this.barriers.tookIn()
       this.#tellLooked()
       if (!isTaken) return RETRY_MS
@@ -223,9 +226,9 @@ export class Intake {
     const { store, receiver } = this.#parts
     const { awaited } = this.barriers
     // Records that wait behind a barrier must leave room for those that lift it.
-    const isCrowded = awaited.length > 0 && (store.keys.lanes?.sums.stoppedTakenIn ?? 0) > PASSED_MAX / 2
+    const isCrowded = this.#lacksRoom || (store.keys.lanes?.sums.stoppedTakenIn ?? 0) > PASSED_MAX / 2
     return receiver().receive({
-      ...(isCrowded && { partitions: [...awaited] }),
+      ...(isCrowded && awaited.length > 0 && { partitions: [...awaited] }),
       group: store.queue,
       topicId,
       worker: INTAKE_WORKER,
@@ -269,7 +272,9 @@ export class Intake {
       turnOf: await this.barriers.turns(),
     }
     const results = new Map<DeliveredJob, Begun>()
-    const left = jobs.slice(0, Math.max(0, room))
+    this.#lacksRoom = room < jobs.length
+    const needed = this.#lacksRoom ? await this.barriers.neededAmong(jobs) : []
+    const left = needed.length > 0 ? needed : jobs.slice(0, Math.max(0, room))
     const since = store.schedule.held.end
     // While lost records may be left, the row stays where it is: the next leader has to find them too.
     const advances = this.#lost!.isWhole && this.#lost!.ranges.length === 0

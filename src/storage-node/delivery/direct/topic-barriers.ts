@@ -16,6 +16,7 @@ import {
 } from '../../queues/tracked/barriers.ts'
 import type { Row } from '../../queues/tracked/status-table.ts'
 import { Routine } from '../schedule/routine.ts'
+import { spareRoomOf } from '../tracked/spare-room.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { IntakeRow } from './intake-row.ts'
@@ -88,6 +89,17 @@ export class TopicBarriers {
   async turns(): Promise<(position: Position) => number | null | undefined> {
     const all = await this.#load()
     return position => (all[0]?.topicId === this.#store.target?.id ? turnAt(all, position) : undefined)
+  }
+
+  /** Resolves with those of these records that the first barrier waits for, as far as they are taken in without room. */
+  async neededAmong<Record extends Position>(records: readonly Record[]): Promise<Record[]> {
+    const store = this.#store
+    const [first] = await this.#load()
+    if (first === undefined) return []
+    const room = spareRoomOf(store, store.table.countBefore('ready', { sortKey: 0, turn: first.turn }))
+    return records
+      .filter(({ partition, offset }) => offset < (first.spans[partition]?.backlog?.end ?? 0))
+      .slice(0, Math.max(0, room))
   }
 
   /** Called after each round of the intake. */

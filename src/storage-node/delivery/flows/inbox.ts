@@ -5,12 +5,14 @@ import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Link } from '../../queues/tracked/family.ts'
 import { branchBelow } from '../../queues/tracked/family.ts'
+import { listsOf } from '../../queues/tracked/status.ts'
 import type { Means, NewParent, Staged } from '../tracked/children.ts'
 import type { StoredLink } from '../tracked/flow-rows.ts'
 import { isUnborn, linkName } from '../tracked/flow-rows.ts'
 import type { MarkerVerdicts } from '../tracked/plain-ids.ts'
 import { NO_VERDICTS } from '../tracked/plain-ids.ts'
 import { tooLarge } from '../tracked/requests.ts'
+import { spareRoomOf } from '../tracked/spare-room.ts'
 import type { RoomCheck } from '../tracked/steps.ts'
 import type { Store } from '../tracked/store.ts'
 import type { Transaction } from '../tracked/transaction.ts'
@@ -20,11 +22,7 @@ import type { Staging } from './staging.ts'
 
 /** The session of a queue that has been silent for so long is forgotten. No request is on its way for that long. */
 const SESSION_MS = 7 * 86_400_000
-/**
- * The children of a flow may pass their queue's limit by so many rows, or links could fill the node and wait for ever. Those that are parents
- * get only half, so the jobs for which they wait always get in.
- */
-const SPARE_ROWS = { ofChild: 1_000, ofParent: 500 }
+const NOT_BEGUN = [...listsOf('waiting'), ...listsOf('prioritized'), 'scheduled'] as const
 
 type Carried = Omit<RequestIn<typeof messages.carryFlows>, 'topicId'>
 type Session = { readonly session: string; readonly sequence: number }
@@ -34,7 +32,9 @@ export type InboxParts = {
   readonly store: Store
   readonly staging: Staging
   readonly isConfirmed: (link: Link, transaction: Transaction) => boolean
-  readonly roomCheck: (transaction: Transaction, spareRows: number) => RoomCheck
+  /** For how many more rows the queue has room. It is negative beyond its limit. */
+  readonly room: () => number
+  readonly roomCheck: (transaction: Transaction, room: () => number) => RoomCheck
   readonly judgeMarkers: (changes: readonly Change[]) => Promise<MarkerVerdicts>
   /** Runs what may retry or remove a failed job. */
   readonly betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
@@ -83,7 +83,7 @@ export class Inbox {
           const before = transaction.leftLetters.length
           const isParent = item.type === 'add' && (item.jobs?.length ?? 0) > 1
           const means = {
-            noRoom: roomCheck(transaction, isParent ? SPARE_ROWS.ofParent : SPARE_ROWS.ofChild),
+            noRoom: roomCheck(transaction, () => this.#roomFor(isParent)),
             staged,
           }
           const result = await this.#takeOne(transaction, from, item, means)
@@ -128,11 +128,19 @@ export class Inbox {
               branch: branchBelow(above),
               children: undefined,
             }
-      await staging.with({ descendants, parent, spareRows: SPARE_ROWS.ofParent }, staged =>
+      await staging.with({ descendants, parent, spareRows: spareRowsOfParents(store) }, staged =>
         takeEach([item], staged),
       )
     }
     await takeEach(small)
+  }
+
+  #roomFor(isParent: boolean): number {
+    const { store, room } = this.#parts
+    if (isParent) return room() + spareRowsOfParents(store)
+    const { table } = store
+    const waiting = NOT_BEGUN.reduce((sum, list) => sum + table.count(list), 0)
+    return Math.max(room() + store.spareRows, spareRoomOf(store, waiting))
   }
 
   #takeOne(transaction: Transaction, from: string, item: FlowItem, means: Means): Promise<FlowResult> {
@@ -152,6 +160,11 @@ export class Inbox {
     if (round >= link.round) await settleLink(transaction, { ...link, round }, report)
     return 'done'
   }
+}
+
+/** Children that are parents get only half, so the jobs for which they wait always get in. */
+function spareRowsOfParents({ spareRows }: Store): number {
+  return spareRows / 2
 }
 
 function sessionName({ about, from }: Carried): string {

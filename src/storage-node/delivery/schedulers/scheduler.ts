@@ -21,7 +21,10 @@ export type SchedulerParts = {
   /** Called when the table does not follow the log any more, as after the marker of a transaction. */
   readonly renew: () => void
   readonly isRoomShort: () => boolean
-} & Pick<TrackedParts, 'room' | 'passingRows' | 'followUp' | 'times' | 'recent' | 'direct' | 'flows'>
+} & Pick<
+  TrackedParts,
+  'room' | 'passingRows' | 'spareRows' | 'followUp' | 'times' | 'recent' | 'direct' | 'flows'
+>
 
 /** Runs one schedule: it begins a round whenever jobs are due. */
 export class Scheduler {

@@ -30,6 +30,7 @@ export type SchedulesParts = TargetParts &
       readonly scheduledMax: number
       readonly jobBatchBytes: number
       readonly recordsPerIndex?: number
+      readonly spareRows?: number
     }
   }
 
@@ -42,6 +43,7 @@ export class Schedules {
   readonly #recent: RecentRecords
   readonly #direct: SchedulesParts['direct']
   readonly #recordsPerIndex: number | undefined
+  readonly #spareRows: number | undefined
   readonly #target: TargetParts
   readonly #followUp: TrackedParts['followUp']
   readonly #flows: TrackedParts['flows']
@@ -62,6 +64,7 @@ export class Schedules {
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
     this.#recordsPerIndex = budgets.recordsPerIndex
+    this.#spareRows = budgets.spareRows
     this.#direct = direct
     const recentBytes = Math.floor(budgets.jobBatchBytes / 2)
     this.#recent = new RecentRecords(recentBytes)
@@ -148,7 +151,11 @@ export class Schedules {
       renew: () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
       room: () => this.#balanceOf(schedule),
       passingRows: () =>
-        [...this.all].reduce((sum, one) => sum + passingRowsOf(one.schedule.tracked.table), 0),
+        [...this.all].reduce(
+          (sum, one) => sum + passingRowsOf(one.schedule.tracked.table),
+          this.roomOf(schedule),
+        ),
+      spareRows: this.#spareRows,
       followUp: this.#followUp,
       times: this.#times,
       flows: this.#flows,

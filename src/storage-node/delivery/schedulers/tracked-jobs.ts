@@ -87,6 +87,7 @@ export type TrackedParts = {
   /** For how many more rows the queue has room. It is negative beyond its limit. */
   readonly room: () => number
   readonly passingRows: () => number
+  readonly spareRows?: number | undefined
   /** Tells the queue what no request waits for. */
   readonly followUp: (queue: string, all: readonly FollowUp[]) => void
 }
@@ -127,6 +128,7 @@ export class TrackedJobs {
       broker,
       recent: parts.recent,
       passingRows: parts.passingRows,
+      spareRows: parts.spareRows,
       beforeAppend: transaction => this.direct.handOut(transaction),
       written: transaction => this.#written(transaction),
     })
@@ -137,7 +139,7 @@ export class TrackedJobs {
     this.flows = new Flows(this.store, {
       ...parts.flows,
       room: parts.room,
-      roomCheck: (transaction, spareRows) => this.#roomCheck(transaction, spareRows),
+      roomCheck: (transaction, room) => this.#roomCheck(transaction, room),
       judgeMarkers: async changes => this.#verdictsFor(changes),
       betweenLetters: work => this.direct.letters.between(work),
       dropLetters: all => parts.flows.dropLetters(this.store.queue, all),
@@ -242,12 +244,12 @@ export class TrackedJobs {
     return table.count('waiting') + table.count('offered') > 0
   }
 
-  #roomCheck(transaction: Transaction, spareRows = 0): RoomCheck {
+  #roomCheck(transaction: Transaction, roomNow = this.#parts.room): RoomCheck {
     const { broker } = this.#parts
     let room: number | undefined
     return (rows, rowsLater = 0) => {
       if (broker.writeFault !== null) return refusal('KAFKA_STORAGE_ERROR', broker.writeFault)
-      room ??= this.#parts.room() + spareRows
+      room ??= roomNow()
       if (rows === 0 || transaction.newRows + rows + rowsLater <= room) {
         transaction.newRows += rows
         return null

@@ -13,7 +13,7 @@ export function rowsBelow(descendants: readonly { readonly under?: number }[]): 
   return parents.length + new Set(parents).size
 }
 
-/** `passingRows`: what the node gets back when its workers catch up. Links stay until their parents end, so imports cannot wait for those. */
+/** `passingRows`: what is free when the node's workers have caught up. Links stay until their parents end, so imports cannot wait for those. */
 export function mayWaitForRoom(rows: number, passingRows: number, waits: number): boolean {
   return rows <= passingRows && waits < WAITS_MAX
 }
