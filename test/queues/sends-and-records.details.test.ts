@@ -80,4 +80,31 @@ describe('sends and records of one key', () => {
     await queue.changeAll({ action: 'purge', state: 'unfinished', filter: { key: 'other' } })
     assert.deepEqual(await run('purged', 1), ['stays'])
   })
+
+  test('a send waits for a record that has come while the first answer after an outage was on its way', async t => {
+    const queue = await ordered('back')
+    await queue.write(['1'], 'k')
+    await queue.send(['2'], 'k')
+    const { peerClient } = queue.tracked().store.broker
+    const askLeaders = peerClient.askLeaders.bind(peerClient)
+    const [answered, arrives] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    let isAway = true
+    t.mock.method(peerClient, 'askLeaders', async (items: any[], call: any) => {
+      if (call.message !== inspectLogs || items[0]?.next !== Number.MAX_SAFE_INTEGER)
+        return askLeaders(items, call)
+      if (isAway) return items.map(() => UNKNOWN)
+      const results = await askLeaders(items, call)
+      answered.resolve()
+      await arrives.promise
+      return results
+    })
+    await queue.send(['other'], 'other')
+    await queue.change([{ remove: { id: 'other' } }])
+    isAway = false
+    await answered.promise
+    await queue.write(['3'], 'k')
+    await queue.send(['4'], 'k')
+    arrives.resolve()
+    assert.deepEqual(await run('back', 4), [...'1234'])
+  })
 })

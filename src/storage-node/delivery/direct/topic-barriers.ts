@@ -36,6 +36,7 @@ export class TopicBarriers {
   #all: Barrier[] | null = null
   /** False: as far as this leader knows, nobody has ever written to the topic. */
   #hasRecords = false
+  #completing: Promise<void> | null = null
 
   constructor(store: Store) {
     this.#store = store
@@ -71,6 +72,7 @@ export class TopicBarriers {
   async #raise(topic: Topic): Promise<void> {
     const store = this.#store
     const all = await this.#load()
+    if (this.#completing !== null) await this.#completing
     const backlogs = await this.#ask(topic, partition => all.at(-1)?.spans[partition]?.backlog !== null)
     this.#hasRecords ||= all.length > 0 || backlogs.some(one => one?.end)
     // Most direct queues get only sends. Their jobs must not wait for a topic that they do not use.
@@ -134,6 +136,20 @@ export class TopicBarriers {
     return backlogs
   }
 
+  /** Sends that have come since the leaders were asked count on the same unknown spans. So it asks again, while further sends wait. */
+  async #complete(topic: Topic, all: Barrier[]): Promise<void> {
+    const backlogs = await this.#ask(topic)
+    const next: Barrier[] = []
+    while (next.length < all.length)
+      await this.#store.write(transaction => {
+        for (let i = next.length; i < all.length && !transaction.isHalfFull; i++) {
+          const barrier = completed(all[i]!, next.at(-1), backlogs)
+          next.push(barrier)
+          if (barrier !== all[i]) put(transaction, barrier, () => (all[i] = barrier))
+        }
+      })
+  }
+
   async #lift(): Promise<number> {
     const store = this.#store
     const all = store.schedule.isOurs ? await this.#load() : []
@@ -144,10 +160,10 @@ export class TopicBarriers {
     const backlogs = topic === undefined ? [] : await this.#ask(topic)
     const awaitedAt = (i: number): number[] =>
       all[i]!.topicId === topic?.id ? awaitedBy(all[i]!, backlogs) : []
-    for (let i = 0; i < all.length; i++) {
-      const barrier = completed(all[i]!, all[i - 1], i < known ? backlogs : [])
-      if (barrier !== all[i])
-        await store.write(transaction => put(transaction, barrier, () => (all[i] = barrier)))
+    if (all.some(barrier => completed(barrier, undefined, backlogs) !== barrier)) {
+      this.#completing = this.#complete(topic!, all)
+      await this.#completing.finally(() => (this.#completing = null))
+      return 0
     }
     let passed = 0
     while (passed < known && awaitedAt(passed).length === 0) passed += 1
