@@ -17,6 +17,15 @@ function child(id: string, value: 'succeeds' | 'fails' | 'later', options: Parti
   return { queue: 'transfers', id, value, ...options }
 }
 
+/** The queue has one cancelled job, which a bulk retry leaves out. */
+async function staysCancelled(scene: Scene, queue: string): Promise<void> {
+  await until('it is counted', async () => (await scene.get(`/queues/${queue}`)).ofStatuses?.cancelled === 1)
+  assert.match(
+    await scene.dmq('job', 'retry', queue, '--state', 'dead', '--reason', 'cancelled', '--timeout', '2m'),
+    /^0 jobs .*\n1 cancelled job left out/,
+  )
+}
+
 /** Flows in every state: completed, dead, cancelled, released, and waiting for each kind of child. */
 export const flows: Subject = {
   name: 'flows',
@@ -109,6 +118,8 @@ export const flows: Subject = {
     await runNow('added')
     assert.deepEqual(await resultOf('growing'), ['paid added late'])
 
+    for (const queue of ['payouts', 'transfers']) await staysCancelled(scene, queue)
+    assert.equal((await payouts.job('cancelled'))!.isCancelled, true)
     assert.equal(await payouts.retry('cancelled'), true)
     for (const id of ['g1', 'h']) await runNow(id)
     await reaches(payouts, 'cancelled', 'completed')
@@ -187,5 +198,14 @@ export const bullMqFlows: Subject = {
     app.worker('parcels', async () => 'shipped late')
     await becomes(orders, 'waiting', 'completed')
     assert.deepEqual((await orders.getJob('waiting'))!.returnvalue, ['shipped late'])
+
+    await staysCancelled(scene, 'orders')
+    const cancelled = (await orders.getJob('cancelled'))!
+    // Release 0.7 has dropped the link in its cancel.
+    if ((await cancelled.getDependenciesCount()).unprocessed === 0)
+      return assert.rejects(cancelled.retry(), /has not kept its children/)
+    await cancelled.retry()
+    await becomes(orders, 'cancelled', 'completed')
+    assert.deepEqual((await orders.getJob('cancelled'))!.returnvalue, ['shipped late'])
   },
 }
