@@ -79,12 +79,22 @@ export const EXCUSES = {
     'A flow need not complete, because its root was removed or a purge may have met it.',
   'flow-needs-more-retries':
     'One retry in peace does not complete a flow, because a command without a response may take effect after it.',
+  'cancel-meets-late-retry':
+    'A cancelled flow may run, because a retry by an id has had no response, and may take effect after the cancel.',
+  'cancel-misses-orphan':
+    'A job of a cancelled flow may run, because a link above it may be dropped, or gone with a parent that was removed or has completed.',
+  'history-gives-way':
+    'A flow need not complete, because memory was short when its finished jobs were old enough to give way.',
+  'restore-has-other-send':
+    'A restored job has another runId, because a snapshot has a try to send its flow that was never committed.',
   'restored-job-runs-again':
     'A job of a flow begins after its completion, because its queue is restored from an earlier moment.',
   'restored-parent-is-gone':
     'The children of a restored parent that runs cannot be listed, because a cancel from before the restore may remove it.',
 
   // Keys.
+  'record-passes-send':
+    'A record begins before a send that was acknowledged before it, because amid the faults its partition may not have answered that send, or changed its leader.',
   'room-not-held':
     "A key has too many unfinished jobs, because the room for another queue's children is held only by one leader, and for a limited time.",
   'key-rate-by-other-clock':

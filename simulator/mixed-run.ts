@@ -7,6 +7,7 @@ import type { Feature } from './features.ts'
 import { Flowing } from './flows/flowing.ts'
 import { SharedHosts } from './hosts/shared-hosts.ts'
 import { FairQueue } from './keys/fair-queue.ts'
+import { OrderedQueue } from './keys/ordered-queue.ts'
 import { QueuesRun } from './queues/run.ts'
 import { type RunOptions, type RunResult, resultOf } from './run.ts'
 import { SchemaChanges } from './schemas/schema-changes.ts'
@@ -22,8 +23,10 @@ export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult>
   const layers: Layer[] = [
     ...(has('hosts') ? [new SharedHosts()] : []),
     ...(has('schemas') ? [new SchemaChanges()] : []),
-    ...(has('flows') ? [new Flowing({ isCopied: has('copies') })] : []),
-    ...(has('keys') ? [new FairQueue()] : []),
+    ...(has('flows')
+      ? [new Flowing({ isCopied: has('copies'), isAlone: !has('queues') && !has('keys') })]
+      : []),
+    ...(has('keys') ? [new FairQueue(), new OrderedQueue()] : []),
     ...(has('copies') ? [new Copying()] : []),
     ...(has('clones') ? [new Cloning()] : []),
     ...(has('tiers')

@@ -4,6 +4,7 @@ import { type BrokerMachine, DATA_FOLDER } from './broker-machine.ts'
 import type { BrokerPlan } from './plan.ts'
 
 export const FREE_BYTES_MIN = 1_000_000
+export const SCHEDULED_MAX = 10_000
 
 type Cluster = { readonly plan: BrokerPlan; readonly metadataIds: readonly number[]; readonly offset: number }
 
@@ -12,7 +13,7 @@ export function assemblyOptionsOf(
   { id, rack, chance }: BrokerMachine,
   { plan, metadataIds, offset }: Cluster,
 ): AssemblyOptions {
-  const { limits, budgets } = plan
+  const { limits, budgets, spareRows } = plan
   const storage = plan.brokers
   return {
     self: {
@@ -43,7 +44,13 @@ export function assemblyOptionsOf(
       jobBytesMax: budgets?.jobBytes,
       ...limits.coordinators,
     },
-    jobs: { jobBytes: 2 ** 24, jobBatchBytes: 2 ** 20, scheduledMax: 10_000, ...budgets },
+    jobs: {
+      jobBytes: 2 ** 24,
+      jobBatchBytes: 2 ** 20,
+      scheduledMax: SCHEDULED_MAX,
+      ...budgets,
+      ...(spareRows !== undefined && { spareRows }),
+    },
     schemaBytesMax: 2 ** 30,
     kafka: {
       createsTopics: false,

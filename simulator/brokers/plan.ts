@@ -53,6 +53,8 @@ export type BrokerPlan = {
     readonly jobBatchBytes: number
     readonly recordsPerIndex: number
   }
+  /** By so many rows the children of flows may pass the limit of their queue. Left out: as in a real node. */
+  readonly spareRows?: number
 }
 
 /** Faults of metadata nodes. Faults that remove one for good are left to the runs that are about metadata nodes. */

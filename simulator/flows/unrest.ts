@@ -7,13 +7,17 @@ import type { QueueCalls } from '../queues/queue-calls.ts'
 /** Without faults, all flows come to rest within this time. */
 export const DRAIN_MS = 120_000
 
+export async function statusOf(calls: Pick<QueueCalls, 'ask'>, { queue, id }: Pick<FlowJob, 'queue' | 'id'>) {
+  return (await calls.ask<ReadAnswer>(queue, 'tracked/read', { ids: [id] })).jobs[0] ?? null
+}
+
 /** Null: the job has finished or is gone, or it waits only for children that have failed, or that wait for such. */
 export async function unrestOf(
   calls: Pick<QueueCalls, 'ask' | 'askOnce'>,
   { queue, id }: Pick<FlowJob, 'queue' | 'id'>,
   isAwaited = false,
 ): Promise<string | null> {
-  const [status] = (await calls.ask<ReadAnswer>(queue, 'tracked/read', { ids: [id] })).jobs
+  const status = await statusOf(calls, { queue, id })
   const state = status == null ? 'gone' : anyStateOf(status)
   if (state !== WAITING_CHILDREN)
     return !isAwaited && ['gone', 'completed', 'failed'].includes(state) ? null : `${id} is ${state}`

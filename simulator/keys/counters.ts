@@ -1,6 +1,7 @@
 /** Events that a batch of runs with a fair queue must have had. Without them it proves nothing. */
 export const KEY_COUNTERS = {
   fairChoices: 'must',
+  sendsBehindRecords: 'must',
   keysPaused: 'must',
   keysHeld: 'must',
   keysFull: 'must',

@@ -7,6 +7,11 @@ function mutation(id: string, file: string, find: string, replace: string): Muta
   return { id: `flows: ${id}`, bugClass: 'JOBS', edits, brokers: 4, scenario: 'flows' }
 }
 
+/** Its seeds may also restore their flows, and raise the level. */
+function mixed(planted: Mutation): Mutation {
+  return { ...planted, draws: ['tiers', 'copies', 'upgrades'] }
+}
+
 /** At least one for each rule by which the leaders of a flow's queues agree. */
 export const FLOWS_BUGS: readonly Mutation[] = [
   foundByTest(
@@ -57,4 +62,46 @@ export const FLOWS_BUGS: readonly Mutation[] = [
     'return open === 0 && isRetrying === undefined',
     'return open <= 1 && isRetrying === undefined',
   ),
+  mixed(
+    mutation(
+      'a redrive runs cancelled flows',
+      'delivery/bulk/rules.ts',
+      "action === 'retry' && isCancelled(status)",
+      'false',
+    ),
+  ),
+  mixed(
+    mutation(
+      'the runId of a child comes from the clock',
+      'delivery/tracked/child-run-id.ts',
+      'starts: 0, runId, ',
+      'starts: 0, ',
+    ),
+  ),
+  mixed(
+    mutation(
+      'children get the spare rows anew in each write',
+      'delivery/schedulers/schedules.ts',
+      'room: () => this.#balanceOf(schedule)',
+      'room: () => this.roomOf(schedule)',
+    ),
+  ),
+  foundByTest(
+    TEST,
+    mutation(
+      'the add behind a cancel passes for a retry',
+      'delivery/flows/child-side.ts',
+      "type === 'cancel' && round > known.parent.round",
+      'false',
+    ),
+  ),
+  {
+    ...mutation(
+      'a send overtakes the records of its key',
+      'delivery/direct/topic-barriers.ts',
+      'this.#isOrdered ? this.#raise(this.#store.target!) : null',
+      'null',
+    ),
+    scenario: 'keys',
+  },
 ]

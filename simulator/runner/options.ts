@@ -45,8 +45,8 @@ Features of runs with storage nodes. Each seed draws some, and a flag gives one 
   --clones       a copy of all volumes runs beside the cluster, with the same key
   --tiers        tiered topics, and a bucket whose requests fail; with clients, a snapshot is restored twice
   --upgrades     metadata.version is raised amid the faults
-  --flows        flows over two direct queues, which an operator retries, cancels, removes and purges
-  --keys         a fair queue, whose keys have limits and are paused and held
+  --flows        flows over two direct queues, which an operator retries, redrives, cancels and purges; memory runs short
+  --keys         a fair queue, whose keys have limits and are paused and held; an ordered one with sends and records
 
 Examples:
   npm run simulate -- --seeds 300
