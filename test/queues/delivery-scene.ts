@@ -111,7 +111,8 @@ export class DeliveryScene extends QueueScene {
     const shrunk = jobsMax - schedules.roomOf(schedule) + ids
     // A mock of a property would remember each of its reads.
     Object.assign(schedules, { jobsMax: shrunk })
-    t.after(() => Object.assign(schedules, { jobsMax }))
+    // A test may shrink it several times.
+    t.after(() => Object.assign(schedules, { jobsMax: Math.max(jobsMax, schedules.jobsMax) }))
   }
 
   async accept(queue: string, jobs: readonly ReceivedJob[]): Promise<void> {

@@ -291,13 +291,14 @@ describe('the messages of a flow', () => {
     )
   })
 
-  test('a large flow needs room only for the links of each parent, and one without that is told so', async t => {
+  test('a large flow needs room only for its parents and links, and one without that is told so', async t => {
     const { above, upper, lower, add, child } = await newFlow()
     await Promise.all([upper.add('first'), lower.add('first')])
     const many = (count: number, more = {}) =>
       Array.from({ length: count }, (_, i) => ({ ...child(`c${i}`, 'x'.repeat(30_000)), ...more }))
     shared.scene.leaveRoom(t, `${above}.scheduled`, 20)
     assert.equal((await add(...many(60)))[0].error?.code, 'SCHEDULE_FULL')
+    shared.scene.leaveRoom(t, `${above}.scheduled`, 70)
     // A child may pass the limit of its node.
     assert.deepEqual(await add(child('middle'), ...many(60, { under: 0 })), [{ id: 'p' }])
     await until(
@@ -430,8 +431,9 @@ describe('the messages of a flow', () => {
     await shared.scene.untilDead(above, 1)
     await shared.scene.advance(120_000)
     await upper.until({ p: undefined })
-    const { unusable, reopened } = await shared.scene.write('POST', `/queues/${above}/redrive`, {})
-    assert.deepEqual([unusable, reopened], [1, 0])
+    const { reopened } = await shared.scene.write('POST', `/queues/${above}/redrive`, {})
+    assert.deepEqual([reopened, await upper.states('p')], [0, [undefined]])
+    await shared.scene.untilDead(above, 0)
   })
 
   test('a cancel holds for the children that an earlier retry has not reached', async t => {
