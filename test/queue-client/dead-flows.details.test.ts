@@ -125,6 +125,29 @@ test('the dead letter of a parent that is written back retries its flow, and is 
   assert.equal(runs, 0)
 })
 
+test('the dead letter of a parent that is written back revives neither a cancelled flow nor a later one with its id', async () => {
+  const [upper, lower] = await newQueues()
+  const sendAgain = await deadFlow(upper, lower)
+  const { cluster } = shared.scene
+  const { key, value, headers } = (await cluster.records(`dlq.${upper.name}`))[0]!
+  const seen: unknown[] = []
+  upper.work(job => void seen.push(job.value))
+  const phaseAfterLetter = async (mark: number) => {
+    await cluster.produce(upper.name, { key, value, headers, partition: 0 })
+    await cluster.produce(upper.name, { value: `${mark}`, partition: 0 })
+    await until('the dead letter is taken in', async () => seen.includes(mark))
+    return (await upper.job('p'))!.phase
+  }
+  await upper.cancelFlow('p')
+  assert.equal(await phaseAfterLetter(1), 'dead')
+
+  await sendAgain()
+  await untilPhase(lower, 'c', 'available')
+  await lower.remove('c')
+  await untilPhase(upper, 'p', 'dead')
+  assert.equal(await phaseAfterLetter(2), 'dead')
+})
+
 test('the children of a deleted queue are no finding, and what they had to tell it goes after a day', async () => {
   const [upper, lower] = await newQueues()
   await upper.send(0, { children: [{ queue: lower, id: 'c', value: 1 }] })

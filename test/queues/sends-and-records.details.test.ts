@@ -69,6 +69,7 @@ describe('sends and records of one key', () => {
     )
     await queue.send(['4'], 'k')
     await queue.send(['5'], 'k')
+    await queue.tracked().direct.intake.want()
     away.mock.restore()
     assert.deepEqual(await run('away', 5), [...'12345'])
   })
