@@ -85,7 +85,9 @@ test('a flow goes on at a node that is far beyond its limit, a thousand children
   scene.leaveRoom(t, 'jobs.scheduled', -1_100)
   away.mock.restore()
   await until('children wait for room', async () =>
-    (await scene.describe('jobs')).ofStatuses!.flows!.unsent.some(({ reason }) => reason?.includes('no room')),
+    (await scene.describe('jobs')).ofStatuses!.flows!.unsent.some(({ reason }) =>
+      reason?.includes('no room'),
+    ),
   )
   assert.equal((await queue.phases()).available, 1_000)
   for (let i = 0; i < 3; i++) await scene.accept('jobs', await scene.take('jobs', 400))

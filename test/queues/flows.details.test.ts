@@ -390,7 +390,7 @@ describe('the messages of a flow', () => {
     shared.scene.leaveRoom(t, `${above}.scheduled`, 0)
     assert.match(
       JSON.stringify(await shared.scene.write('GET', `/explain/group/${above}`)),
-      /refuses new ids.* has 2 links from parents to their children.*start more workers/,
+      /refuses new jobs.* has 2 links from parents to their children.*start more workers/,
     )
   })
 

@@ -212,3 +212,11 @@ test('a full node drops history beyond a share first, and never the failed jobs 
   all[1]!.extraFailed = 45
   assert.deepEqual(evictions(), [...usual, '5 failed of large', '7 failed of small'])
 })
+
+test('no dead job gives way for links that may belong to completed parents', () => {
+  const listsOf = (completed: number) =>
+    evictionsOf([{ size: 150, completed, failed: 40, extraFailed: 0, links: 60 }], 100).map(
+      ({ list }) => list,
+    )
+  assert.deepEqual([listsOf(1), listsOf(0)], [['completed'], ['failed']])
+})
