@@ -176,6 +176,17 @@ export class Facts {
     return this.runsOf(job).some(run => run.begun < by && mayKill(run))
   }
 
+  /** A full node adds the children of a flow as room becomes free. In the end it has added all. */
+  mayWaitForRoom(job: Job, standstill: Standstill): boolean {
+    return (
+      this.world.room !== null &&
+      !standstill.isEnd &&
+      this.sendOf(job).outcome !== 'refused' &&
+      this.seenAt(job.name) > standstill.at &&
+      this.ancestorsOf(job).some(one => this.listedAt(standstill, one) !== undefined)
+    )
+  }
+
   /** Without a look at its state. */
   isInScope(job: Job, queue: string, { id, key, lot }: Scope): boolean {
     const mayHaveId =

@@ -15,22 +15,12 @@ function* noJobIsLost(facts: Facts): Iterable<true | Breach> {
     const { outcome, heard } = facts.sendOf(job)
     const since = outcome === 'stored' ? heard : facts.seenAt(job.name)
     const lacking = facts.standstills.find(
-      one => one.at > since && facts.listedAt(one, job) === undefined && !mayWaitForRoom(facts, job, one),
+      one => one.at > since && facts.listedAt(one, job) === undefined && !facts.mayWaitForRoom(job, one),
     )
     yield lacking === undefined ||
       mayBeGone(facts, job, lacking) ||
       breach(`${job.name} is in no list`, [job], lacking)
   }
-}
-
-/** A full node adds the children of a flow as room becomes free. In the end it has added all. */
-function mayWaitForRoom(facts: Facts, job: Job, standstill: Standstill): boolean {
-  return (
-    facts.world.room !== null &&
-    facts.seenAt(job.name) > standstill.at &&
-    !standstill.isEnd &&
-    facts.ancestorsOf(job).some(one => facts.listedAt(standstill, one) !== undefined)
-  )
 }
 
 function mayBeGone(facts: Facts, job: Job, { at }: Standstill): boolean {

@@ -75,7 +75,7 @@ function* blockedParentHasItsCause(facts: Facts): Iterable<true | Breach> {
 }
 
 function holdsUp(facts: Facts, child: Job, standstill: Standstill): boolean {
-  if (facts.isUnfinishedAt(standstill, child)) return true
+  if (facts.isUnfinishedAt(standstill, child) || facts.mayWaitForRoom(child, standstill)) return true
   // BullMQ's parents also wait for a child that has failed them once.
   const isPatient = child.ifFailed === 'wait' || child.way === 'bullmq'
   return isPatient && facts.listedAt(standstill, child)?.state !== 'completed'
