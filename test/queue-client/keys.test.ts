@@ -5,6 +5,7 @@ import { after, afterEach, before, test } from 'node:test'
 import { runDmq } from '../../harness/cli.ts'
 import { until } from '../../harness/until.ts'
 import { type Queue, Reject, Retry, WaitFor } from '../../src/clients/queue-library/index.ts'
+import { Sender } from '../../src/clients/queue-library/sender.ts'
 import { failureOf, HOUR_MS, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -289,4 +290,33 @@ test('a weight in a queue that is not fair is stored with a warning', async () =
     const { err } = await dmq('queue', 'set-key', queue.name, '--key', 'a', '--weight', '3')
     assert.deepEqual([/no effect/.test(err), (await queue.key('a')).settings], [!fair, { weight: 3 }])
   }
+})
+
+test('a refusal ends its key also for a job of the call that is sent as a plain one first', async t => {
+  const queue = await newQueue({ order: 'key', maxJobsPerKey: 1 })
+  await send(queue, 'a', 1)
+  const { send: original } = Sender.prototype
+  let first: Promise<unknown> | undefined
+  t.mock.method(
+    Sender.prototype,
+    'send',
+    async function (this: Sender, ...args: Parameters<typeof original>) {
+      if (first === undefined) return (first = original.apply(this, args))
+      t.mock.restoreAll()
+      await first
+      await queue.purge({ key: 'a' })
+      return original.apply(this, args)
+    },
+  )
+  const fresh = scene.connect().queue(queue.name)
+  const { outcomes } = await failureOf(
+    fresh.sendMany([
+      { key: 'a', value: 1, attempts: 2 },
+      { key: 'a', value: 2 },
+    ]),
+  )
+  assert.deepEqual(
+    outcomes!.map((one: any) => one.code),
+    ['KEY_IS_FULL', 'KEY_IS_FULL'],
+  )
 })

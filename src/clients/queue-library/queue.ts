@@ -177,8 +177,8 @@ export class JobQueue<Value> implements Queue<Value> {
     since: number,
   ): Promise<SendResult> {
     const calls = this.#calls
-    const send = (): Promise<SendResult> =>
-      calls.watched(calls.afterWait(since, () => calls.sender.send(line, signal)))
+    const send = async (): Promise<SendResult> =>
+      place.refusalOf?.(line) ?? calls.watched(calls.afterWait(since, () => calls.sender.send(line, signal)))
     return calls.sendOrder.inTurn(place, { length: line.length, signal, before }, send)
   }
 

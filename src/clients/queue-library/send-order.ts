@@ -1,4 +1,5 @@
 import { AbortWatch } from './abort-watch.ts'
+import type { QueueError } from './errors.ts'
 
 /** `length`: of its line. `before`: it waits for this too. */
 type Wait = {
@@ -9,7 +10,12 @@ type Wait = {
 type Waiting = Wait & { isReady: boolean; readonly go: () => void }
 
 /** A send among the others of its queue. `waiting` null: it is not ready to be sent as a tracked job. */
-export type Place = { waiting: Waiting | null; hasLeft: boolean; next: Place | null }
+export type Place = {
+  waiting: Waiting | null
+  hasLeft: boolean
+  next: Place | null
+  refusalOf?: (line: string) => QueueError | undefined
+}
 
 /**
  * Keeps the sends of one queue in their order. A queue can become direct at any time. It then refuses plain jobs, and those are sent
@@ -34,6 +40,14 @@ export class SendOrder {
     else this.#last!.next = place
     this.#last = place
     return place
+  }
+
+  /** Tells all sends that are here now of keys whose earlier jobs were refused. */
+  endKeys(refusalOf: NonNullable<Place['refusalOf']>): void {
+    for (let place = this.#first; place !== null; place = place.next) {
+      const earlier = place.refusalOf
+      place.refusalOf = line => earlier?.(line) ?? refusalOf(line)
+    }
   }
 
   leave(place: Place): void {

@@ -46,6 +46,7 @@ export class TrackedCalls {
       `there is no queue ${queue}`,
       new ChangeWriter(queue, isDirect => this.noteDirect(isDirect)),
     )
+    this.sender.onEndedKeys = refusalOf => this.sendOrder.endKeys(refusalOf)
   }
 
   /** True: the queue has lately been seen to be direct. */
