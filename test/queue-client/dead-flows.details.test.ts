@@ -110,6 +110,19 @@ for (const [kind, what, isKept] of [
     assert.deepEqual(runIds, [runIds[0], runIds[0]])
   })
 
+test('a dead letter that is written back to a tracked queue is listed beside its dead job', async () => {
+  const [, queue] = await newQueues({ kind: 'tracked' })
+  const worker = queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
+  await queue.send(1)
+  await untilDead(queue, 1)
+  await worker.stop()
+  await writeBack(queue)
+  assert.deepEqual(
+    (await queue.jobs({ state: 'all' })).map(({ phase }) => phase),
+    ['available', 'dead'],
+  )
+})
+
 test('the dead letter of a parent that is written back retries its flow, and is dead again if that is gone', async () => {
   const [upper, lower] = await newQueues()
   await deadFlow(upper, lower)

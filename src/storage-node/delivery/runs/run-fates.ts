@@ -1,15 +1,13 @@
 // What the leader of a partition tells the leader of a schedule about the records of tracked jobs.
 
-import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RunFate } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { recordOf } from '../shares/acquisition.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { inShares } from '../shares/in-shares.ts'
 import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
 import { changeJob } from '../workers/change-job.ts'
-import { runAt } from './run-record.ts'
+import { runAt, runHeaderAmong } from './run-record.ts'
 
 export function serveRunFates(delivery: Delivery): void {
   delivery.broker.peers.serve(messages.inspectRuns, async ({ group, jobs: items, dropsWaiting }) => {
@@ -57,6 +55,8 @@ async function checked(
   const record = offset < share.log.start ? 'deleted' : await recordOf(share, offset)
   if (record === null) return 'unknown'
   if (typeof record === 'string') return fate === 'finished' ? 'lost' : known
-  const header = headerIn(record, RUN_HEADER)?.toString() ?? null
+  const header = runHeaderAmong(
+    record.headers.map(({ name, value }) => ({ name: `${name}`, value: value?.toString() ?? null })),
+  )
   return run === '' || run === runAt(header, { partition: share.key.partition, offset }) ? known : 'lost'
 }

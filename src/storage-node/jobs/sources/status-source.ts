@@ -19,7 +19,7 @@ import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-sc
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { scheduleOf } from '../../delivery/operators/schedule-side.ts'
-import { runHeaderIn } from '../../delivery/runs/run-record.ts'
+import { runHeaderAmong, runHeaderIn } from '../../delivery/runs/run-record.ts'
 import { reachFault } from '../../delivery/tracked/children.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
@@ -375,8 +375,11 @@ function changeFor({ status }: AnyJob, action: 'retry' | 'remove', withDescendan
   return from === 'delayed' || from === WAITING_CHILDREN ? { move: { id, from: [from] } } : null
 }
 
-function runHeaderOf({ record }: AnyJob): string | undefined {
-  const value = record?.headers.findLast(({ name }) => name === RUN_HEADER)?.value
+function runHeaderOf({ record, phase }: AnyJob): string | undefined {
+  // A dead job is shown with the headers of its dead letter, which name the run that has died.
+  const headers = record?.headers ?? []
+  const value =
+    phase === 'dead' ? headers.findLast(({ name }) => name === RUN_HEADER)?.value : runHeaderAmong(headers)
   return typeof value === 'string' ? value : undefined
 }
 
