@@ -25,10 +25,11 @@ function* noJobIsLost(facts: Facts): Iterable<true | Breach> {
 
 function mayBeGone(facts: Facts, job: Job, { at }: Standstill): boolean {
   if (facts.mayBeRemoved(job, at)) return true
-  // A dead job that has lost its status still has its dead letter. BullMQ's have none.
+  // A dead job that has lost its status still has its dead letter. BullMQ's have none, and those of flows go with it.
   const mayLackLetter =
     job.keepsNothing ||
     job.isIdShared ||
+    job.parent !== null ||
     facts.runsOf(job).some(({ library }) => library === 'bullmq') ||
     facts.childrenOf(job).length > 0
   return (

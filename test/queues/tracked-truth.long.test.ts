@@ -626,12 +626,13 @@ test("another queue's backlog takes completed jobs, and no failed ones; the log 
   const imports = await it.connection.createQueue<string>('imports', { track: true })
   await imports.send('first')
   await it.scene.advance(HOUR_MS / 30)
-  t.mock.method(it.cluster.nodes.running[0]!.jobs.schedules, 'roomOf', () => 0)
+  const { schedules } = it.cluster.nodes.running[0]!.jobs
+  t.mock.getter(schedules, 'room', () => -schedules.jobsMax)
   assert.equal((await failureOf(imports.send('refused'))).code, 'SCHEDULE_FULL')
   assert.deepEqual([(await payouts.status('failed'))?.state, await payouts.status('done')], ['failed', null])
   assert.match(
     await it.cluster.dmq('explain', 'group', 'payouts'),
-    /payouts has dropped 0 failed jobs and 1 completed job early/,
+    /payouts has lost history.*: it has dropped 0 failed jobs and 1 completed job early/,
   )
   assert.match(it.cluster.nodes.logs.all.join('\n'), /the queue payouts has dropped 1 completed job early/)
 })
