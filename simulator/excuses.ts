@@ -68,7 +68,7 @@ export const EXCUSES = {
   'purge-takes-record': 'An acknowledged record never runs, because a purge may have taken it.',
   'purge-spares-letter': 'A death has no dead letter, because a purge may have come before the letter.',
   'change-spares-letter':
-    'A death has no dead letter, because a retry or a removal of that job may have come before the letter.',
+    'A death has no dead letter, because a retry, a redrive or a removal of that job may have come before the letter.',
 
   // Flows.
   'pruned-job-runs-again':

@@ -38,6 +38,9 @@ export class DirectInvariants {
   readonly #deaths = new Map<string, Set<number>>()
   /** By job: how often it may have been retried or removed, each of which may spare it a dead letter. */
   readonly #spared = new Map<string, number>()
+  /** The jobs whose last status owes a dead letter. */
+  readonly #dying = new Set<string>()
+  #wasRedriven = false
   #scheduleSeen = 0
   #wasPurged = false
   #wasReset = false
@@ -50,11 +53,23 @@ export class DirectInvariants {
     const committed = this.#parts.schedule()
     for (; this.#scheduleSeen < committed.length; this.#scheduleSeen++) {
       const { value } = committed[this.#scheduleSeen]!.record
+      if (this.#dying.size > 0 && value.includes('"list":')) this.#noteRevival(JSON.parse(value))
       if (!value.includes(DIRECT_CLAIM) && !value.includes('"isLetterDue":true')) continue
       const { id, claim, position, isLetterDue } = JSON.parse(value) as Status
+      if (isLetterDue) this.#dying.add(id)
       if (isLetterDue) this.#deaths.set(id, (this.#deaths.get(id) ?? new Set()).add(position!.offset))
       else if (claim !== undefined) this.#locks.set(id, (this.#locks.get(id) ?? new Set()).add(claim.lock))
     }
+  }
+
+  #noteRevival({ id, list }: Status): void {
+    if (this.#dying.delete(id) && list !== 'failed' && this.#wasRedriven) this.changing(id)
+  }
+
+  /** It also takes the jobs whose dead letters are not written yet. */
+  redriving(): void {
+    this.#readSchedule()
+    this.#wasRedriven = true
   }
 
   wasLockedDirectly(id: string): boolean {

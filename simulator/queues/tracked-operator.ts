@@ -85,6 +85,7 @@ export class TrackedOperator {
   }
 
   async #redrive(): Promise<void> {
+    this.#directJudge?.redriving()
     const body = { topics: [TRACKED], letterTopic: TRACKED_LETTERS }
     const answer = await this.#calls.asController(TRACKED, jobs => jobs.redrive(body))
     if (answer === null) this.#judge.retriedInDoubt()
