@@ -105,6 +105,7 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
 
   let progressAt = performance.now()
   let leastLeft = Number.POSITIVE_INFINITY
+  let begunAtLeap = -1
   for (let round = 0; round < ROUNDS_MAX && performance.now() < progressAt + patienceMs; ) {
     const { begun } = workers
     await stage.catchUp()
@@ -113,9 +114,15 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
       jobs.filter(one => UNFINISHED.some(state => state === one.state) && !one.waitsForChildren),
     )
     if (workers.begun > begun) progressAt = performance.now()
-    if (left.every(({ state }) => state === 'running')) break
+    if (left.every(({ state }) => state === 'running')) {
+      // On a full node, finished jobs give way only after a minute, and children may wait for that.
+      if (world.room === null || workers.begun === begunAtLeap) break
+      begunAtLeap = workers.begun
+      await scene.leap(HOUR_MS)
+      progressAt = performance.now()
+      continue
+    }
     const isStalled = left.some(({ state }) => state === 'available') && workers.begun === begun
-    // On a full node, finished jobs give way only after a minute.
     if (isStalled && world.room === null) continue
     if (isStalled || left.some(({ state }) => state !== 'available')) {
       await scene.leap(left.some(({ state }) => state === 'scheduled') ? 1.1 * DELAY_MS : 1.3 * HOUR_MS)
