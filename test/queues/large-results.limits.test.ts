@@ -134,7 +134,7 @@ describe('large results', () => {
       await scene.known(scene.write('DELETE', `/topics/${name}.scheduled`))
     scene.leaveRoom(t, 'kept.scheduled', 0)
     assert.deepEqual(await change({ add: { id: 'd', value: 'd' } }), { id: 'd' })
-    assert.equal((await post('read', {})).counts.failed, 1)
+    assert.equal((await post('read', {})).counts.failed, 2)
   })
 })
 
@@ -165,11 +165,13 @@ test('at level 19 a result stays in its status, and a larger one names the upgra
   await using cluster = await InnerCluster.start(1, {}, { level: 19 })
   await using dmq = connect({ urls: cluster.storage[0]!.url, timeoutMs })
   const queue = await dmq.createQueue<number>('old', { track: true })
-  queue.work(({ value }) => 'x'.repeat(value), QUIETLY)
+  const told = Promise.withResolvers<any>()
+  queue.work(({ value }) => 'x'.repeat(value), { onError: told.resolve })
   assert.equal((await queue.result<string>(await queue.send(100_000))).length, 100_000)
   const records = await new DeliveryScene(cluster).records('old.scheduled')
   assert.ok(
     records.some(({ value }) => `${value}`.includes('"list":"completed"') && `${value}`.includes('xxxx')),
   )
-  assert.match((await failureOf(queue.result(await queue.send(200_000)))).message, /dmq features upgrade/)
+  assert.equal(await queue.result(await queue.send(200_000)), undefined)
+  assert.match((await told.promise).message, /dmq features upgrade/)
 })
