@@ -10,7 +10,7 @@ import type { SendTrace } from '../src/clients/queue-library/index.ts'
 import { lineOf, tickOf, UNFINISHED } from './history.ts'
 import type { Ruling } from './judge/excuses.ts'
 import { breachText } from './judge/judge.ts'
-import { CHANGES } from './run/changes.ts'
+import { CHANGES, redrive } from './run/changes.ts'
 import { DELAY_MS, Drafts } from './run/drafts.ts'
 import { LOOKS } from './run/looks.ts'
 import { Scene } from './run/scene.ts'
@@ -65,6 +65,14 @@ export async function play({ seed, world, steps }: Plan, patienceMs: number): Pr
       await within(`step ${index}, ${name}`, step, patienceMs + STEP_MS_MAX)
     }
     await finish(stage, patienceMs)
+    // Most jobs die late in a seed, after the last redrive among its steps.
+    const all = {
+      call: 'dmq queue redrive',
+      queue: 'main',
+      effect: 'retry',
+      scope: { states: ['dead'] },
+    } as const
+    await stage.actAtStandstill(all, () => redrive(stage, 'main'))
   } catch (error) {
     if (!(error instanceof LawIsBroken)) throw error
   }

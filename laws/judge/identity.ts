@@ -72,8 +72,11 @@ function* settingsStay(facts: Facts): Iterable<true | Breach> {
     }
     const last = facts.standstills.findLast(one => facts.isUnfinishedAt(one, job))
     const listed = last && facts.listedAt(last, job)
+    // On a topic, a redrive of a job that is no longer kept reopens its record, which gets its status when it begins.
+    const isReopened =
+      listed?.priority === null && !facts.keepsStatus(job) && facts.mayBeRetried(job, 0, last!.at)
     if (listed !== undefined && !isMoved(job))
-      yield (listed.key === job.key && (listed.priority ?? 0) === job.priority) ||
+      yield (listed.key === job.key && (isReopened || (listed.priority ?? 0) === job.priority)) ||
         breach(
           `${job.name} is listed with the key ${listed.key} and the priority ${listed.priority}`,
           [job],

@@ -55,6 +55,12 @@ export class Stage {
     if (isStill || chance.happens(0.3)) await this.standStill()
   }
 
+  /** The workers must stand still already. */
+  async actAtStandstill(intent: Intent, run: () => Promise<Report>): Promise<void> {
+    await this.#record(intent, run, true)
+    await this.standStill()
+  }
+
   /** Makes a call that changes no job. */
   ask(call: string, run: () => Promise<unknown>, mayFailWith: readonly string[] = []): Promise<void> {
     return this.#record(
