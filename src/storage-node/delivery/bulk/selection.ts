@@ -1,5 +1,6 @@
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { IdHash } from '../../queues/due-table.ts'
+import { NO_KEY } from '../../queues/keys/lane.ts'
 import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
 import type { DelayedPart, List, RowTest } from '../../queues/tracked/status-table.ts'
 import { areKeysKnown } from '../tracked/keys/old-keys.ts'
@@ -40,7 +41,7 @@ export class Selection {
     const isSmallKey =
       key !== undefined &&
       lanes !== null &&
-      areKeysKnown(store) &&
+      (areKeysKnown(store) || !lanes.get(NO_KEY)?.waiting) &&
       (lanes.get(key)?.waiting ?? 0) <= SMALL_KEY
     let size = 0
     this.#parts = parts.map(part => {
