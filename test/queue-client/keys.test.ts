@@ -301,7 +301,10 @@ test('a refusal ends its key also for a job of the call that is sent as a plain 
     Sender.prototype,
     'send',
     async function (this: Sender, ...args: Parameters<typeof original>) {
-      if (first === undefined) return (first = original.apply(this, args))
+      if (first === undefined) {
+        first = original.apply(this, args)
+        return first
+      }
       t.mock.restoreAll()
       await first
       await queue.purge({ key: 'a' })
