@@ -29,11 +29,11 @@ import { isKnownRun } from '../tracked/counters.ts'
 import { searchedIn } from '../tracked/job-filter.ts'
 import { isOwnHeader } from '../tracked/own-headers.ts'
 import { enterWindow } from '../tracked/rate-window.ts'
+import type { RemovedRecords } from '../tracked/removed-records.ts'
 import { replace } from '../tracked/set-aside.ts'
 import { carryOut, dataRecord, keyHashOf, strandLetter, tellQueue } from '../tracked/steps.ts'
 import type { Transaction } from '../tracked/transaction.ts'
 import { viewOf } from '../tracked/views.ts'
-import type { RemovedRecords } from './removed-records.ts'
 import { type RunHeader, runAt, runHeaderIn, settingsIn } from './run-record.ts'
 
 export type Beginner = {

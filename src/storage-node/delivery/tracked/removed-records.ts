@@ -1,6 +1,6 @@
 import type { Clock } from '../../../shared/io/clock.ts'
 import { RETRY_TIMEOUT_MS } from '../../broker/peer-client.ts'
-import type { JobTest, Searched } from '../tracked/job-filter.ts'
+import type { JobTest, Searched } from './job-filter.ts'
 
 type Removal = { readonly ends: readonly number[]; readonly test: JobTest | null; readonly until: number }
 
