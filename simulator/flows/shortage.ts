@@ -1,7 +1,7 @@
 import type { Chance } from '../../harness/chance.ts'
-import { unlessNotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
+import type { Store } from '../../src/storage-node/delivery/job-store/store.ts'
+import { unlessNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { hashOf } from '../../src/storage-node/delivery/schedule/tracked-keys.ts'
-import type { Store } from '../../src/storage-node/delivery/tracked/store.ts'
 import { SCHEDULED_MAX } from '../brokers/assembly-options.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { violated } from '../invariants/violation.ts'
@@ -31,14 +31,14 @@ export async function runShortOfMemory(run: BrokerRun, chance: Chance, pace: Pac
   const rowsMax = new Map<Store, number>()
   const all = processes.map(process => {
     const { schedules } = process.assembled!.context.jobs
-    const jobsMax = freeRows === null ? 0 : schedules.jobsMax - schedules.room + freeRows
+    const jobsMax = freeRows === null ? 0 : schedules.jobsMax - schedules.capacity + freeRows
     // In a transaction, since one that is under way may have found room already.
     const note = (store: Store) =>
       store.write(() => rowsMax.set(store, Math.max(rowsOf(store), jobsMax + SPARE_ROWS) + SPARE_ROWS))
     Object.assign(schedules, { jobsMax })
     void inProcess(process, async () => {
       for (const { trackedIfAny } of schedules.all)
-        if (trackedIfAny !== null) await unlessNotNow(note(trackedIfAny.store), undefined)
+        if (trackedIfAny !== null) await unlessNotReady(note(trackedIfAny.store), undefined)
     })
     return schedules
   })

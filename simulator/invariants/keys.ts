@@ -1,5 +1,5 @@
-import { HELD_MS } from '../../src/storage-node/delivery/tracked/keys/expected-children.ts'
-import { keyHashOf } from '../../src/storage-node/delivery/tracked/steps.ts'
+import { keyHashOf } from '../../src/storage-node/delivery/job-store/changes/steps.ts'
+import { HELD_MS } from '../../src/storage-node/delivery/job-store/keys/expected-children.ts'
 import type { Status } from '../../src/storage-node/queues/tracked/status.ts'
 import type { StoredRecord } from '../brokers/stored-log.ts'
 import { excused } from '../excuses.ts'

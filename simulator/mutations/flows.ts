@@ -73,7 +73,7 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   mixed(
     mutation(
       'the runId of a child comes from the clock',
-      'delivery/tracked/child-run-id.ts',
+      'delivery/job-store/changes/child-run-id.ts',
       'starts: 0, runId, ',
       'starts: 0, ',
     ),
@@ -81,9 +81,9 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   mixed(
     mutation(
       'children get the spare rows anew in each write',
-      'delivery/schedulers/schedules.ts',
-      'room: () => this.#balanceOf(schedule)',
-      'room: () => this.roomOf(schedule)',
+      'delivery/leader/schedules.ts',
+      'capacity: () => this.#balanceOf(schedule)',
+      'capacity: () => this.capacityOf(schedule)',
     ),
   ),
   foundByTest(

@@ -19,6 +19,6 @@ export const KEYS_BUGS: readonly Mutation[] = [
     'no room is held for the children of another queue',
     'expected.hold(ticket, children)',
     '',
-    'delivery/tracked/keys/key-cap.ts',
+    'delivery/job-store/keys/key-cap.ts',
   ),
 ]

@@ -47,7 +47,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'test/queues/direct.test.ts',
     mutation(
       'the intake forgets a record whose job is gone',
-      'storage-node/delivery/runs/attempts.ts',
+      'storage-node/delivery/job-store/changes/adoption.ts',
       "if (beginner.wasTakenIn(job)) return 'accept'",
       '',
     ),
@@ -55,12 +55,12 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a direct queue gives up a dead letter that was refused',
     'storage-node/delivery/direct/direct-letters.ts',
-    'if (this.fault !== null) return RETRY_MS',
+    'if (this.error !== null) return RETRY_MS',
     'this.fault = null',
   ),
   mutation(
     'a retry gets another run id',
-    'storage-node/delivery/runs/run-record.ts',
+    'storage-node/delivery/job-store/job-record.ts',
     'value: runIdOfJob(status)',
     'value: runIdOfJob({ ...status, runId: undefined })',
   ),
@@ -72,13 +72,13 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a job in the queue is not taken back for a more urgent one',
-    'storage-node/delivery/runs/priority-window.ts',
+    'storage-node/delivery/on-topic/priority-window.ts',
     'if (offered === 0) return false',
     'if (offered >= 0) return false',
   ),
   mutation(
     'a new leader of a schedule counts its events from the beginning',
-    'storage-node/delivery/tracked/counters.ts',
+    'storage-node/delivery/job-store/counters.ts',
     'return { ...stored, eras:',
     'return { ...stored, lastEvents: 0, eras:',
   ),
@@ -114,7 +114,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'aborted records are delivered',
-    'storage-node/delivery/shares/job-source.ts',
+    'storage-node/delivery/shares/record-reader.ts',
     'isVisible(batch, found.aborted)',
     'isVisible(batch, [])',
   ),

@@ -108,7 +108,7 @@ export class DeliveryScene extends QueueScene {
     const { schedules } = nodes.running[0]!.jobs
     const { schedule } = schedules.of(nodes.leaderOf(name, 0)!)!
     const { jobsMax } = schedules
-    const shrunk = jobsMax - schedules.roomOf(schedule) + ids
+    const shrunk = jobsMax - schedules.capacityOf(schedule) + ids
     // A mock of a property would remember each of its reads.
     Object.assign(schedules, { jobsMax: shrunk })
     // A test may shrink it several times.

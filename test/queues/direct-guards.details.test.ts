@@ -7,9 +7,9 @@ import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schem
 import { kindOfChange } from '../../src/shared/protocol/rest/tracked-change-kind.ts'
 import type { Broker } from '../../src/storage-node/broker/broker.ts'
 import { HeldLocks } from '../../src/storage-node/delivery/direct/held-locks.ts'
-import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
-import { isStillLeader } from '../../src/storage-node/delivery/tracked/leadership.ts'
-import type { Store } from '../../src/storage-node/delivery/tracked/store.ts'
+import { isStillLeader } from '../../src/storage-node/delivery/job-store/leadership.ts'
+import type { Store } from '../../src/storage-node/delivery/job-store/store.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { receiptsOf, sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -57,7 +57,7 @@ describe('the guards of a direct queue', () => {
     await queue.add('a')
     const { direct, store } = queue.tracked()
     t.mock.method(store.schedule, 'committed', async () => false)
-    await assert.rejects(direct.take(TAKING), NotNow)
+    await assert.rejects(direct.take(TAKING), NotLeaderOrNotReady)
   })
 
   test('the lock of a removed job is not renewed, and does not end the job that takes its id', async () => {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { until } from '../../harness/until.ts'
-import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { LETTERS_AT_ONCE } from '../../src/storage-node/delivery/shares/dead-letters.ts'
 import { LetterSource } from '../../src/storage-node/jobs/sources/letter-source.ts'
 import { NewestFirst } from '../../src/storage-node/topics/newest-first.ts'
@@ -74,7 +74,7 @@ describe('races in a direct queue', () => {
     let writes = 0
     // A loop without a turn would hang this test too.
     t.mock.method(store, 'write', (...args: Parameters<typeof write>) =>
-      ++writes > 50 ? Promise.reject(new NotNow()) : write(...args),
+      ++writes > 50 ? Promise.reject(new NotLeaderOrNotReady()) : write(...args),
     )
     const leaving = new AbortController()
     const waiting = ['2', '3'].map(request =>
@@ -99,7 +99,7 @@ describe('races in a direct queue', () => {
     const { intake } = queue.tracked().direct
     const takenIn = t.mock.method(intake, 'takenIn', async () => {
       intake.routine.stop()
-      throw new NotNow()
+      throw new NotLeaderOrNotReady()
     })
     await scene.send('deposed', ['a'])
     await until('the intake has failed', async () => {

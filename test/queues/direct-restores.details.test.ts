@@ -8,7 +8,7 @@ import { PeerClient, UNKNOWN } from '../../src/storage-node/broker/peer-client.t
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { IntakeRow } from '../../src/storage-node/delivery/direct/intake-row.ts'
 import { findLost } from '../../src/storage-node/delivery/direct/lost-jobs.ts'
-import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { ConsumerEnds } from '../../src/storage-node/queues/consumer-ends.ts'
 import { SharePartition } from '../../src/storage-node/queues/share-partition.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
@@ -277,7 +277,7 @@ describe('a direct queue whose schedule is restored', () => {
     })
     const withOneAway = { ...store.target!, rows: [0, 0] } as never
     assert.equal(await findLost(store, withOneAway, [1], old, TAKEN_IN_MAX), UNKNOWN)
-    t.mock.method(store, 'confirmed', () => Promise.reject(new NotNow()))
-    await assert.rejects(find(), NotNow)
+    t.mock.method(store, 'confirmed', () => Promise.reject(new NotLeaderOrNotReady()))
+    await assert.rejects(find(), NotLeaderOrNotReady)
   })
 })

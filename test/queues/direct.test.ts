@@ -8,7 +8,7 @@ import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schem
 import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import type { OwnSettings } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
-import { settingsIn } from '../../src/storage-node/delivery/runs/run-record.ts'
+import { settingsIn } from '../../src/storage-node/delivery/job-store/job-record.ts'
 import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'

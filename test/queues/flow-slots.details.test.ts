@@ -41,9 +41,9 @@ describe('flows between two nodes', () => {
     const { upper, lower, jobs, schedule, flowOf } = await newQueues('silent')
     const end = Promise.withResolvers<void>()
     const load = t.mock.method(lower.tracked().store.keys.expected, 'load', () => end.promise)
-    const { keyRoom } = upper.tracked().flows
+    const { keyCapacity } = upper.tracked().flows
     const asking = Array.from({ length: BROKER_LIMITS.peerRequestsMax }, (_, i) =>
-      keyRoom.take({ body: { changes: [flowOf(`${i}`)] } }),
+      keyCapacity.take({ body: { changes: [flowOf(`${i}`)] } }),
     )
     const settled = Promise.allSettled(asking)
     await until('a request waits', async () => load.mock.callCount() > 0)
@@ -61,9 +61,9 @@ describe('flows between two nodes', () => {
     await other.lower.add('loaded')
     const end = Promise.withResolvers<void>()
     const load = t.mock.method(lower.tracked().store.keys.expected, 'load', () => end.promise)
-    const { keyRoom } = upper.tracked().flows
+    const { keyCapacity } = upper.tracked().flows
     const settled = Promise.allSettled(
-      Array.from({ length: 8 }, (_, i) => keyRoom.take({ body: { changes: [flowOf(`${i}`)] } })),
+      Array.from({ length: 8 }, (_, i) => keyCapacity.take({ body: { changes: [flowOf(`${i}`)] } })),
     )
     t.after(() => {
       end.resolve()
@@ -71,7 +71,7 @@ describe('flows between two nodes', () => {
     })
     await until('a request waits', async () => load.mock.callCount() > 0)
     const changes = ['a', 'b'].map(id => flowOf(id, other.queue))
-    const { faults } = await keyRoom.take({ body: { changes } })
+    const { faults } = await keyCapacity.take({ body: { changes } })
     assert.deepEqual([faults[0], faults[1]?.code], [undefined, 'KEY_IS_FULL'])
   })
 

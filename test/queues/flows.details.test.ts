@@ -5,7 +5,7 @@ import { describe, type TestContext, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { headersOf, sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
@@ -337,7 +337,9 @@ describe('the messages of a flow', () => {
     const confirmed = store.confirmed.bind(store)
     let proofs = 0
     const proving = t.mock.method(store, 'confirmed', (since: number) =>
-      since === store.schedule.held.end && ++proofs ? Promise.reject(new NotNow()) : confirmed(since),
+      since === store.schedule.held.end && ++proofs
+        ? Promise.reject(new NotLeaderOrNotReady())
+        : confirmed(since),
     )
     await add(child('c'))
     await until('it has tried twice', async () => proofs >= 2)

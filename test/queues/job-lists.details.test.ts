@@ -13,9 +13,9 @@ import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queu
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
+import { Store } from '../../src/storage-node/delivery/job-store/store.ts'
 import { DeadLetters } from '../../src/storage-node/delivery/shares/dead-letters.ts'
-import { JobSource } from '../../src/storage-node/delivery/shares/job-source.ts'
-import { Store } from '../../src/storage-node/delivery/tracked/store.ts'
+import { RecordReader } from '../../src/storage-node/delivery/shares/record-reader.ts'
 import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
 import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
@@ -446,15 +446,19 @@ describe('the list of all jobs', () => {
     await send(...ids.map((id): [string] => [id]))
     await shared.scene.take('reads', 600)
     // As if each record had a large batch of its own. A read finds its piece by the same method.
-    const { known, read } = JobSource.prototype
+    const { known, read } = RecordReader.prototype
     let reads = 0
-    t.mock.method(JobSource.prototype, 'known', function (this: JobSource, offset: number) {
+    t.mock.method(RecordReader.prototype, 'known', function (this: RecordReader, offset: number) {
       return reads === 0 ? undefined : known.call(this, offset)
     })
-    t.mock.method(JobSource.prototype, 'read', function (this: JobSource, ...given: Parameters<typeof read>) {
-      reads += 1
-      return read.apply(this, given).finally(() => (reads -= 1))
-    })
+    t.mock.method(
+      RecordReader.prototype,
+      'read',
+      function (this: RecordReader, ...given: Parameters<typeof read>) {
+        reads += 1
+        return read.apply(this, given).finally(() => (reads -= 1))
+      },
+    )
     const { jobs, hasMore } = await shared.scene.write('GET', '/queues/reads/jobs?limit=1000')
     assert.deepEqual([idsOf(jobs), hasMore], [ids.slice(0, 1_000), true])
   })

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
-import { droppedRowsIn } from '../../src/storage-node/delivery/tracked/dropped-locks.ts'
-import { listKeys } from '../../src/storage-node/delivery/tracked/keys/key-views.ts'
+import { droppedRowsIn } from '../../src/storage-node/delivery/job-store/changes/dropped-locks.ts'
+import { listKeys } from '../../src/storage-node/delivery/job-store/keys/key-views.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { queueIn } from './many-jobs-scene.ts'
 

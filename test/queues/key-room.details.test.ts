@@ -6,16 +6,19 @@ import { until } from '../../harness/until.ts'
 import { timeoutOf } from '../../src/shared/io/clock.ts'
 import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
-import { KeyRoom, WAIT_MS } from '../../src/storage-node/delivery/flows/key-room.ts'
+import { KeyCapacity, WAIT_MS } from '../../src/storage-node/delivery/flows/key-capacity.ts'
 import { Staging } from '../../src/storage-node/delivery/flows/staging.ts'
-import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
-import { ExpectedChildren, HELD_MS } from '../../src/storage-node/delivery/tracked/keys/expected-children.ts'
+import {
+  ExpectedChildren,
+  HELD_MS,
+} from '../../src/storage-node/delivery/job-store/keys/expected-children.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
 const FULL = 'KEY_IS_FULL'
 const outcomesOf = (results: any[]) => results.map(({ id, error }) => error?.code ?? id)
-const notNow = () => Promise.reject(new NotNow())
+const notNow = () => Promise.reject(new NotLeaderOrNotReady())
 
 describe('the room of a key for the children of other queues', () => {
   const shared = sharedScene(1)
@@ -47,7 +50,7 @@ describe('the room of a key for the children of other queues', () => {
       send: (ids: string) => sendAll([...ids].map(id => flowOf(id))),
       sendAll,
       /** Takes room, and stores no flow. */
-      take: (...changes: Change[]) => upper.tracked().flows.keyRoom.take({ body: { changes } }),
+      take: (...changes: Change[]) => upper.tracked().flows.keyCapacity.take({ body: { changes } }),
       /** Resolves with how many more jobs the key has taken. */
       async fill() {
         const adds = Array.from({ length: 10 }, () => ({ add: { id: `own${jobs++}`, key: 'k', value: '' } }))
@@ -155,7 +158,7 @@ describe('the room of a key for the children of other queues', () => {
     let isAway = true
     const { get } = Object.getOwnPropertyDescriptor(ExpectedChildren.prototype, 'hasLimits')!
     const asked = t.mock.getter(ExpectedChildren.prototype, 'hasLimits', function (this: ExpectedChildren) {
-      if (isAway && away.includes(this)) throw new NotNow()
+      if (isAway && away.includes(this)) throw new NotLeaderOrNotReady()
       return get!.call(this)
     })
     const sending = limited.send('a')
@@ -208,7 +211,7 @@ describe('the room of a key for the children of other queues', () => {
   test('a queue that cannot commit takes no room', async t => {
     const { upper, flowOf, take, fill } = await newQueues('stuck', { maxJobsPerKey: 2 })
     t.mock.getter(upper.tracked().store, 'isCommitting', () => false)
-    await assert.rejects(take(flowOf('a')), NotNow)
+    await assert.rejects(take(flowOf('a')), NotLeaderOrNotReady)
     assert.equal(await fill(), 2)
   })
 
@@ -217,7 +220,7 @@ describe('the room of a key for the children of other queues', () => {
     const { lower, below, take, fill } = await newQueues('slow', { maxJobsPerKey: 2 })
     const goOn = silence(t, lower)
     const descendants = [...quick.below('a', 2), ...below('a', 2)]
-    await assert.rejects(take({ add: { id: 'a', key: 'k', value: '', descendants } }), NotNow)
+    await assert.rejects(take({ add: { id: 'a', key: 'k', value: '', descendants } }), NotLeaderOrNotReady)
     goOn()
     assert.deepEqual([await quick.fill(), await fill()], [2, 2])
   })
@@ -234,14 +237,14 @@ describe('the room of a key for the children of other queues', () => {
     const { upper, below } = await newQueues('second', {})
     let open = 0
     let openMax = 0
-    const keyRoom = new KeyRoom(upper.tracked().store, async () => {
+    const keyCapacity = new KeyCapacity(upper.tracked().store, async () => {
       openMax = Math.max(openMax, ++open)
       await null
       open -= 1
       return [null]
     })
     const descendants = [...first.below('a', 1), ...below('a', 1)]
-    await keyRoom.take({ body: { changes: [{ add: { id: 'a', key: 'k', value: '', descendants } }] } })
+    await keyCapacity.take({ body: { changes: [{ add: { id: 'a', key: 'k', value: '', descendants } }] } })
     assert.equal(openMax, 2)
   })
 
@@ -252,7 +255,7 @@ describe('the room of a key for the children of other queues', () => {
     await scene.known(scene.write('DELETE', '/queues/anew-up'))
     const upper = await directQueueIn(scene, 'anew-up')
     await upper.add('loaded')
-    await upper.tracked().flows.keyRoom.take({ body: { changes: [flowOf('b')] } })
+    await upper.tracked().flows.keyCapacity.take({ body: { changes: [flowOf('b')] } })
     assert.equal(await fill(), 1)
   })
 

@@ -5,8 +5,8 @@ import { describe, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { until, within } from '../../harness/until.ts'
 import { isAtLimit } from '../../src/shared/protocol/rest/queue-counts.ts'
-import { KeyDeal } from '../../src/storage-node/delivery/direct/key-deal.ts'
-import { droppedRowsIn } from '../../src/storage-node/delivery/tracked/dropped-locks.ts'
+import { KeyAssignment } from '../../src/storage-node/delivery/direct/key-assignment.ts'
+import { droppedRowsIn } from '../../src/storage-node/delivery/job-store/changes/dropped-locks.ts'
 import { WaitingLine } from '../../src/storage-node/delivery/workers/waiting-line.ts'
 import { NO_SUSPECTS } from '../../src/storage-node/queues/suspects.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
@@ -136,7 +136,7 @@ describe('the slots of a direct queue', () => {
     const rows = store.table.slice('ready', 1, 10)
     await store.write(transaction => {
       isCached = false
-      return new KeyDeal(transaction, store.keys.required).jobsFor(1, NO_SUSPECTS)
+      return new KeyAssignment(transaction, store.keys.required).jobsFor(1, NO_SUSPECTS)
     })
     isCached = false
     assert.deepEqual(

@@ -7,7 +7,7 @@ import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { NEXT_RUN } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
-import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -213,7 +213,7 @@ describe('the keys of a direct queue', () => {
   test('children on their way count towards the limit of their key, also at the next leader, and only once', async t => {
     const { scene } = shared
     const queue = await newQueue('coming', { maxJobsPerKey: 7 })
-    const deaf = t.mock.method(Inbox.prototype, 'take', () => Promise.reject(new NotNow()))
+    const deaf = t.mock.method(Inbox.prototype, 'take', () => Promise.reject(new NotLeaderOrNotReady()))
     for (const id of 'ab') assert.deepEqual(await queue.change([flowIn('coming', id)]), [{ id }])
     assert.deepEqual(outcomesOf(await queue.change([flowIn('coming', 'c')])), ['KEY_IS_FULL'])
     await queue.bounce()
@@ -258,7 +258,7 @@ describe('the keys of a direct queue', () => {
     ]
     assert.deepEqual(await shown(), [true, 'rate', 'hold'])
     // Nothing is written, so no row expires and no transaction wakes a key.
-    t.mock.method(store, 'write', () => Promise.reject(new NotNow()))
+    t.mock.method(store, 'write', () => Promise.reject(new NotLeaderOrNotReady()))
     const later = store.schedule.now + 3 * HOUR_MS
     t.mock.getter(store.schedule, 'now', () => later)
     assert.deepEqual(await shown(), [undefined, null, null])

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
-import { TrackedClient } from '../../src/storage-node/delivery/schedulers/tracked-client.ts'
+import { TrackedClient } from '../../src/storage-node/delivery/leader/tracked-client.ts'
 import { QueueScene } from './queue-scene.ts'
 
 test('a record that was locked just before a purge gets no status after it', async t => {

@@ -6,7 +6,7 @@ import { until } from '../../harness/until.ts'
 import { inspectLogs } from '../../src/shared/protocol/peers/queue-messages.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { IntakeRow } from '../../src/storage-node/delivery/direct/intake-row.ts'
-import { NotNow } from '../../src/storage-node/delivery/schedule/not-now.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { BARRIER_ROWS } from '../../src/storage-node/queues/tracked/barriers.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
@@ -47,7 +47,9 @@ describe('sends and records of one key', () => {
     const ids = named('record', 300)
     await queue.write(ids, 'k')
     for (const { jobs } of shared.scene.cluster.nodes.running)
-      t.mock.method(jobs.schedules, 'makeRoom', () => Promise.reject(new NotNow()), { times: 1 })
+      t.mock.method(jobs.schedules, 'freeCapacity', () => Promise.reject(new NotLeaderOrNotReady()), {
+        times: 1,
+      })
     assert.deepEqual(await run('many', 3), ids.slice(0, 3))
     await until('all are taken in', async () => (await queue.read({})).counts.waiting === 297)
     assert.equal((await IntakeRow.load(queue.tracked().store)).round, 2)

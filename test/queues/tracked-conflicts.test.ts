@@ -90,7 +90,7 @@ describe('conflicts of tracked jobs', () => {
     const askOnce = peerClient.askOnce.bind(peerClient)
     t.mock.method(peerClient, 'askOnce', async (...args: Parameters<typeof askOnce>) => {
       const response: any = await askOnce(...args)
-      if (args[1] !== (messages.inspectRuns as never) || (args[2] as any).group !== 'late') return response
+      if (args[1] !== (messages.inspectRecords as never) || (args[2] as any).group !== 'late') return response
       if (stage === 'held') stage = 'askedAgain'
       else if (stage === 'asking' && response.results?.[0] === 'waiting') {
         stage = 'held'

@@ -627,7 +627,7 @@ test("another queue's backlog takes completed jobs, and no failed ones; the log 
   await imports.send('first')
   await it.scene.advance(HOUR_MS / 30)
   const { schedules } = it.cluster.nodes.running[0]!.jobs
-  t.mock.getter(schedules, 'room', () => -schedules.jobsMax)
+  t.mock.getter(schedules, 'capacity', () => -schedules.jobsMax)
   assert.equal((await failureOf(imports.send('refused'))).code, 'SCHEDULE_FULL')
   assert.deepEqual([(await payouts.status('failed'))?.state, await payouts.status('done')], ['failed', null])
   assert.match(

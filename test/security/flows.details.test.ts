@@ -5,8 +5,12 @@ import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts
 import { CODECS, recompressed } from '../../src/shared/protocol/kafka/compression.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { PIECES, piecesBytes } from '../../src/shared/protocol/rest/copy-schemas.ts'
+import {
+  linkName,
+  linkSortKey,
+  queueHashOf,
+} from '../../src/storage-node/delivery/job-store/changes/flow-rows.ts'
 import { type Kind, rowRecord } from '../../src/storage-node/delivery/schedule/tracked-keys.ts'
-import { linkName, linkSortKey, queueHashOf } from '../../src/storage-node/delivery/tracked/flow-rows.ts'
 import { failureOf, Scene } from '../queue-client/scene.ts'
 
 const password = 'secret'

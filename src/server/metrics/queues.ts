@@ -4,7 +4,7 @@ import { cancelledIn, isAtLimit, stuckKeyMsOf } from '../../shared/protocol/rest
 import type { QueueRow } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Jobs } from '../../storage-node/delivery/jobs.ts'
-import type { Scheduler } from '../../storage-node/delivery/schedulers/scheduler.ts'
+import type { LedSchedule } from '../../storage-node/delivery/leader/led-schedule.ts'
 import type { Exposition } from './exposition.ts'
 
 /** The state of all queues. It comes from the survey, since a queue without workers has no leader that has loaded it. */
@@ -189,11 +189,11 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
     () => delivery.memory.used,
   )
 
-  const ofEach = (name: string, help: string, figureOf: (scheduler: Scheduler) => number): void =>
+  const ofEach = (name: string, help: string, figureOf: (led: LedSchedule) => number): void =>
     exposition[name.endsWith('_total') ? 'counters' : 'gauges']({ name, help, labels: ['topic'] }, tell => {
-      for (const scheduler of schedules.all) {
-        const topic = delivery.broker.clusterView.image.topicById(scheduler.schedule.held.topicId)?.name
-        if (topic !== undefined && scheduler.schedule.isLoaded) tell(figureOf(scheduler), { topic })
+      for (const led of schedules.all) {
+        const topic = delivery.broker.clusterView.image.topicById(led.schedule.held.topicId)?.name
+        if (topic !== undefined && led.schedule.isLoaded) tell(figureOf(led), { topic })
       }
     })
   ofEach(
@@ -237,6 +237,6 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
       name: 'dmq_schedule_room',
       help: 'For how many more scheduled, tracked and repeating jobs and ids of unique jobs this node has room.',
     },
-    () => Math.max(0, schedules.room),
+    () => Math.max(0, schedules.capacity),
   )
 }

@@ -26,7 +26,7 @@ const METADATA_LAG_MS = 1_000
  * By how much the in-flight slots to a peer are divided for each kind of request. One may wait for those of the kinds below it, and
  * the last for a commit. Two nodes that filled each other's slots with requests that wait would deadlock.
  */
-const SLOT_DIVISORS = { usual: 2, flowFlush: 8, flowCarry: 6, keyRoom: 12 }
+const SLOT_DIVISORS = { usual: 2, flowFlush: 8, flowCarry: 6, keyCapacity: 12 }
 export type SlotKind = keyof typeof SLOT_DIVISORS
 
 export type PeerClientParts = {
@@ -66,7 +66,7 @@ export class PeerClient {
   constructor(parts: PeerClientParts) {
     this.#parts = parts
     this.#roomRequests = new KeyedSemaphore(
-      Math.max(1, Math.floor(slotCountOf('keyRoom', parts.requestsMax) / 2)),
+      Math.max(1, Math.floor(slotCountOf('keyCapacity', parts.requestsMax) / 2)),
     )
   }
 
@@ -134,14 +134,14 @@ export class PeerClient {
   }
 
   /** Does the same for the room of keys. One queue gets only half of those slots, since it answers late while it loads. */
-  askForRoom<Request extends { readonly topicId: string }, Response>(
+  askForCapacity<Request extends { readonly topicId: string }, Response>(
     brokerId: number,
     message: PeerMessage<Request, Response>,
     request: NoInfer<Request>,
   ): Promise<Response | Unknown> {
-    const { keyRoom } = this.#slotsTo(brokerId)
+    const { keyCapacity } = this.#slotsTo(brokerId)
     const slots: Slots = {
-      run: work => this.#roomRequests.run(`${brokerId} ${request.topicId}`, () => keyRoom.run(work)),
+      run: work => this.#roomRequests.run(`${brokerId} ${request.topicId}`, () => keyCapacity.run(work)),
     }
     return this.#askIn(slots, brokerId, message, request)
   }
@@ -263,5 +263,5 @@ function newSlots(requestsMax: number): Record<SlotKind, Semaphore> {
   const countOf = (kind: SlotKind): number => slotCountOf(kind, requestsMax)
   const usual = new Semaphore(Math.max(1, countOf('usual')))
   const own = (kind: SlotKind): Semaphore => (countOf(kind) === 0 ? usual : new Semaphore(countOf(kind)))
-  return { usual, flowFlush: own('flowFlush'), flowCarry: own('flowCarry'), keyRoom: own('keyRoom') }
+  return { usual, flowFlush: own('flowFlush'), flowCarry: own('flowCarry'), keyCapacity: own('keyCapacity') }
 }

@@ -8,7 +8,7 @@ import { foundJobOf } from '../../shared/protocol/rest/tracked-as-found.ts'
 import type { JobStatus } from '../../shared/protocol/rest/tracked-schemas.ts'
 import type { Unknown } from '../broker/peer-client.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
-import { statusesOf } from '../delivery/tracked/statuses-of.ts'
+import { statusesOf } from '../delivery/job-store/statuses-of.ts'
 import { statusesNotServed } from './faults.ts'
 import type { JobAccess } from './record-access.ts'
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../../shared/io/clock.ts'
 import type { ReasonCounts } from '../../shared/protocol/rest/letter-schemas.ts'
 import { lastSetbackOf } from '../../shared/protocol/rest/tracked-as-found.ts'
-import type { JobTest } from '../delivery/tracked/job-filter.ts'
+import type { JobTest } from '../delivery/job-store/job-filter.ts'
 import { ReasonTally } from './dead/reasons.ts'
 import { SEARCH_MS } from './merged-list.ts'
 import type { QueueJobs } from './queue-jobs.ts'

@@ -1,6 +1,6 @@
 import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
 import type { AnyJob } from '../../shared/protocol/rest/tracked-as-found.ts'
-import type { Searched } from '../delivery/tracked/job-filter.ts'
+import type { Searched } from '../delivery/job-store/job-filter.ts'
 import { jobNameOf } from './job-id.ts'
 
 export function searchedOf({ id, status, partition, offset, reason, record }: AnyJob): Searched {

@@ -10,12 +10,12 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { RUN_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { RateWindow } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../broker/peer-client.ts'
-import { rejectionOf } from '../delivery/runs/attempts.ts'
-import { beginningAt, runHeaderAmong, runHeaderIn } from '../delivery/runs/run-record.ts'
+import { rejectionOf } from '../delivery/job-store/changes/adoption.ts'
+import { beginningAt, runHeaderAmong, runHeaderIn } from '../delivery/job-store/job-record.ts'
+import { resultBytesMaxOf } from '../delivery/job-store/job-size.ts'
+import { areStatusesCopied, statusesOf } from '../delivery/job-store/statuses-of.ts'
 import { idHash } from '../delivery/schedule/id-hash.ts'
 import { keyOf } from '../delivery/schedule/tracked-keys.ts'
-import { resultBytesMaxOf } from '../delivery/tracked/job-size.ts'
-import { areStatusesCopied, statusesOf } from '../delivery/tracked/statuses-of.ts'
 import type { Acknowledgement, AcknowledgeResult } from '../delivery/workers/leaders.ts'
 import { trackedReceipt } from '../delivery/workers/receipt.ts'
 import { isDirect } from '../queues/tracked/attempt.ts'
@@ -28,7 +28,7 @@ const UNDECIDED_MS = 1_000
 const CATCH_UP_MS = 500
 
 export type Locked = { readonly job: DeliveredJob; readonly received: ReceivedJob }
-export type Taker = {
+export type AskingWorker = {
   readonly group: string
   readonly topic: Topic
   readonly worker: string
@@ -49,11 +49,11 @@ export function hasRun({ headers }: ReceivedJob): boolean {
 /** Resolves with the jobs that the worker gets. `isUndecided`: some are given back, since their statuses are out of reach. */
 export async function beginTracked(
   context: JobAccess,
-  taker: Taker,
+  asker: AskingWorker,
   all: readonly Locked[],
 ): Promise<{ readonly jobs: ReceivedJob[]; readonly isUndecided: boolean; readonly heldMs: number }> {
-  const { group, topic } = taker
-  const results = await decide(context, taker, all)
+  const { group, topic } = asker
+  const results = await decide(context, asker, all)
   const jobs: ReceivedJob[] = []
   const passed: Acknowledgement[] = []
   const resultBytesMax = resultBytesMaxOf(context.node, group)
@@ -93,8 +93,8 @@ export async function beginTracked(
   return { jobs, isUndecided: passed.some(({ delayMs }) => delayMs === UNDECIDED_MS), heldMs }
 }
 
-async function decide(context: JobAccess, taker: Taker, all: readonly Locked[]): Promise<Begun[]> {
-  const { group, topic } = taker
+async function decide(context: JobAccess, asker: AskingWorker, all: readonly Locked[]): Promise<Begun[]> {
+  const { group, topic } = asker
   if (group !== topic.name) return all.map(forOtherQueue)
   const { image } = context.node
   const schedule = all.some(({ received }) => hasRun(received))
@@ -103,11 +103,11 @@ async function decide(context: JobAccess, taker: Taker, all: readonly Locked[]):
       ? UNKNOWN
       : statusesOf(image, group)
   if (schedule === UNKNOWN) {
-    const waitsAll = taker.tracks && areStatusesCopied(image, group)
+    const waitsAll = asker.tracks && areStatusesCopied(image, group)
     return all.map(locked => (runOf(locked) === null && !waitsAll ? 'untracked' : UNKNOWN))
   }
   // Without statuses nobody knows whether the attempt before a retry has run, so each record does.
-  return schedule === null ? all.map(() => 'untracked') : begin(context, schedule, taker, all)
+  return schedule === null ? all.map(() => 'untracked') : begin(context, schedule, asker, all)
 }
 
 /**
@@ -138,7 +138,7 @@ function forOtherQueue(locked: Locked): Begun {
 async function begin(
   context: JobAccess,
   schedule: Topic,
-  { worker, tracks, window, max }: Taker,
+  { worker, tracks, window, max }: AskingWorker,
   all: readonly Locked[],
 ): Promise<Begun[]> {
   const { clock } = context

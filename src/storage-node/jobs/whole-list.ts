@@ -9,7 +9,7 @@ import type { Topic } from '../../shared/metadata/topic.ts'
 import type { Traces } from '../../shared/protocol/peers/bulk-messages.ts'
 import { PHASES_OF, type Phase } from '../../shared/protocol/rest/job-phases.ts'
 import { UNKNOWN, type Unknown } from '../broker/peer-client.ts'
-import { statusesOf } from '../delivery/tracked/statuses-of.ts'
+import { statusesOf } from '../delivery/job-store/statuses-of.ts'
 import { parsedJson } from '../where/comparison.ts'
 import { statusesNotServed } from './faults.ts'
 import {

@@ -11,7 +11,7 @@ import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.
 import type { ProducerIds } from '../coordinators/producer-ids.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/transaction-coordinator.ts'
 import type { WriteCheck } from '../coordinators/transactions/write-check.ts'
-import type { Schedules } from '../delivery/schedulers/schedules.ts'
+import type { Schedules } from '../delivery/leader/schedules.ts'
 import type { Delivery } from '../delivery/shares/delivery.ts'
 import type { ControllerRequests } from '../node/controller-requests.ts'
 import type { Registry } from '../registry/registry.ts'

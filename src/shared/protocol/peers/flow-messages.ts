@@ -87,7 +87,7 @@ export const carryFlows = toSchedule(
 export const flushFlows = toSchedule('flow-flush', {}, Type.Boolean(), JOBS_HAVE_CHILDREN)
 
 /** `ids`: of the children with that key. Room is held under `ticket`, but only if `isSend`: a job's later children need none. */
-const KeyRoomAsked = Type.Object({
+const KeyCapacityRequest = Type.Object({
   flows: Type.Array(
     Type.Object({
       ticket: text,
@@ -97,12 +97,12 @@ const KeyRoomAsked = Type.Object({
   ),
   givesBack: Type.Array(text),
 })
-export type KeyRoomAsked = Static<typeof KeyRoomAsked>
+export type KeyCapacityRequest = Static<typeof KeyCapacityRequest>
 
 /** The response says for each flow why its children do not fit into the limits of their keys. */
-export const holdKeyRoom = toSchedule(
+export const holdKeyCapacity = toSchedule(
   'flow-key-room',
-  KeyRoomAsked.properties,
+  KeyCapacityRequest.properties,
   Type.Array(Nullable(Type.Required(ChangeResult).properties.error)),
   JOBS_HAVE_CHILDREN,
 )

@@ -28,5 +28,5 @@ export const DROPPED_STATES = ['available', 'waiting', 'dying'] as const
  * What has become of the record of a tracked job. `lost`: the log no longer has the record. `accepted`: by a share consumer; only a
  * request that names its runs gets that. `finished`: the queue is done with it, and does not know why.
  */
-export const RUN_FATES = ['unknown', 'waiting', 'running', 'finished', 'dead', 'lost', 'accepted'] as const
-export type RunFate = (typeof RUN_FATES)[number]
+export const RECORD_FATES = ['unknown', 'waiting', 'running', 'finished', 'dead', 'lost', 'accepted'] as const
+export type RecordFate = (typeof RECORD_FATES)[number]

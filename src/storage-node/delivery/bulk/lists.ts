@@ -5,9 +5,9 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ListedStatus } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
-import { NotNow } from '../schedule/not-now.ts'
-import { LISTED_BYTES, listedOf } from '../tracked/phases.ts'
-import type { Store } from '../tracked/store.ts'
+import { LISTED_BYTES, listedOf } from '../job-store/reads/phases.ts'
+import type { Store } from '../job-store/store.ts'
+import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { partsOf, Selection } from './selection.ts'
 import { ShownJobs } from './shown-jobs.ts'
 import { Walks } from './walks.ts'
@@ -69,7 +69,7 @@ export class Lists {
       jobs.push(await listedOf(store, status, asked.valueBytes, `${next}`))
       bytes += JSON.stringify(jobs.at(-1)).length
     }
-    if (!(await store.schedule.committed())) throw new NotNow()
+    if (!(await store.schedule.committed())) throw new NotLeaderOrNotReady()
     return { boundary, jobs, next: next < selection.size ? next : null }
   }
 

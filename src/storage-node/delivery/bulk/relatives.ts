@@ -1,6 +1,6 @@
 import type { Relatives } from '../../../shared/protocol/peers/bulk-messages.ts'
 import type { Status } from '../../queues/tracked/status.ts'
-import { isAwaited } from '../tracked/tell-parent.ts'
+import { isAwaited } from '../job-store/changes/tell-parent.ts'
 
 const MAX = { queues: 20, ids: 3 }
 

@@ -3,7 +3,7 @@
 import type { Boundary, Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
-import { hasDeadLetter } from '../../queues/tracked/row-marks.ts'
+import { hasDeadLetter } from '../../queues/table/row-marks.ts'
 import { isCancelled, isFinished, isInBackoff, isInQueue, type Status } from '../../queues/tracked/status.ts'
 
 /** `waitsForKey`: for a job that could run otherwise. */

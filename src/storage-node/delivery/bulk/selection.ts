@@ -1,10 +1,10 @@
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { IdHash } from '../../queues/due-table.ts'
 import { NO_KEY } from '../../queues/keys/lane.ts'
-import { MARKS, marksIn } from '../../queues/tracked/row-marks.ts'
-import type { DelayedPart, List, RowTest } from '../../queues/tracked/status-table.ts'
-import { areKeysKnown } from '../tracked/keys/old-keys.ts'
-import type { Store } from '../tracked/store.ts'
+import { MARKS, marksIn } from '../../queues/table/row-marks.ts'
+import type { DelayedPart, List, RowTest } from '../../queues/table/status-table.ts'
+import { areKeysKnown } from '../job-store/older-rows.ts'
+import type { Store } from '../job-store/store.ts'
 
 /** Up to so many jobs are found faster by their key than in a walk through all. */
 const SMALL_KEY = 5_000

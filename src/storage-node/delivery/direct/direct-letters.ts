@@ -1,17 +1,17 @@
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
-import { MARKS } from '../../queues/tracked/row-marks.ts'
+import { MARKS } from '../../queues/table/row-marks.ts'
+import type { Row } from '../../queues/table/status-table.ts'
 import type { Finished, Status } from '../../queues/tracked/status.ts'
-import type { Row } from '../../queues/tracked/status-table.ts'
-import { runRecord } from '../runs/run-record.ts'
+import { idsForLetter } from '../job-store/changes/set-aside.ts'
+import { forget, strandLetter } from '../job-store/changes/steps.ts'
+import { recordOfJob } from '../job-store/job-record.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
+import { isLetterDue } from '../job-store/upkeep.ts'
 import { Routine } from '../schedule/routine.ts'
 import { type DeadLetters, type Death, LETTERS_AT_ONCE, LetterBatch } from '../shares/dead-letters.ts'
-import { idsForLetter } from '../tracked/set-aside.ts'
-import { forget, strandLetter } from '../tracked/steps.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
-import { isLetterDue } from '../tracked/upkeep.ts'
 
 const RETRY_MS = 250
 const ROWS_AT_ONCE = 1_000
@@ -23,7 +23,7 @@ const ROWS_AT_ONCE = 1_000
 export class DirectLetters {
   readonly routine: Routine
   /** Why the last letters were not written; null: they were. */
-  fault: string | null = null
+  error: string | null = null
   readonly #store: Store
   readonly #letters: DeadLetters
   readonly #turns = new Semaphore(1)
@@ -41,7 +41,7 @@ export class DirectLetters {
 
   /** Called after each transaction. */
   written(): void {
-    if (this.count > 0 && this.fault === null) this.routine.runWithin(0)
+    if (this.count > 0 && this.error === null) this.routine.runWithin(0)
   }
 
   /** For a request that may retry or remove a failed job. A letter that is on its way would come after that, and bring the job back. */
@@ -70,7 +70,7 @@ export class DirectLetters {
   async #writeSome(): Promise<number> {
     const store = this.#store
     if (!store.schedule.isOurs || this.count === 0) {
-      this.fault = null
+      this.error = null
       return Number.POSITIVE_INFINITY
     }
     const since = store.schedule.held.end
@@ -83,19 +83,19 @@ export class DirectLetters {
     await store.confirmed(since)
     const { letterTopic, copiesRecords } = store.rules
     if (letterTopic !== null && dead.length > 0)
-      this.fault = await this.#letters.send(letterTopic, async bytesMax => {
+      this.error = await this.#letters.send(letterTopic, async bytesMax => {
         const batch = new LetterBatch<Status>(bytesMax)
         for (const status of dead) {
           const data = copiesRecords ? await store.dataAt(status.dataAt) : undefined
           const record =
-            data === null ? 'its data was deleted from the schedule' : data && runRecord(status, data)
+            data === null ? 'its data was deleted from the schedule' : data && recordOfJob(status, data)
           if (!batch.add(status, this.#deathOf(status), record)) break
         }
         dead = [...batch.letters.keys()]
         return [...batch.letters.values()]
       })
-    else this.fault = null
-    if (this.fault !== null) return RETRY_MS
+    else this.error = null
+    if (this.error !== null) return RETRY_MS
 
     await store.writeEach(dead, async (transaction, written) => {
       const status = await stillFailed(transaction, written)

@@ -8,18 +8,18 @@ import type { Take, Taken } from '../../../shared/protocol/rest/tracked-schemas.
 import type { JobTimes } from '../../queues/job-times.ts'
 import { limitOf, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
 import { isLockedDirectly, type Status } from '../../queues/tracked/status.ts'
-import { NotNow } from '../schedule/not-now.ts'
+import { end } from '../job-store/changes/end-attempt.ts'
+import { carryOut } from '../job-store/changes/steps.ts'
+import { hashOldKeys } from '../job-store/older-rows.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
+import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { DeadLetters } from '../shares/dead-letters.ts'
 import { LETTERS_AT_ONCE } from '../shares/dead-letters.ts'
 import { IdleWorkers, WORKERS_MAX } from '../shares/idle-workers.ts'
-import { end } from '../tracked/end-attempt.ts'
-import { hashOldKeys } from '../tracked/keys/old-keys.ts'
-import { carryOut } from '../tracked/steps.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
 import { Departures } from '../workers/departures.ts'
-import { Dealer, type Taker } from './dealer.ts'
+import { Assigner, type TakeRequest } from './assigner.ts'
 import { DirectLetters } from './direct-letters.ts'
 import { type HeldLock, HeldLocks } from './held-locks.ts'
 import { Intake, type IntakeParts } from './intake.ts'
@@ -32,7 +32,7 @@ const INTAKE_MS = 2_000
 /** Several batches of dead letters may be written before whoever asks has counted those. */
 const DYING_TOLD_MAX = 20 * LETTERS_AT_ONCE
 
-export type DirectParts = Pick<IntakeParts, 'leaders' | 'receiver' | 'makeRoom'> & {
+export type DirectParts = Pick<IntakeParts, 'leaders' | 'receiver' | 'freeCapacity'> & {
   readonly letters: DeadLetters
   readonly times: () => JobTimes
 }
@@ -54,9 +54,9 @@ export class DirectQueue {
   readonly locks: HeldLocks
   readonly #store: Store
   readonly #parts: DirectParts
-  readonly #dealer: Dealer
+  readonly #assigner: Assigner
   readonly #expiry: Routine
-  readonly #dealing: Routine
+  readonly #assigning: Routine
   readonly #hashing: Routine
   readonly #idle = new IdleWorkers()
   readonly #departures: Departures
@@ -74,25 +74,25 @@ export class DirectQueue {
     this.locks = new HeldLocks(store)
     this.letters = new DirectLetters(store, parts.letters)
     this.#expiry = new Routine(broker.expiryClock, () => this.#expire())
-    this.#dealing = new Routine(broker.expiryClock, () => this.#dealAgain())
+    this.#assigning = new Routine(broker.expiryClock, () => this.#assignAgain())
     this.#hashing = new Routine(broker.clock, () => this.#hashOldKeys())
-    this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#dealer.hasTakers })
-    this.#dealer = new Dealer({
+    this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#assigner.hasRequests })
+    this.#assigner = new Assigner({
       store,
       locks: this.locks,
       intake: this.intake,
       times: parts.times,
       hashOldKeys: () => void this.#hashing.run(),
       wantedElsewhere: () => this.#wantedElsewhere(),
-      again: ms => (ms === 0 ? void this.#dealing.run() : this.#dealing.runWithin(Math.min(ms, LOOK_MS))),
+      again: ms => (ms === 0 ? void this.#assigning.run() : this.#assigning.runWithin(Math.min(ms, LOOK_MS))),
     })
     if (!this.locks.isLoaded) void this.#expiry.run()
   }
 
   stop(): void {
-    for (const routine of [this.#expiry, this.#dealing, this.#hashing, this.letters.routine]) routine.stop()
+    for (const routine of [this.#expiry, this.#assigning, this.#hashing, this.letters.routine]) routine.stop()
     this.intake.stop()
-    this.#dealer.dismissAll(() => true, false)
+    this.#assigner.dismissAll(() => true, false)
     this.#wakeNodes()
   }
 
@@ -101,7 +101,7 @@ export class DirectQueue {
     const before = this.#rules
     if (before === this.#store.rules) return false
     this.#rules = this.#store.rules
-    if (this.#dealer.hasTakers || this.#nodes.size > 0) void this.#dealing.run()
+    if (this.#assigner.hasRequests || this.#nodes.size > 0) void this.#assigning.run()
     return before.isDirect && !this.#rules.isDirect
   }
 
@@ -141,10 +141,10 @@ export class DirectQueue {
 
   async #takeOnce({ take, call, waitMs, left }: Taking, waits: boolean): Promise<Taken | 'isOver'> {
     const store = this.#store
-    const { taker, served } = this.#newTaker(take, call, waits)
-    const dismiss = (): void => this.#dealer.dismiss(taker)
-    await store.write(transaction => this.#add(transaction, taker), true)
-    const answer = (): Promise<Taken | 'isOver'> => served.then(taken => (taker.isOver ? 'isOver' : taken))
+    const { asker, served } = this.#newRequest(take, call, waits)
+    const dismiss = (): void => this.#assigner.dismiss(asker)
+    await store.write(transaction => this.#add(transaction, asker), true)
+    const answer = (): Promise<Taken | 'isOver'> => served.then(taken => (asker.isOver ? 'isOver' : taken))
     if (!waits) return answer()
     const timer = store.broker.timeouts.timer(left!.aborted ? 0 : Math.min(waitMs, LOOK_MS), dismiss)
     left!.addEventListener('abort', dismiss)
@@ -158,31 +158,32 @@ export class DirectQueue {
 
   /** Has this transaction lock jobs, or the next one if it is full. The caller waits for their commit. */
   takeWith(transaction: Transaction, take: Take, call: string): Promise<Taken> {
-    const { taker, served } = this.#newTaker(take, call, false)
+    const { asker, served } = this.#newRequest(take, call, false)
     void this.intake.want()
-    this.#add(transaction, taker)
+    this.#add(transaction, asker)
     return served
   }
 
-  #add(transaction: Transaction, taker: Taker): void {
+  #add(transaction: Transaction, asker: TakeRequest): void {
     // Its worker has given up on an earlier call of this request, which a proxy may still keep open.
-    const { worker, request } = taker.take
-    this.#dealer.endRequests(take => take.request === request && take.worker === worker)
-    this.#dealer.add(taker)
-    transaction.onEnd.push(isStored => isStored || this.#dealer.dismiss(taker, false))
+    const { worker, request } = asker.take
+    this.#assigner.endRequests(take => take.request === request && take.worker === worker)
+    this.#assigner.add(asker)
+    transaction.onEnd.push(isStored => isStored || this.#assigner.dismiss(asker, false))
   }
 
-  #newTaker(
+  #newRequest(
     take: Take,
     call: string,
     waits: boolean,
-  ): { readonly taker: Taker; readonly served: Promise<Taken> } {
+  ): { readonly asker: TakeRequest; readonly served: Promise<Taken> } {
     const taken = this.#nothing()
     const { promise, resolve, reject } = Promise.withResolvers<Taken>()
     // Its request may have failed with its transaction, and no longer wait for this.
     promise.catch(() => {})
-    const served = (isStored: boolean): void => (isStored ? resolve(taken) : reject(new NotNow()))
-    return { taker: { take, call, taken, waits, served, isOver: false }, served: promise }
+    const served = (isStored: boolean): void =>
+      isStored ? resolve(taken) : reject(new NotLeaderOrNotReady())
+    return { asker: { take, call, taken, waits, served, isOver: false }, served: promise }
   }
 
   #nothing(): Taken {
@@ -197,7 +198,7 @@ export class DirectQueue {
       this.#departures.add('', worker)
       this.#idle.left(worker)
       this.#elsewhere.delete(worker)
-      this.#dealer.endRequests(take => take.worker === worker)
+      this.#assigner.endRequests(take => take.worker === worker)
       this.#wakeNodes()
       this.endDropped(held => held.worker === worker)
     }
@@ -222,7 +223,7 @@ export class DirectQueue {
   }
 
   endDropped(isOver: (held: HeldLock) => boolean): void {
-    if (this.locks.droppedCount > 0 && this.locks.endDropped(isOver)) void this.#dealing.run()
+    if (this.locks.droppedCount > 0 && this.locks.endDropped(isOver)) void this.#assigning.run()
   }
 
   /** For those who watch a queue. Undefined: it has never been direct. */
@@ -249,7 +250,7 @@ export class DirectQueue {
         oldestRunningMs:
           now - this.locks.all.reduce((first, { startedAt }) => Math.min(first, startedAt), now),
         dying: this.letters.count,
-        letterFault: this.letters.fault,
+        letterFault: this.letters.error,
         isolated: this.locks.isolatedCount,
         limitedBy: rules.isDirect ? limitOf(rules, state, load, now) : null,
         heldUntil: rules.isDirect && state.heldUntil > now ? state.heldUntil : null,
@@ -269,7 +270,7 @@ export class DirectQueue {
   // What follows by itself.
 
   handOut(transaction: Transaction): Soon<void> {
-    return this.#dealer.handOut(transaction)
+    return this.#assigner.handOut(transaction)
   }
 
   /** Called after each transaction. */
@@ -303,9 +304,9 @@ export class DirectQueue {
     const { lanes } = this.#store.keys
     const keyOpensAt = lanes?.wake()
     const { jobs, opensAt } =
-      lanes?.sums.available === 0 ? { jobs: 0, opensAt: keyOpensAt } : this.#dealer.allowance(direct)
+      lanes?.sums.available === 0 ? { jobs: 0, opensAt: keyOpensAt } : this.#assigner.allowance(direct)
     if (jobs > 0 || !rules.isDirect) this.#wakeNodes()
-    else if (opensAt !== undefined) this.#dealing.runWithin(Math.min(LOOK_MS, Math.max(1, opensAt - now)))
+    else if (opensAt !== undefined) this.#assigning.runWithin(Math.min(LOOK_MS, Math.max(1, opensAt - now)))
   }
 
   #wakeNodes(): void {
@@ -326,24 +327,24 @@ export class DirectQueue {
     return Array.from(this.#elsewhere.values(), ({ max }) => max)
   }
 
-  async #dealAgain(): Promise<void> {
+  async #assignAgain(): Promise<void> {
     const store = this.#store
     if (!store.schedule.isOurs) return
     try {
       const isByKey = store.keys.lanes !== null
       await store.write(transaction => {
         transaction.onEnd.push(() => this.#wakeIfRunnable(transaction))
-        return isByKey ? this.#dealer.handOut(transaction) : undefined
+        return isByKey ? this.#assigner.handOut(transaction) : undefined
       }, !isByKey)
     } catch (error) {
-      this.#dealer.dismissAll(({ waits }) => !waits, false)
+      this.#assigner.dismissAll(({ waits }) => !waits, false)
       throw error
     }
   }
 
   async #hashOldKeys(): Promise<void> {
     await hashOldKeys(this.#store)
-    void this.#dealing.run()
+    void this.#assigning.run()
   }
 
   async #expire(): Promise<number> {

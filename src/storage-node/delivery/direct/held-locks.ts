@@ -5,12 +5,12 @@ import {
   type SuspectLimit,
   together,
 } from '../../queues/suspects.ts'
+import { MARKS } from '../../queues/table/row-marks.ts'
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
-import { MARKS } from '../../queues/tracked/row-marks.ts'
 import { isLockedDirectly, type Status } from '../../queues/tracked/status.ts'
-import { type DroppedLock, droppedRowsIn, forgetDroppedLock } from '../tracked/dropped-locks.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+import { type DroppedLock, droppedRowsIn, forgetDroppedLock } from '../job-store/changes/dropped-locks.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 
 /** A new leader keeps each lock for this long at least, so that its worker can find that leader. */
 const TAKE_OVER_MS = 5_000

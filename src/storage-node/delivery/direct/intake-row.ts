@@ -1,6 +1,6 @@
 import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 
 /** A record that has had its status, and is not known to be accepted. Its time tells it from another at its offset. */
 export type Entry = readonly [partition: number, offset: number, timestamp: number]

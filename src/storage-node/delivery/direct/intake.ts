@@ -11,13 +11,13 @@ import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { TakenInBy } from '../../queues/consumer-ends.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
-import { MARKS } from '../../queues/tracked/row-marks.ts'
+import { MARKS } from '../../queues/table/row-marks.ts'
 import type { Active, Queued } from '../../queues/tracked/status.ts'
-import { begin, rejectionOf } from '../runs/attempts.ts'
-import { beginningAt, runHeaderAmong } from '../runs/run-record.ts'
+import { begin, rejectionOf } from '../job-store/changes/adoption.ts'
+import { beginningAt, runHeaderAmong } from '../job-store/job-record.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 import { Routine } from '../schedule/routine.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
 import { type Acknowledgement, askFinished, type JobPosition, type Leaders } from '../workers/leaders.ts'
 import type { Receiver } from '../workers/receiver.ts'
 import { type End, type Entry, IntakeRow } from './intake-row.ts'
@@ -42,7 +42,7 @@ export type IntakeParts = {
   readonly leaders: () => Leaders
   readonly receiver: () => Receiver
   /** Resolves with for how many more jobs the node has room, after it has tried to free that for so many. */
-  readonly makeRoom: (jobs: number) => Promise<number>
+  readonly freeCapacity: (jobs: number) => Promise<number>
   readonly hasWorkers: () => boolean
 }
 
@@ -65,7 +65,7 @@ export class Intake {
   /** True: records may be locked that no round will acknowledge. */
   #mayHoldRecords = true
   /** True: the node had no room for all records of the last round. */
-  #lacksRoom = false
+  #lacksCapacity = false
   #settledAt = 0
   #wantedUntil = 0
   /** `waiting`: for records. `full`: for room among its jobs. */
@@ -104,12 +104,12 @@ export class Intake {
 
   /** Called after each transaction. */
   written(): void {
-    if (this.#state !== 'full' || this.#room < AT_ONCE) return
+    if (this.#state !== 'full' || this.#capacity < AT_ONCE) return
     this.#state = 'busy'
     void this.routine.run()
   }
 
-  get #room(): number {
+  get #capacity(): number {
     const { table, keys } = this.#parts.store
     const passed = Math.min(PASSED_MAX, keys.lanes?.sums.stoppedTakenIn ?? 0)
     return TAKEN_IN_MAX + passed - table.countMarked('ready', MARKS.takenIn)
@@ -164,16 +164,16 @@ export class Intake {
       if (this.#mayHoldRecords && !(await this.#settle(target))) return RETRY_MS
       if (this.#lost!.ranges.length > 0) this.#lost = await reopenLost(store, await this.#load(), this.#lost!)
       if (!store.rules.isDirect || (broker.clock.monotonic() > this.#wantedUntil && !hasWorkers())) break
-      if (this.#room <= 0) {
+      if (this.#capacity <= 0) {
         this.#state = 'full'
         break
       }
-      const wanted = Math.min(AT_ONCE, this.#room)
+      const wanted = Math.min(AT_ONCE, this.#capacity)
       if (broker.writeFault !== null) return RETRY_MS
       const jobs = await this.#receive(target, wanted, waitMs)
       this.#state = jobs.length === 0 ? 'waiting' : 'busy'
       const isTaken = jobs.length === 0 || (await this.#takeInOrGiveBack(target, jobs))
-      this.#lacksRoom &&= jobs.length > 0
+      this.#lacksCapacity &&= jobs.length > 0
       await this.barriers.tookIn()
       this.#tellLooked()
       if (!isTaken) return RETRY_MS
@@ -226,7 +226,7 @@ export class Intake {
     const { store, receiver } = this.#parts
     const { awaited } = this.barriers
     // Records that wait behind a barrier must leave room for those that lift it.
-    const isCrowded = this.#lacksRoom || (store.keys.lanes?.sums.stoppedTakenIn ?? 0) > PASSED_MAX / 2
+    const isCrowded = this.#lacksCapacity || (store.keys.lanes?.sums.stoppedTakenIn ?? 0) > PASSED_MAX / 2
     return receiver().receive({
       ...(isCrowded && awaited.length > 0 && { partitions: [...awaited] }),
       group: store.queue,
@@ -245,9 +245,9 @@ export class Intake {
   }
 
   async #takeInOrGiveBack(target: Topic, jobs: readonly DeliveredJob[]): Promise<boolean> {
-    const { store, leaders, makeRoom } = this.#parts
+    const { store, leaders, freeCapacity } = this.#parts
     try {
-      return await this.#takeIn(target, jobs, await makeRoom(jobs.length))
+      return await this.#takeIn(target, jobs, await freeCapacity(jobs.length))
     } catch (error) {
       // If this node leads no more, it runs no other round.
       void leaders().acknowledge(
@@ -259,7 +259,7 @@ export class Intake {
   }
 
   /** Resolves with whether all are taken in and accepted. */
-  async #takeIn({ id: topicId }: Topic, jobs: readonly DeliveredJob[], room: number): Promise<boolean> {
+  async #takeIn({ id: topicId }: Topic, jobs: readonly DeliveredJob[], capacity: number): Promise<boolean> {
     const { store, leaders, times } = this.#parts
     this.#mayHoldRecords = true
     const row = await this.#load()
@@ -267,14 +267,14 @@ export class Intake {
       worker: null,
       window: undefined,
       times: times(),
-      hasRoom: () => true,
+      hasCapacity: () => true,
       wasTakenIn: await this.takenIn(),
       turnOf: await this.barriers.turns(),
     }
     const results = new Map<DeliveredJob, Begun>()
-    this.#lacksRoom = room < jobs.length
-    const needed = this.#lacksRoom ? await this.barriers.neededAmong(jobs) : []
-    const left = needed.length > 0 ? needed : jobs.slice(0, Math.max(0, room))
+    this.#lacksCapacity = capacity < jobs.length
+    const needed = this.#lacksCapacity ? await this.barriers.neededAmong(jobs) : []
+    const left = needed.length > 0 ? needed : jobs.slice(0, Math.max(0, capacity))
     const since = store.schedule.held.end
     // While lost records may be left, the row stays where it is: the next leader has to find them too.
     const advances = this.#lost!.isWhole && this.#lost!.ranges.length === 0

@@ -7,11 +7,11 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import type { OffsetRange } from '../../queues/offset-ranges.ts'
+import type { Store } from '../job-store/store.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { inShares } from '../shares/in-shares.ts'
 import { reopenRecord } from '../shares/reopen-record.ts'
 import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
-import type { Store } from '../tracked/store.ts'
 import type { IntakeRow } from './intake-row.ts'
 
 type LostRecords = TopicIdPartition & OffsetRange

@@ -1,7 +1,7 @@
+import type { StatusTable } from '../../queues/table/status-table.ts'
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
 import { isRunnable, listsOf, type Status } from '../../queues/tracked/status.ts'
-import type { StatusTable } from '../../queues/tracked/status-table.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 
 /** Jobs without a priority go first. Those in the first list of each have a record, from before the queue became direct. */
 const RUNNABLE = [listsOf('waiting'), listsOf('prioritized')]

@@ -4,6 +4,7 @@ import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { inspectLogs } from '../../../shared/protocol/peers/queue-messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { Row } from '../../queues/table/status-table.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import {
   awaitedBy,
@@ -14,11 +15,10 @@ import {
   completed,
   turnAt,
 } from '../../queues/tracked/barriers.ts'
-import type { Row } from '../../queues/tracked/status-table.ts'
+import { spareRowsOf } from '../job-store/capacity.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 import { Routine } from '../schedule/routine.ts'
-import { spareRoomOf } from '../tracked/spare-room.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
 import { IntakeRow } from './intake-row.ts'
 
 /** A send waits no longer for the leaders of the topic. */
@@ -98,10 +98,10 @@ export class TopicBarriers {
     const store = this.#store
     const [first] = await this.#load()
     if (first === undefined) return []
-    const room = spareRoomOf(store, store.table.countBefore('ready', { sortKey: 0, turn: first.turn }))
+    const capacity = spareRowsOf(store, store.table.countBefore('ready', { sortKey: 0, turn: first.turn }))
     return records
       .filter(({ partition, offset }) => offset < (first.spans[partition]?.backlog?.end ?? 0))
-      .slice(0, Math.max(0, room))
+      .slice(0, Math.max(0, capacity))
   }
 
   /** Called after each round of the intake. */

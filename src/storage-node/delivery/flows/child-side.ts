@@ -7,14 +7,14 @@ import { isAddedAgain, mayAdopt, PROBE_HOPS_MAX } from '../../queues/tracked/fam
 import { hasLostChildren } from '../../queues/tracked/parent-steps.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { isFinished } from '../../queues/tracked/status.ts'
-import { add } from '../tracked/add.ts'
-import type { Means } from '../tracked/children.ts'
-import { attach, cancel, reachFor } from '../tracked/children.ts'
-import type { StoredReport } from '../tracked/flow-rows.ts'
-import { dropReport, giveOrder, putReport, report, reportName } from '../tracked/flow-rows.ts'
-import { carryOut, leaveLetter } from '../tracked/steps.ts'
-import { reportState } from '../tracked/tell-parent.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+import { add } from '../job-store/changes/add.ts'
+import type { ChangeContext } from '../job-store/changes/children.ts'
+import { attach, cancel, reachFor } from '../job-store/changes/children.ts'
+import type { StoredReport } from '../job-store/changes/flow-rows.ts'
+import { dropReport, giveOrder, putReport, report, reportName } from '../job-store/changes/flow-rows.ts'
+import { carryOut, leaveLetter } from '../job-store/changes/steps.ts'
+import { reportState } from '../job-store/changes/tell-parent.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 
 type Add = Extract<FlowItem, { readonly type: 'add' }>
 type Order = Extract<FlowItem, { readonly type: ChildOrder }>
@@ -31,7 +31,7 @@ export async function takeChild(
   transaction: Transaction,
   from: string,
   item: Add,
-  means: Means,
+  context: ChangeContext,
 ): Promise<FlowResult> {
   const { id, jobs } = item
   const parent: Parent = { ...item.parent, queue: from }
@@ -53,8 +53,8 @@ export async function takeChild(
 
   const [{ adopts, ...job }, ...descendants] = jobs as [Descendant, ...Descendant[]]
   if (other !== undefined && adopts !== undefined && mayAdopt(other, adopts.link))
-    return adopt(transaction, { ...other, parent }, job.bullmqQueue, descendants, means)
-  const { error, duplicateOf } = await add(transaction, { ...job, descendants }, means, parent)
+    return adopt(transaction, { ...other, parent }, job.bullmqQueue, descendants, context)
+  const { error, duplicateOf } = await add(transaction, { ...job, descendants }, context, parent)
   if (error === undefined && duplicateOf === undefined) {
     if (reported !== undefined && (await transaction.status(id))?.list !== 'failed')
       dropReport(transaction, reported)
@@ -71,7 +71,7 @@ async function adopt(
   job: Status & { readonly parent: Parent },
   bullmqQueue: string | undefined,
   descendants: Descendant[],
-  means: Means,
+  context: ChangeContext,
 ): Promise<FlowResult> {
   const { id, parent } = job
   const attached =
@@ -81,7 +81,7 @@ async function adopt(
           transaction,
           job,
           { id, descendants, ...(bullmqQueue !== undefined && { bullmqQueue }) },
-          means,
+          context,
         )
   if (attached.error !== undefined) return resultFor(attached.error)
   const status = { ...(await transaction.status(id))!, parent }

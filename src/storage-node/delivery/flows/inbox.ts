@@ -6,16 +6,16 @@ import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Link } from '../../queues/tracked/family.ts'
 import { branchBelow } from '../../queues/tracked/family.ts'
 import { listsOf } from '../../queues/tracked/status.ts'
-import type { Means, NewParent, Staged } from '../tracked/children.ts'
-import type { StoredLink } from '../tracked/flow-rows.ts'
-import { isUnborn, linkName } from '../tracked/flow-rows.ts'
-import type { MarkerVerdicts } from '../tracked/plain-ids.ts'
-import { NO_VERDICTS } from '../tracked/plain-ids.ts'
-import { tooLarge } from '../tracked/requests.ts'
-import { spareRoomOf } from '../tracked/spare-room.ts'
-import type { RoomCheck } from '../tracked/steps.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+import { spareRowsOf } from '../job-store/capacity.ts'
+import type { ChangeContext, NewParent, Staged } from '../job-store/changes/children.ts'
+import type { StoredLink } from '../job-store/changes/flow-rows.ts'
+import { isUnborn, linkName } from '../job-store/changes/flow-rows.ts'
+import type { MarkerVerdicts } from '../job-store/changes/plain-ids.ts'
+import { NO_VERDICTS } from '../job-store/changes/plain-ids.ts'
+import { tooLarge } from '../job-store/changes/requests.ts'
+import type { CapacityCheck } from '../job-store/changes/steps.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 import { isChildOf, passUp, takeChild, takeOrder } from './child-side.ts'
 import { settleLink } from './settle-link.ts'
 import type { Staging } from './staging.ts'
@@ -33,8 +33,8 @@ export type InboxParts = {
   readonly staging: Staging
   readonly isConfirmed: (link: Link, transaction: Transaction) => boolean
   /** For how many more rows the queue has room. It is negative beyond its limit. */
-  readonly room: () => number
-  readonly roomCheck: (transaction: Transaction, room: () => number) => RoomCheck
+  readonly capacity: () => number
+  readonly capacityCheck: (transaction: Transaction, capacity: () => number) => CapacityCheck
   readonly judgeMarkers: (changes: readonly Change[]) => Promise<MarkerVerdicts>
   /** Runs what may retry or remove a failed job. */
   readonly betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
@@ -67,7 +67,7 @@ export class Inbox {
   }
 
   async #takeAll(request: Carried, results: Map<FlowItem, FlowResult>, left: LeftLetter[]): Promise<void> {
-    const { store, staging, judgeMarkers, roomCheck } = this.#parts
+    const { store, staging, judgeMarkers, capacityCheck } = this.#parts
     const { items, from } = request
     const verdicts = await judgeMarkers(
       items.flatMap(item => (item.type === 'add' && item.jobs ? { add: item.jobs[0]! } : [])),
@@ -82,11 +82,11 @@ export class Inbox {
           if (!(await enter(transaction, request))) return { result: null, letters: [] }
           const before = transaction.leftLetters.length
           const isParent = item.type === 'add' && (item.jobs?.length ?? 0) > 1
-          const means = {
-            noRoom: roomCheck(transaction, () => this.#roomFor(isParent)),
+          const context = {
+            takeRows: capacityCheck(transaction, () => this.#roomFor(isParent)),
             staged,
           }
-          const result = await this.#takeOne(transaction, from, item, means)
+          const result = await this.#takeOne(transaction, from, item, context)
           return { result, letters: transaction.leftLetters.splice(before) }
         },
         (item, { result, letters }) => {
@@ -136,17 +136,22 @@ export class Inbox {
   }
 
   #roomFor(isParent: boolean): number {
-    const { store, room } = this.#parts
-    if (isParent) return room() + spareRowsOfParents(store)
+    const { store, capacity } = this.#parts
+    if (isParent) return capacity() + spareRowsOfParents(store)
     const { table } = store
     const waiting = NOT_BEGUN.reduce((sum, list) => sum + table.count(list), 0)
-    return Math.max(room() + store.spareRows, spareRoomOf(store, waiting))
+    return Math.max(capacity() + store.spareRows, spareRowsOf(store, waiting))
   }
 
-  #takeOne(transaction: Transaction, from: string, item: FlowItem, means: Means): Promise<FlowResult> {
+  #takeOne(
+    transaction: Transaction,
+    from: string,
+    item: FlowItem,
+    context: ChangeContext,
+  ): Promise<FlowResult> {
     if (item.type === 'report') return this.#takeReport(transaction, from, item)
     return item.type === 'add'
-      ? takeChild(transaction, from, item, means)
+      ? takeChild(transaction, from, item, context)
       : takeOrder(transaction, from, item)
   }
 

@@ -2,11 +2,11 @@
 
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Row } from '../../queues/table/status-table.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import { isCancelled } from '../../queues/tracked/status.ts'
-import type { Row } from '../../queues/tracked/status-table.ts'
-import { withRunId } from '../tracked/child-run-id.ts'
-import type { StoredLink, StoredReport } from '../tracked/flow-rows.ts'
+import { withRunId } from '../job-store/changes/child-run-id.ts'
+import type { StoredLink, StoredReport } from '../job-store/changes/flow-rows.ts'
 import {
   dropLink,
   isLive,
@@ -16,9 +16,9 @@ import {
   reportName,
   resultOf,
   sendLink,
-} from '../tracked/flow-rows.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+} from '../job-store/changes/flow-rows.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 import { parentOf, settleLink } from './settle-link.ts'
 
 /** Undefined: its child has nothing to hear. */

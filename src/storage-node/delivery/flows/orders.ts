@@ -2,12 +2,19 @@
 
 import type { Link } from '../../queues/tracked/family.ts'
 import { CHILD_STATES, familyAfter, retriedLink } from '../../queues/tracked/family.ts'
-import { NotNow } from '../schedule/not-now.ts'
-import type { StoredLink, StoredOrder } from '../tracked/flow-rows.ts'
-import { dropLink, isUnborn, linkRowsOf, orderName, sendLink, withoutJobs } from '../tracked/flow-rows.ts'
-import { carryOut } from '../tracked/steps.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+import type { StoredLink, StoredOrder } from '../job-store/changes/flow-rows.ts'
+import {
+  dropLink,
+  isUnborn,
+  linkRowsOf,
+  orderName,
+  sendLink,
+  withoutJobs,
+} from '../job-store/changes/flow-rows.ts'
+import { carryOut } from '../job-store/changes/steps.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
+import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 
 const LINKS_AT_ONCE = 500
 const ORDERS_AT_ONCE = 200
@@ -29,7 +36,7 @@ export async function carryOutOrders(store: Store, isConfirmed: (link: Link) => 
         else return transaction.setRow('order', orderName(order), { ...order, from }, row)
       }
     })
-    if (table.count('orders') > 0 && !(await store.schedule.committed())) throw new NotNow()
+    if (table.count('orders') > 0 && !(await store.schedule.committed())) throw new NotLeaderOrNotReady()
   }
 }
 

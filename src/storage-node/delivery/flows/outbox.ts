@@ -5,14 +5,14 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { NotNow } from '../schedule/not-now.ts'
+import type { StoredLink, StoredReport } from '../job-store/changes/flow-rows.ts'
+import { dropReport } from '../job-store/changes/flow-rows.ts'
+import { eraOf } from '../job-store/counters.ts'
+import { areStatusesCopied, statusesOf } from '../job-store/statuses-of.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Outgoing } from '../job-store/transaction.ts'
+import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { Routine } from '../schedule/routine.ts'
-import { eraOf } from '../tracked/counters.ts'
-import type { StoredLink, StoredReport } from '../tracked/flow-rows.ts'
-import { dropReport } from '../tracked/flow-rows.ts'
-import { areStatusesCopied, statusesOf } from '../tracked/statuses-of.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Outgoing } from '../tracked/transaction.ts'
 import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
 
 const ITEMS_MAX = 500
@@ -39,7 +39,7 @@ type Entry = { readonly number: number; readonly withJobs: boolean }
 export class Outbox {
   readonly routine: Routine
   /** Why its queue does not take what is due; null: it does. */
-  fault: string | null = null
+  error: string | null = null
   readonly #store: Store
   readonly #carry: Carry
   readonly #about: Outgoing['about']
@@ -82,7 +82,7 @@ export class Outbox {
 
   /** Resolves when all that is due now has had a response, or cannot be sent. */
   flushed(): Promise<void> | undefined {
-    if (this.#due.size === 0 || this.fault !== null) return undefined
+    if (this.#due.size === 0 || this.error !== null) return undefined
     return new Promise(resolve => this.#waiters.push({ number: this.#entries, resolve }))
   }
 
@@ -93,7 +93,7 @@ export class Outbox {
   }
 
   #tellWaiters(): void {
-    const first = this.fault === null ? this.#due.values().next().value?.number : undefined
+    const first = this.error === null ? this.#due.values().next().value?.number : undefined
     const isDone = ({ number }: { readonly number: number }): boolean => first === undefined || number < first
     for (const waiter of this.#waiters) if (isDone(waiter)) waiter.resolve()
     this.#waiters = this.#waiters.filter(waiter => !isDone(waiter))
@@ -122,7 +122,7 @@ export class Outbox {
     if (schedule === null) return this.#failed('it is a copy, and not promoted yet')
     const all = this.#replaces === undefined ? [] : await this.#next()
     if (all.length === 0 && this.#replaces !== undefined) return 0
-    if (!(await store.schedule.committed())) throw new NotNow()
+    if (!(await store.schedule.committed())) throw new NotLeaderOrNotReady()
     const response = await this.#carry(schedule, {
       from,
       about: this.#about,
@@ -141,7 +141,7 @@ export class Outbox {
     }
     await this.#settle(all, results)
     const full = results.find(result => typeof result === 'object' && 'full' in result)
-    this.fault = full?.full ?? null
+    this.error = full?.full ?? null
     if (results.some(result => result !== 'later' && !(typeof result === 'object' && 'full' in result)))
       return 0
     return full === undefined ? RETRY_MS.soon : RETRY_MS.usual
@@ -160,8 +160,8 @@ export class Outbox {
     return this.#failed('there is no such queue')
   }
 
-  #failed(fault: string): number {
-    this.fault = fault
+  #failed(error: string): number {
+    this.error = error
     return RETRY_MS.usual
   }
 

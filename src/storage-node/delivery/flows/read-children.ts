@@ -1,13 +1,13 @@
 import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
+import type { StatusTable } from '../../queues/table/status-table.ts'
 import type { ChildState, Family } from '../../queues/tracked/family.ts'
 import { CHILD_STATES, childCount } from '../../queues/tracked/family.ts'
 import { endRule } from '../../queues/tracked/status.ts'
-import type { StatusTable } from '../../queues/tracked/status-table.ts'
-import { NotNow } from '../schedule/not-now.ts'
-import type { StoredLink } from '../tracked/flow-rows.ts'
-import { isUnborn, linkName, linkRowsOf, linkSortKey, resultOf } from '../tracked/flow-rows.ts'
-import type { Store } from '../tracked/store.ts'
-import { childNameOf } from '../tracked/views.ts'
+import type { StoredLink } from '../job-store/changes/flow-rows.ts'
+import { isUnborn, linkName, linkRowsOf, linkSortKey, resultOf } from '../job-store/changes/flow-rows.ts'
+import { childNameOf } from '../job-store/reads/views.ts'
+import type { Store } from '../job-store/store.ts'
+import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 
 const PAGE = 100
 const LISTED_BYTES = 4 * 1024 * 1024
@@ -40,7 +40,7 @@ export async function readChildren(
     if (link === undefined || link.state === 'leaving' || isUnborn(table, link.family, link.index)) continue
     const result = await resultOf(store, linkName(link), link)
     // Without its result it would tell of a handler that has returned nothing.
-    if (link.isResultApart && result === undefined) throw new NotNow()
+    if (link.isResultApart && result === undefined) throw new NotLeaderOrNotReady()
     const { ifFailed, reason = null } = link
     page.children.push({
       ...childNameOf(link),

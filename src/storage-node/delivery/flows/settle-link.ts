@@ -4,10 +4,10 @@ import { tooLargeFor } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Report } from '../../queues/tracked/family.ts'
 import { isOfBullmq, linkAfter } from '../../queues/tracked/family.ts'
 import { isCancelled, type Status } from '../../queues/tracked/status.ts'
-import type { StoredLink } from '../tracked/flow-rows.ts'
-import { dropLink, linkName, putLink, withoutJobs, withResult } from '../tracked/flow-rows.ts'
-import { carryOut } from '../tracked/steps.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+import type { StoredLink } from '../job-store/changes/flow-rows.ts'
+import { dropLink, linkName, putLink, withoutJobs, withResult } from '../job-store/changes/flow-rows.ts'
+import { carryOut } from '../job-store/changes/steps.ts'
+import type { Transaction } from '../job-store/transaction.ts'
 
 export type Word = Report & {
   readonly result?: string | undefined

@@ -5,7 +5,6 @@ import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.t
 import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { endRule } from '../../queues/tracked/status.ts'
-import { unlessNotNow } from '../schedule/not-now.ts'
 import {
   asParent,
   familyFor,
@@ -14,8 +13,8 @@ import {
   type NewParent,
   newRowsOf,
   type Staged,
-} from '../tracked/children.ts'
-import type { StoredLink } from '../tracked/flow-rows.ts'
+} from '../job-store/changes/children.ts'
+import type { StoredLink } from '../job-store/changes/flow-rows.ts'
 import {
   dropLink,
   INLINE_LENGTH_MAX,
@@ -24,10 +23,11 @@ import {
   linkRowsOf,
   putLink,
   putPart,
-} from '../tracked/flow-rows.ts'
-import type { Request } from '../tracked/requests.ts'
-import type { Store } from '../tracked/store.ts'
-import type { Transaction } from '../tracked/transaction.ts'
+} from '../job-store/changes/flow-rows.ts'
+import type { Request } from '../job-store/changes/requests.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
+import { unlessNotReady } from '../schedule/not-ready.ts'
 
 /** Descendants that take more share no transaction with their parent. */
 const INLINE_BYTES_MAX = 200_000
@@ -50,13 +50,13 @@ export type Brood = {
  */
 export class Staging {
   readonly #store: Store
-  readonly #room: () => number
+  readonly #capacity: () => number
   /** Two at a time might store the same child, and each count on the other's link. */
   readonly #turns = new Semaphore(1)
 
-  constructor(store: Store, room: () => number) {
+  constructor(store: Store, capacity: () => number) {
     this.#store = store
-    this.#room = room
+    this.#capacity = capacity
   }
 
   /** `value`: of their parent, if that is added with them. */
@@ -71,7 +71,7 @@ export class Staging {
   with<T>(brood: Brood, write: (staged: Staged | undefined) => Promise<T>): Promise<T> {
     return this.#turns.run(async () => {
       const result = await write(await this.#stage(brood))
-      await unlessNotNow(this.#discardAll(), undefined)
+      await unlessNotReady(this.#discardAll(), undefined)
       return result
     })
   }
@@ -93,7 +93,7 @@ export class Staging {
       if (found === undefined || store.broker.writeFault !== null) return undefined
       // It counts as the change does. If that found room for links that are not staged, it would refuse them as too large.
       const rows = newRowsOf(store, 'list' in found ? found : null, descendants)
-      if (rows > 0 && this.#room() + spareRows < rows + rowsBelow(descendants)) return undefined
+      if (rows > 0 && this.#capacity() + spareRows < rows + rowsBelow(descendants)) return undefined
       const parent = 'list' in found ? await asParent(transaction, found, bullmqQueue) : found
       const before = familyFor(transaction, parent)
       const links = linksTo(transaction, parent, before, descendants)
@@ -186,7 +186,7 @@ export function withStagedLinks<T>(
   const part = isWhole
     ? request
     : { ...request, body: { ...body, changes: body.changes.slice(0, Math.max(1, at)) } }
-  if (at > 0 || (request.faults?.[0] ?? request.room?.faults[0]) !== undefined) return write(part)
+  if (at > 0 || (request.faults?.[0] ?? request.capacity?.faults[0]) !== undefined) return write(part)
   const { add, attach, end } = body.changes[0]!
   const { id = '', descendants } = (add ?? attach ?? end)!
   const parent = async (transaction: Transaction): Promise<NewParent | Status | undefined> => {

@@ -12,7 +12,7 @@ import { lagFrom, nextRecord } from '../../broker/positions.ts'
 import { JOB_BYTES, type ShareState } from '../../queues/share-state.ts'
 import { BatchCache } from '../shares/batch-cache.ts'
 import type { Delivery } from '../shares/delivery.ts'
-import { JobSource } from '../shares/job-source.ts'
+import { RecordReader } from '../shares/record-reader.ts'
 import { shownRecord } from '../shares/shown-record.ts'
 
 const READ_BYTES = 64 * 1024
@@ -35,7 +35,7 @@ export function serveLogSide(delivery: Delivery): void {
       if ('refused' in led || !led.held.knowsCommitted) results.push(null)
       else {
         const { readsCommitted, startsAt } = shareRulesOf(broker.clusterView.image.cluster, item.group)
-        const source = new JobSource(led.held, cache, readsCommitted)
+        const source = new RecordReader(led.held, cache, readsCommitted)
         const next = Math.max(led.held.start, item.next ?? (startsAt === 'latest' ? source.end : 0))
         results.push(await look(item, { held: led.held, source, next }).catch(() => null))
         source.close()
@@ -52,7 +52,7 @@ export function serveLogSide(delivery: Delivery): void {
   )
 }
 
-type GroupLog = { readonly held: LocalPartition; readonly source: JobSource; readonly next: number }
+type GroupLog = { readonly held: LocalPartition; readonly source: RecordReader; readonly next: number }
 
 async function factsOf(
   delivery: Delivery,

@@ -12,7 +12,6 @@ import type { QueuePartition } from '../../../shared/protocol/rest/queue-view-sc
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
-import { serveRunFates } from '../runs/run-fates.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 import { CoordinatorSide, noCoordinator } from './coordinator-side.ts'
@@ -40,7 +39,6 @@ export class Queues {
     new CoordinatorSide(delivery.broker, groups).serve()
     serveLogSide(delivery)
     serveSingleJobs(delivery)
-    serveRunFates(delivery)
   }
 
   /** Asks the coordinator of a group. While there is none that is ready, it asks again. */

@@ -1,7 +1,7 @@
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { StatusTable } from '../../queues/table/status-table.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
-import type { StatusTable } from '../../queues/tracked/status-table.ts'
 import { askFinished, type FinishedResult } from '../workers/leaders.ts'
 import { unfinishedRowOf } from './id-holders.ts'
 import type { Delivered } from './own-records.ts'

@@ -1,7 +1,7 @@
 // A queue has one space of ids, and its schedule stores their holders in two ways. A plain job has the id as the key of its record or of
 // its marker. A tracked job has a status, and a note that reserves the id. All of these are found here without a wait.
 
-import type { Row, StatusTable } from '../../queues/tracked/status-table.ts'
+import type { Row, StatusTable } from '../../queues/table/status-table.ts'
 import { idHash } from './id-hash.ts'
 import { isRepeatKey } from './own-records.ts'
 import type { ScheduleLeader, TableEntry } from './schedule-leader.ts'

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
-import { NotNow } from './not-now.ts'
+import { NotLeaderOrNotReady } from './not-ready.ts'
 
 const RETRY_MS = 200
 
@@ -41,7 +41,9 @@ export class Routine {
     await undefined
     const nextMs = this.#isStopped
       ? Number.POSITIVE_INFINITY
-      : await this.#work().catch(error => (error instanceof NotNow ? RETRY_MS : Promise.reject(error)))
+      : await this.#work().catch(error =>
+          error instanceof NotLeaderOrNotReady ? RETRY_MS : Promise.reject(error),
+        )
     this.#running = null
     if (typeof nextMs === 'number') this.runWithin(nextMs)
   }

@@ -3,12 +3,12 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { PUT_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { DueJob } from '../../queues/due-table.ts'
+import type { Row } from '../../queues/table/status-table.ts'
 import type { Status } from '../../queues/tracked/status.ts'
-import type { Row } from '../../queues/tracked/status-table.ts'
 import { idHash } from './id-hash.ts'
 import { plainEntryOf, reservedUntil, unfinishedRowOf } from './id-holders.ts'
 import type { Markers } from './markers.ts'
-import { unlessNotNow } from './not-now.ts'
+import { unlessNotReady } from './not-ready.ts'
 import { type MarkerState, stateIn, stateOfKind, type UniqueState } from './own-records.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { type IdVerdict, isSameJob, verdictOnId } from './unique-rules.ts'
@@ -23,7 +23,7 @@ export type PutResult = (typeof PUT_RESULTS)[number]
 /** What the last record of an id says about a new job with it. `offset`: of that record. */
 type Holder = { readonly offset: number; readonly verdict: 'free' | Exclude<PutResult, 'noRoom'> }
 
-/** Throws `NotNow`. */
+/** Throws `NotLeaderOrNotReady`. */
 type StatusReader = (row: Row) => Soon<Status | undefined>
 /** By the offsets of their rows. */
 type Statuses = ReadonlyMap<number, Status | undefined>
@@ -129,7 +129,7 @@ export class UniqueJobs {
     for (const key of keys) {
       const row = unfinishedRowOf(this.#schedule.tracked.table, key.toString())
       if (row === undefined) continue
-      const status = await unlessNotNow(Promise.resolve(this.#statusAt(row)), null)
+      const status = await unlessNotReady(Promise.resolve(this.#statusAt(row)), null)
       if (status !== null) statuses.set(row.offset, status)
     }
     return statuses

@@ -8,7 +8,7 @@ import type { AcquiredJob, LockOwner } from '../../queues/job.ts'
 import { Grant } from '../../queues/share-partition.ts'
 import type { HeldSuspects } from '../../queues/suspects.ts'
 import type { BucketWait } from './bucket-wait.ts'
-import type { JobSource, Piece } from './job-source.ts'
+import type { Piece, RecordReader } from './record-reader.ts'
 import type { SharePartitionLeader } from './share-partition-leader.ts'
 
 /** An acquisition ends after so many reads: a long run of aborted records must not hold up its node. */
@@ -70,7 +70,7 @@ type Step = 'finish' | 'read' | 'skipGap' | 'skipRemoved' | 'decompress' | 'lock
 
 class Acquirer {
   readonly #share: SharePartitionLeader
-  readonly #source: JobSource
+  readonly #source: RecordReader
   readonly #demand: Demand
   readonly #grant: Grant
   readonly #jobs = new Map<number, LockedRecord>()

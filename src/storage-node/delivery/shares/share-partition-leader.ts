@@ -24,7 +24,7 @@ import { JOB_BYTES } from '../../queues/share-state.ts'
 import { NO_SUSPECTS } from '../../queues/suspects.ts'
 import type { BatchCache } from './batch-cache.ts'
 import { IdleWorkers } from './idle-workers.ts'
-import { JobSource } from './job-source.ts'
+import { RecordReader } from './record-reader.ts'
 import type { StateWriter, Writable } from './state-writer.ts'
 
 /** Nothing is handed out while a write takes longer: its records would only be given back. */
@@ -60,7 +60,7 @@ export class SharePartitionLeader implements Writable {
   readonly log: LocalPartition
   readonly partition: SharePartition
   readonly idleWorkers = new IdleWorkers()
-  source: JobSource
+  source: RecordReader
   isOver = false
   /** Why the last dead letters were not written; null: they were. */
   letterFault: string | null = null
@@ -103,7 +103,7 @@ export class SharePartitionLeader implements Writable {
     this.#groupRules = this.#rulesOfGroup()
     this.#isCopy = Boolean(parts.broker.clusterView.image.topicById(key.topicId)?.config[COPY_OF])
     this.partition = new SharePartition(state, this.#rulesHere(), this.now, parts.counters, parts.times)
-    this.source = new JobSource(log, parts.cache, this.#groupRules.readsCommitted)
+    this.source = new RecordReader(log, parts.cache, this.#groupRules.readsCommitted)
 
     const keptUpTo = Math.max(log.start, log.endOfEpoch(state.progress.nextEpoch)?.end ?? 0)
     this.partition.takeOver({ leaderEpoch: log.leaderEpoch, keptUpTo }, this.now)
@@ -224,7 +224,7 @@ export class SharePartitionLeader implements Writable {
       this.partition.setRules(this.#rulesHere(), this.now)
     if (rules.readsCommitted !== before.readsCommitted) {
       this.source.close()
-      this.source = new JobSource(this.log, cache, rules.readsCommitted)
+      this.source = new RecordReader(this.log, cache, rules.readsCommitted)
     }
     this.changed()
   }

@@ -8,7 +8,7 @@ import { PURGES_TAKE_DYING_JOBS, supports } from '../../../shared/metadata/featu
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { ownPhasesOf, previewOf } from '../../../shared/protocol/rest/bulk-counts.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
-import { jobTestOf } from '../../delivery/tracked/job-filter.ts'
+import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import { parsedJson } from '../../where/comparison.ts'
 import { firstRedrivePlace } from '../dead/redrive.ts'
 import type { JobAccess } from '../record-access.ts'

@@ -5,7 +5,7 @@ import { Boundary, type Relatives, Tally } from '../../../shared/protocol/peers/
 import type { BulkAction, StayingDead } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { type DeadFilter, RedrivePlace } from '../../../shared/protocol/rest/letter-schemas.ts'
-import type { JobTest } from '../../delivery/tracked/job-filter.ts'
+import type { JobTest } from '../../delivery/job-store/job-filter.ts'
 import type { JobAccess } from '../record-access.ts'
 import type { QueueTopics, Sources } from '../source.ts'
 

@@ -10,8 +10,8 @@ import type {
   Redriven,
 } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
-import type { JobTest } from '../../delivery/tracked/job-filter.ts'
-import { jobTestOf } from '../../delivery/tracked/job-filter.ts'
+import type { JobTest } from '../../delivery/job-store/job-filter.ts'
+import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import type { LeaderPlace } from '../bulk/bulk.ts'
 import { bulkOf } from '../bulk/bulk-change.ts'
 import { changeStatuses, scheduleFactsOf, selectStatuses } from '../bulk/statuses.ts'

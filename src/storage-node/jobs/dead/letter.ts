@@ -3,7 +3,7 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobView, LetterView } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { FLOW_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { JobTest } from '../../delivery/tracked/job-filter.ts'
+import type { JobTest } from '../../delivery/job-store/job-filter.ts'
 import { jobIdOf, jobNameOf } from '../job-id.ts'
 
 type Headers = readonly { readonly name: string; readonly value: unknown }[]

@@ -17,11 +17,11 @@ import {
 } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { reachError } from '../../delivery/job-store/changes/children.ts'
+import { runHeaderAmong, runHeaderIn } from '../../delivery/job-store/job-record.ts'
+import { areStatusesCopied, statusesOf } from '../../delivery/job-store/statuses-of.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { scheduleOf } from '../../delivery/operators/schedule-side.ts'
-import { runHeaderAmong, runHeaderIn } from '../../delivery/runs/run-record.ts'
-import { reachFault } from '../../delivery/tracked/children.ts'
-import { areStatusesCopied, statusesOf } from '../../delivery/tracked/statuses-of.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { isAt, isDirect } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
@@ -337,7 +337,7 @@ export class StatusSource implements JobSource {
   async #requireReach(schedule: Topic, id: string, reach: readonly string[]): Promise<void> {
     const listed = await this.#access.jobs.tracked.list(schedule, { which: { ids: [id] }, valueBytes: 0 })
     if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
-    const fault = reachFault(id, listed.jobs[0]?.childQueues, reach)
+    const fault = reachError(id, listed.jobs[0]?.childQueues, reach)
     if (fault !== null) throw errorOf(fault.error!)
   }
 

@@ -22,13 +22,13 @@ import {
   SCHEDULE_HEADERS,
 } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
+import { giveUpIds } from '../../delivery/job-store/changes/scheduled-ids.ts'
 import { RECORD_OVERHEAD } from '../../delivery/schedule/batch-rules.ts'
 import { idHash } from '../../delivery/schedule/id-hash.ts'
 import { isRepeatKey } from '../../delivery/schedule/own-records.ts'
 import { isBatchKey } from '../../delivery/schedule/pending-batches.ts'
 import type { Entry } from '../../delivery/schedule/schedule-leader.ts'
 import { HEADERS_MAX } from '../../delivery/shares/opened-batch.ts'
-import { giveUpIds } from '../../delivery/tracked/scheduled-ids.ts'
 import type { KafkaContext } from '../handler.ts'
 import type { Admitted } from './admit-batch.ts'
 import type { BatchFault } from './batch-faults.ts'
@@ -94,9 +94,9 @@ export async function withJobs(
   if (isTransactional(records)) return invalid('a schedule takes no transactions; write its jobs without one')
   if (header.count > BATCH_JOBS_MAX)
     return tooLarge(`the batch has ${header.count} jobs; a schedule takes ${BATCH_JOBS_MAX} in one`)
-  const scheduler = await schedules.loaded(held)
-  if (scheduler === null) return IS_LOADING
-  const { schedule } = scheduler
+  const led = await schedules.loaded(held)
+  if (led === null) return IS_LOADING
+  const { schedule } = led
   const batch = await decompressed(records).catch(messageOf)
   if (typeof batch === 'string') return tooLarge(`the jobs of the batch cannot be read: ${batch}`)
 
@@ -125,9 +125,9 @@ export async function withJobs(
   }
 
   const isNew = ({ id, due }: Entry): boolean => due !== null && schedule.find(id) === undefined
-  const newIds = entries.length > schedules.roomOf(schedule) ? entries.filter(isNew).length : 0
-  if (newIds > 0) await schedules.makeRoom(schedule, newIds)
-  if (newIds > schedules.roomOf(schedule))
+  const newIds = entries.length > schedules.capacityOf(schedule) ? entries.filter(isNew).length : 0
+  if (newIds > 0) await schedules.freeCapacity(schedule, newIds)
+  if (newIds > schedules.capacityOf(schedule))
     return {
       errorCode: KAFKA_ERRORS.POLICY_VIOLATION,
       message: `the schedules at this storage node have no room for more than ${schedules.jobsMax} jobs. Jobs can still be replaced and cancelled. Raise --memory for more`,
@@ -135,7 +135,7 @@ export async function withJobs(
   const onAppend = (baseOffset: number): Promise<boolean> | null => {
     schedule.appended(baseOffset, entries)
     // Not earlier: a batch that is refused replaces nothing, and a tracked job that is added until now must not be missed.
-    const store = scheduler.trackedIfAny?.store
+    const store = led.trackedIfAny?.store
     return store === undefined ? null : giveUpIds(store, idsIn(batch), baseOffset)
   }
   return { ...admitted, onAppend }

@@ -1,6 +1,6 @@
 import { Heap } from '../../../shared/base/heap.ts'
 import { afterDelivery } from '../rate-limit.ts'
-import type { Row } from '../tracked/status-table.ts'
+import type { Row } from '../table/status-table.ts'
 import type { KeyLanes, Lane } from './key-lanes.ts'
 import type { LaneState, Standing } from './lane.ts'
 import { goesBefore, rateOf, stopOf } from './lane.ts'

@@ -1,9 +1,9 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { Heap } from '../../../shared/base/heap.ts'
 import { withinRate } from '../rate-limit.ts'
+import { MARKS, marksIn } from '../table/row-marks.ts'
+import type { List, Place, Row, StatusTable, Watcher } from '../table/status-table.ts'
 import { BARRIER_ROWS } from '../tracked/barriers.ts'
-import { MARKS, marksIn } from '../tracked/row-marks.ts'
-import type { List, Place, Row, StatusTable, Watcher } from '../tracked/status-table.ts'
 import { KeyWait } from './key-wait.ts'
 import {
   endOf,

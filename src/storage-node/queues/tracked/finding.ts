@@ -1,7 +1,7 @@
 import type { Active, Queued } from './status.ts'
 
 /** What the queue says of a record. */
-type RunFate = 'unknown' | 'waiting' | 'running' | 'finished' | 'dead' | 'lost' | 'accepted'
+type RecordFate = 'unknown' | 'waiting' | 'running' | 'finished' | 'dead' | 'lost' | 'accepted'
 
 /**
  * How the queue differs from the status of a job. `accepted`: by a share consumer. `waiting`: no worker holds it.
@@ -15,7 +15,7 @@ export type Finding = 'accepted' | 'dead' | 'waiting' | 'gone'
  */
 export function findingOf(
   status: Queued | Active,
-  fate: RunFate,
+  fate: RecordFate,
   hasSilentEnds: boolean | null,
 ): Finding | null {
   switch (fate) {

@@ -14,6 +14,6 @@ export function rowsBelow(descendants: readonly { readonly under?: number }[]): 
 }
 
 /** `passingRows`: what is free when the node's workers have caught up. Links stay until their parents end, so imports cannot wait for those. */
-export function mayWaitForRoom(rows: number, passingRows: number, waits: number): boolean {
+export function mayWaitForCapacity(rows: number, passingRows: number, waits: number): boolean {
   return rows <= passingRows && waits < WAITS_MAX
 }

@@ -14,7 +14,7 @@ import { needsOfPurge, onJobs, requireAll } from '../../../shared/rest/rights/qu
 import { visibleRelatives } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
-import { jobTestOf } from '../../delivery/tracked/job-filter.ts'
+import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { openToChange, openToHandle, requireSearch } from '../queues/job-rights.ts'

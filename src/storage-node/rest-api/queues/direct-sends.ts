@@ -9,7 +9,7 @@ import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { Change, ChangeError } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import { directScheduleOf } from '../../delivery/tracked/statuses-of.ts'
+import { directScheduleOf } from '../../delivery/job-store/statuses-of.ts'
 import { validatesSchemas, withKnownSchemas } from '../../kafka-api/records/schema-validation.ts'
 import type { StorageContext } from '../context.ts'
 

@@ -7,9 +7,9 @@ import { needsOfKind } from '../../../shared/protocol/rest/tracked-needs.ts'
 import type { Change, ChangeError, Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { managesAllQueues } from '../../../shared/rest/rights/queue-needs.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
-import { newJobFault } from '../../delivery/tracked/add.ts'
-import { jobBytesMaxOf } from '../../delivery/tracked/job-size.ts'
-import { directScheduleOf, statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { newJobError } from '../../delivery/job-store/changes/add.ts'
+import { jobBytesMaxOf } from '../../delivery/job-store/job-size.ts'
+import { directScheduleOf, statusesOf } from '../../delivery/job-store/statuses-of.ts'
 import type { Reach } from '../../jobs/source.ts'
 import { statusesOfRuns } from '../../jobs/tracked-attempts.ts'
 import type { StorageContext } from '../context.ts'
@@ -69,7 +69,7 @@ async function faultOf(
       own.map(add => ({ add })),
     )
     for (const [i, one] of own.entries()) {
-      const fault = newJobFault(limits, one, now)?.error ?? ofSchema?.[i]
+      const fault = newJobError(limits, one, now)?.error ?? ofSchema?.[i]
       if (fault)
         return {
           ...fault,

@@ -5,8 +5,8 @@ import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { Choice } from '../../../../src/storage-node/queues/keys/choice.ts'
 import { KeyLanes } from '../../../../src/storage-node/queues/keys/key-lanes.ts'
 import { PAUSED, packed, unpacked } from '../../../../src/storage-node/queues/keys/lane.ts'
-import { MARK_SETS, MARKS } from '../../../../src/storage-node/queues/tracked/row-marks.ts'
-import { type List, StatusTable } from '../../../../src/storage-node/queues/tracked/status-table.ts'
+import { MARK_SETS, MARKS } from '../../../../src/storage-node/queues/table/row-marks.ts'
+import { type List, StatusTable } from '../../../../src/storage-node/queues/table/status-table.ts'
 
 const FAIR = { 'dmq.share.fair': 'true' }
 

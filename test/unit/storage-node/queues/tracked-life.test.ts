@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Chance } from '../../../../harness/chance.ts'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
-import { RUN_FATES } from '../../../../src/shared/protocol/peers/job-codes.ts'
+import { RECORD_FATES } from '../../../../src/shared/protocol/peers/job-codes.ts'
 import { evictionsOf } from '../../../../src/storage-node/delivery/schedule/history-rules.ts'
 import { ConsumerEnds } from '../../../../src/storage-node/queues/consumer-ends.ts'
 import { OffsetRanges, RANGES_MAX } from '../../../../src/storage-node/queues/offset-ranges.ts'
@@ -116,7 +116,7 @@ test('a job whose record is gone gets a new run, and keeps its attempts', () => 
 test('absence completes a job only where share consumers leave no trace', () => {
   const active = after(waiting, begin(1)) as Active
   const completing = (hasSilentEnds: boolean | null) =>
-    RUN_FATES.filter(fate => findingOf(active, fate, hasSilentEnds) === 'accepted')
+    RECORD_FATES.filter(fate => findingOf(active, fate, hasSilentEnds) === 'accepted')
   assert.deepEqual(
     [completing(false), completing(null), completing(true)],
     [['accepted'], ['accepted'], ['finished', 'accepted']],

@@ -5,9 +5,9 @@ import {
   countersOfNewLeader,
   isKnownRun,
   runOf,
-} from '../../../../src/storage-node/delivery/tracked/counters.ts'
-import { MARK_SETS, MARKS } from '../../../../src/storage-node/queues/tracked/row-marks.ts'
-import { type Row, StatusTable } from '../../../../src/storage-node/queues/tracked/status-table.ts'
+} from '../../../../src/storage-node/delivery/job-store/counters.ts'
+import { MARK_SETS, MARKS } from '../../../../src/storage-node/queues/table/row-marks.ts'
+import { type Row, StatusTable } from '../../../../src/storage-node/queues/table/status-table.ts'
 
 test('the table of statuses has what a sorted list has, while it grows and shrinks, and after a snapshot', () => {
   const chance = new Chance(1)

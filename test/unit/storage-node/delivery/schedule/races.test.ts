@@ -5,16 +5,16 @@ import { SCHEDULES_KEEP_STATE } from '../../../../../src/shared/metadata/feature
 import { scheduleTopicConfig } from '../../../../../src/shared/metadata/schedule-topic.ts'
 import { SCHEDULE_HEADERS } from '../../../../../src/shared/protocol/kafka/scheduled-record.ts'
 import { UNKNOWN } from '../../../../../src/storage-node/broker/peer-client.ts'
+import { apply } from '../../../../../src/storage-node/delivery/job-store/changes/changes.ts'
+import { IdsChanged } from '../../../../../src/storage-node/delivery/job-store/changes/plain-ids.ts'
+import { RecentRecords } from '../../../../../src/storage-node/delivery/job-store/recent-records.ts'
+import { Store } from '../../../../../src/storage-node/delivery/job-store/store.ts'
+import { LedSchedule } from '../../../../../src/storage-node/delivery/leader/led-schedule.ts'
 import { Markers } from '../../../../../src/storage-node/delivery/schedule/markers.ts'
 import { RepeatingJobs } from '../../../../../src/storage-node/delivery/schedule/repeating-jobs.ts'
 import { ScheduleLeader } from '../../../../../src/storage-node/delivery/schedule/schedule-leader.ts'
 import { UniqueJobs } from '../../../../../src/storage-node/delivery/schedule/unique-jobs.ts'
-import { Scheduler } from '../../../../../src/storage-node/delivery/schedulers/scheduler.ts'
 import { BatchCache } from '../../../../../src/storage-node/delivery/shares/batch-cache.ts'
-import { apply } from '../../../../../src/storage-node/delivery/tracked/changes.ts'
-import { IdsChanged } from '../../../../../src/storage-node/delivery/tracked/plain-ids.ts'
-import { RecentRecords } from '../../../../../src/storage-node/delivery/tracked/recent-records.ts'
-import { Store } from '../../../../../src/storage-node/delivery/tracked/store.ts'
 import { TimesByQueue } from '../../../../../src/storage-node/queues/job-times.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
 import { Brokers, until } from '../../broker/brokers.ts'
@@ -63,7 +63,7 @@ function addTracked(
   meanwhile: () => Promise<unknown>,
 ): Promise<unknown> {
   const add = { id: job('').record.key.toString(), value: '1', reserves }
-  return store.write(transaction => apply(transaction, { add }, { noRoom: () => null }).then(meanwhile))
+  return store.write(transaction => apply(transaction, { add }, { takeRows: () => null }).then(meanwhile))
 }
 
 test('a tracked unique job is not stored if a plain one has taken its id during its transaction', async t => {
@@ -87,7 +87,7 @@ test('a plain unique job is not stored if a tracked one has taken its id while i
   const { brokers, schedule, store } = await start(t)
   const markers = new Markers(brokers.broker(1), schedule, () => false)
   await store.write(transaction =>
-    apply(transaction, { add: { id: 'other', value: '1' } }, { noRoom: () => null }),
+    apply(transaction, { add: { id: 'other', value: '1' } }, { takeRows: () => null }),
   )
   const unique = new UniqueJobs(schedule, markers, async row => {
     await addTracked(store, 'untilDone', async () => {})
@@ -147,20 +147,20 @@ test('a repeating job is not written again while a run of it is on its way', asy
 test('a target that is deleted during a round is a fault of the schedule, which keeps its job', async t => {
   const { brokers, schedule } = await start(t)
   const none = () => assert.fail('there is no target')
-  const scheduler = new Scheduler(schedule, {
+  const led = new LedSchedule(schedule, {
     broker: brokers.broker(1),
     target: { send: none, newProducerId: none },
     renew() {},
-    isRoomShort: () => false,
+    isCapacityShort: () => false,
     passingRows: () => 0,
-    room: () => 0,
+    capacity: () => 0,
     followUp() {},
     times: new TimesByQueue(),
     recent: new RecentRecords(2 ** 20),
     direct: null as never,
     flows: null as never,
   })
-  using _ = { [Symbol.dispose]: () => scheduler.stop() }
+  using _ = { [Symbol.dispose]: () => led.stop() }
   const recordAt = schedule.recordAt.bind(schedule)
   t.mock.method(schedule, 'recordAt').mock.mockImplementationOnce(offset => {
     brokers.machine.accept({ type: 'DeleteTopicCommand', topicName: 'target' })
@@ -170,7 +170,7 @@ test('a target that is deleted during a round is a fault of the schedule, which 
   schedule.appendAll([job('a').record])
   await until(
     () => 'the round is over',
-    () => scheduler.fault !== null,
+    () => led.error !== null,
   )
-  assert.deepEqual([scheduler.fault, schedule.jobs.size], ['its target, the topic target, does not exist', 1])
+  assert.deepEqual([led.error, schedule.jobs.size], ['its target, the topic target, does not exist', 1])
 })

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { batch, CODECS, record } from '../../../../../harness/kafka/requests.ts'
 import { nodeClock } from '../../../../../src/shared/io/node-clock.ts'
 import { BatchCache } from '../../../../../src/storage-node/delivery/shares/batch-cache.ts'
-import { JobSource } from '../../../../../src/storage-node/delivery/shares/job-source.ts'
 import { OpenedBatch } from '../../../../../src/storage-node/delivery/shares/opened-batch.ts'
+import { RecordReader } from '../../../../../src/storage-node/delivery/shares/record-reader.ts'
 
 test('each record of a batch with very many is found, in any order', async () => {
   const opened = await OpenedBatch.of(batch(4_500, { codec: CODECS.zstd }), nodeClock)
@@ -35,7 +35,7 @@ test('of small batches that unpack to much, only the last one stays open', async
   })
   const readNow = async () => ({ kind: 'records', batches, aborted: [] })
   const held: any = { start: 0, isLeader: true, offsetOf: () => 3, readNow }
-  const source = new JobSource(held, new BatchCache(nodeClock, 2 ** 30), false)
+  const source = new RecordReader(held, new BatchCache(nodeClock, 2 ** 30), false)
   for (const offset of [0, 1, 2]) await source.open((await source.read(offset, 'sequential'))!)
   assert.deepEqual(
     [0, 1, 2].map(offset => source.known(offset)!.opened !== undefined),

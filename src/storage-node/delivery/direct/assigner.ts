@@ -1,0 +1,387 @@
+import type { Soon } from '../../../shared/base/soon.ts'
+import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { JOBS_MAX } from '../../../shared/protocol/rest/job-limits.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import type { Take, Taken } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobTimes } from '../../queues/job-times.ts'
+import type { KeyLanes } from '../../queues/keys/key-lanes.ts'
+import { type HeldSuspects, roomFor, together } from '../../queues/suspects.ts'
+import {
+  type Allowance,
+  afterBegin,
+  allowanceAt,
+  cutToRate,
+  dealt,
+} from '../../queues/tracked/direct-limits.ts'
+import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
+import { isFailedByChild } from '../../queues/tracked/parent-steps.ts'
+import { isInQueue, isRunnable, isUnsent, type Status } from '../../queues/tracked/status.ts'
+import { renew } from '../job-store/changes/end-attempt.ts'
+import { enterWindow, hasWindow } from '../job-store/changes/rate-window.ts'
+import { carryOut } from '../job-store/changes/steps.ts'
+import { jobHeadersOf } from '../job-store/job-record.ts'
+import { areKeysKnown } from '../job-store/older-rows.ts'
+import { viewOf } from '../job-store/reads/views.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
+import { hashOf } from '../schedule/tracked-keys.ts'
+import { receiptText, trackedReceipt } from '../workers/receipt.ts'
+import type { HeldLocks } from './held-locks.ts'
+import type { Intake } from './intake.ts'
+import { KeyAssignment } from './key-assignment.ts'
+import { countRunnable, nextJobs } from './next-jobs.ts'
+
+/** A response ends when its jobs have so many bytes. */
+const RESPONSE_BYTES = 2 * 1024 * 1024
+/** Numbers of locks follow the time, so that no later leader gives one out again. */
+const LOCKS_PER_MS = 1_000
+
+/** A worker's request for jobs. */
+export type TakeRequest = {
+  readonly take: Take
+  readonly call: string
+  readonly taken: Taken
+  readonly waits: boolean
+  /** True: its worker has left, or has asked again in its place. */
+  isOver: boolean
+  /** Called when the transaction with its locks is appended, or has failed. */
+  readonly served: (isStored: boolean) => void
+}
+
+export type AssignerParts = {
+  readonly store: Store
+  readonly locks: HeldLocks
+  readonly intake: Intake
+  readonly times: () => JobTimes
+  /** Returns how many jobs each worker wants that waits at another node. */
+  readonly wantedElsewhere: () => number[]
+  /** Asks for another transaction after so many milliseconds. */
+  readonly again: (ms: number) => void
+  readonly hashOldKeys: () => void
+}
+
+/**
+ * Hands out the jobs of a direct queue, as the last step of each transaction. So a lock shares the commit of whatever has let its job run.
+ * Where keys matter it is the first step of the next one, which is appended in the same turn.
+ */
+export class Assigner {
+  readonly #parts: AssignerParts
+  /** In the order of their arrival. No transaction has looked at the `fresh` ones. */
+  readonly #waiting = new Set<TakeRequest>()
+  readonly #fresh = new Set<TakeRequest>()
+  #lastLock = 0
+
+  constructor(parts: AssignerParts) {
+    this.#parts = parts
+  }
+
+  get hasRequests(): boolean {
+    return this.#waiting.size + this.#fresh.size > 0
+  }
+
+  add(asker: TakeRequest): void {
+    this.#fresh.add(asker)
+  }
+
+  /** Does nothing if a transaction has locked jobs for it. */
+  dismiss(asker: TakeRequest, isAnswer = true): void {
+    if (this.#waiting.delete(asker) || this.#fresh.delete(asker)) asker.served(isAnswer)
+  }
+
+  endRequests(isMeant: (take: Take) => boolean): void {
+    for (const askers of [this.#waiting, this.#fresh])
+      for (const asker of askers)
+        if (isMeant(asker.take)) {
+          asker.isOver = true
+          this.dismiss(asker)
+        }
+  }
+
+  dismissAll(isMeant: (asker: TakeRequest) => boolean, isAnswer: boolean): void {
+    for (const asker of [...this.#waiting, ...this.#fresh]) if (isMeant(asker)) this.dismiss(asker, isAnswer)
+  }
+
+  /** `more`: how many more jobs run than the table says. */
+  allowance(state: Transaction['direct'], more = 0): Allowance {
+    const { store, locks } = this.#parts
+    const running = store.table.count('active') + more + locks.droppedCount
+    return allowanceAt(store.rules, state, running, store.schedule.now)
+  }
+
+  handOut(transaction: Transaction): Soon<void> {
+    if (!this.hasRequests) return
+    const { store } = this.#parts
+    if (!store.rules.isDirect || store.target === undefined) return this.dismissAll(() => true, true)
+    const { lanes } = store.keys
+    if (lanes !== null && !areKeysKnown(store)) {
+      this.#parts.hashOldKeys()
+      // Until then a job could pass the limit, the order or the pause of its key.
+      if (store.keys.canStopJobs) return
+    }
+    if (lanes !== null && !transaction.isEmpty) return this.#parts.again(0)
+    if (this.#fresh.size > 0 || this.#hasRunnable(transaction)) return this.#assign(transaction, lanes)
+  }
+
+  #hasRunnable({ store, latest }: Transaction): boolean {
+    if (countRunnable(store.table) > 0) return true
+    for (const status of latest.values()) if (status !== null && isRunnable(status)) return true
+    return false
+  }
+
+  async #assign(transaction: Transaction, lanes: KeyLanes | null): Promise<void> {
+    const { locks, again } = this.#parts
+    if (!locks.isLoaded) await locks.load()
+    for (const asker of this.#fresh) {
+      const held = locks.ofRequest(asker.take.worker, asker.take.request)
+      if (held.length === 0) continue
+      if (transaction.isHalfFull) return again(0)
+      await this.#repeat(transaction, asker, held)
+    }
+    const seen = [...this.#fresh]
+    if (this.#hasRunnable(transaction) && !(await this.#assignNext(transaction, seen, lanes))) return again(0)
+    for (const asker of seen)
+      if (!asker.waits) this.#serve(transaction, asker)
+      else if (this.#fresh.delete(asker)) this.#waiting.add(asker)
+  }
+
+  /** Resolves with false if the next transaction has to go on. */
+  async #assignNext(
+    transaction: Transaction,
+    fresh: readonly TakeRequest[],
+    lanes: KeyLanes | null,
+  ): Promise<boolean> {
+    const { store, wantedElsewhere, again } = this.#parts
+    const state = cutToRate(store.rules, transaction.direct, transaction.now)
+    if (state !== transaction.direct) transaction.direct = state
+    const { jobs: allowed, opensAt } = this.allowance(transaction.direct, moreRunning(transaction))
+    if (opensAt !== undefined) again(Math.max(1, opensAt - transaction.now))
+    if (allowed === 0) return true
+    if (isRetryOwed(transaction) && (await promoteRetries(transaction))) return false
+    const askers = [...this.#waiting.values().take(JOBS_MAX), ...fresh]
+    const wanted = [...askers.map(({ take }) => take.max), ...wantedElsewhere()]
+    const most = Math.min(
+      allowed,
+      JOBS_MAX,
+      wanted.reduce((sum, max) => sum + max, 0),
+    )
+    if (lanes !== null) return this.#assignByKey(transaction, lanes, askers, wanted, most)
+    const jobs = new Set(await nextJobs(transaction, most))
+    const shares = dealt(wanted, Math.min(most, jobs.size))
+    const offered = jobs.size
+    let isCut = most === JOBS_MAX && jobs.size >= most
+    for (const [i, asker] of askers.entries()) {
+      if (shares[i] === 0) continue
+      if (transaction.isNearlyFull) return false
+      const before = asker.taken.jobs.length
+      await this.#give(transaction, asker, jobs, shares[i]!)
+      isCut ||= asker.taken.jobs.length - before < shares[i]! && asker.taken.jobs.length > before
+    }
+    // Others may take what one has left, and the time of a rate comes without any change.
+    if (isCut && jobs.size < offered && this.#waiting.size > 0) again(0)
+    if (store.rules.rate !== null && this.#waiting.size > 0)
+      again(Math.ceil(store.rules.rate.intervalUs / 1_000))
+    return true
+  }
+
+  /** Resolves with false if the next transaction has to go on: its choice would count on a job that no worker has got. */
+  async #assignByKey(
+    transaction: Transaction,
+    lanes: KeyLanes,
+    askers: readonly TakeRequest[],
+    wanted: readonly number[],
+    most: number,
+  ): Promise<boolean> {
+    const opensAt = lanes.wake()
+    if (opensAt !== undefined) this.#parts.again(Math.max(1, opensAt - transaction.now))
+    const shares = dealt(wanted, Math.min(most, lanes.sums.available))
+    const assignment = new KeyAssignment(transaction, lanes)
+    let passed = 0
+    for (const [i, asker] of askers.entries()) {
+      // What one has no room for, as a suspect, is offered to the next.
+      const share = Math.min(asker.take.max, shares[i]! + passed)
+      if (share === 0) continue
+      const jobs = await assignment.jobsFor(share, this.#suspectsOf(transaction, asker.take.worker))
+      passed += shares[i]! - jobs.size
+      await this.#give(transaction, asker, jobs, share, assignment)
+      if (jobs.size > 0 || assignment.isOutdated) return false
+    }
+    return true
+  }
+
+  #suspectsOf(transaction: Transaction, worker: string): HeldSuspects {
+    const { store, locks } = this.#parts
+    let suspects = locks.suspectsOf(worker)
+    for (const status of transaction.latest.values())
+      if (status?.list === 'active' && status.worker === worker && locks.get(status.id) === undefined) {
+        const limit = suspectLimitOf(status, store.rules)
+        if (limit !== null) suspects = together(suspects, { count: 1, limit })
+      }
+    return suspects
+  }
+
+  /** Locks up to `count` of these jobs for a taker, and takes them out of the set. */
+  async #give(
+    transaction: Transaction,
+    asker: TakeRequest,
+    jobs: Set<Status>,
+    count: number,
+    assignment?: KeyAssignment,
+  ): Promise<void> {
+    const { store } = this.#parts
+    const { take, taken } = asker
+    const isWindowed = take.window !== undefined && hasWindow(store, take.window)
+    let suspects = this.#suspectsOf(transaction, take.worker)
+    let bytes = 0
+    for (const status of jobs) {
+      if (taken.jobs.length === count || bytes >= RESPONSE_BYTES || transaction.isNearlyFull) break
+      const limit = suspectLimitOf(status, store.rules)
+      if (limit !== null && roomFor(limit, suspects) === 0) continue
+      // Only workers of BullMQ always name a window.
+      if (isFailedByChild(status, take.window !== undefined)) {
+        jobs.delete(status)
+        await carryOut(transaction, status, { type: 'abort' })
+        this.#parts.again(0)
+        continue
+      }
+      const reading = transaction.record(status.dataAt)
+      const data = reading instanceof Promise ? await reading : reading
+      if (data === null || (status.dueAt ?? 0) > transaction.now) {
+        jobs.delete(status)
+        await setAside(transaction, status, data)
+        this.#parts.again(0)
+        continue
+      }
+      // From here on nobody can dismiss it, or its locks would have no owner.
+      if (taken.jobs.length === 0 && !this.#serve(transaction, asker)) return
+      const { heldMs, windowEnd } = isWindowed ? await enterWindow(transaction, take.window!) : NO_ENTRY
+      if (heldMs !== undefined) {
+        taken.heldMs = heldMs
+        return
+      }
+      jobs.delete(status)
+      if (isInQueue(status) && status.run === status.origin)
+        await this.#parts.intake.passOver(transaction, status)
+      taken.jobs.push(this.#jobOf(await this.#lock(transaction, status, take, windowEnd), data))
+      assignment?.began(status)
+      if (limit !== null) suspects = together(suspects, { count: 1, limit })
+      bytes += data.value?.length ?? 0
+    }
+  }
+
+  #lock(
+    transaction: Transaction,
+    status: Status,
+    { worker, request, lockMs }: Take,
+    windowEnd: number | undefined,
+  ): Soon<Status> {
+    const { store } = this.#parts
+    const { now } = transaction
+    const times = this.#parts.times()
+    transaction.direct = afterBegin(store.rules, transaction.direct, now)
+    times.directOutcomes.delivered += 1
+    if (status.claim === undefined) times.countWait(status.availableAt ?? status.addedAt, now)
+    this.#lastLock = Math.max(this.#lastLock + 1, now * LOCKS_PER_MS)
+    return carryOut(transaction, status, {
+      type: 'lock',
+      worker,
+      request,
+      offset: hashOf('status', status.id)[0],
+      lockMin: this.#lastLock,
+      ms: lockMs || store.rules.lockMs,
+      windowEnd,
+    })
+  }
+
+  /** A request whose response was lost gets the same jobs, with locks that begin again. */
+  async #repeat(
+    transaction: Transaction,
+    asker: TakeRequest,
+    held: readonly { id: string; lock: number }[],
+  ): Promise<void> {
+    const jobs: [Status, KeyAndValue][] = []
+    for (const { id, lock } of held) {
+      const status = await transaction.status(id)
+      const data =
+        status?.list === 'active' && status.claim.lock === lock
+          ? await transaction.record(status.dataAt)
+          : null
+      if (data !== null) jobs.push([(await transaction.status(id))!, data])
+    }
+    if (jobs.length === 0 || !this.#serve(transaction, asker, true)) return
+    for (const [status, data] of jobs) {
+      if (!transaction.isNearlyFull) renew(transaction, status, status.claim!)
+      asker.taken.jobs.push(this.#jobOf(status, data))
+    }
+  }
+
+  /** Returns false if it was dismissed. */
+  #serve(transaction: Transaction, asker: TakeRequest, isRepeat = false): boolean {
+    if (!(this.#waiting.delete(asker) || this.#fresh.delete(asker))) return false
+    transaction.onEnd.push(isStored => {
+      for (const { status } of isStored ? asker.taken.jobs : []) {
+        const held = this.#parts.locks.get(status.id)
+        // Nobody knows which of two calls has reached the worker, so neither may give the jobs back.
+        if (held !== undefined) held.call = isRepeat && held.call !== asker.call ? null : asker.call
+      }
+      asker.served(isStored)
+    })
+    return true
+  }
+
+  #jobOf(status: Status, data: KeyAndValue): Taken['jobs'][number] {
+    const { queue, target } = this.#parts.store
+    const { partition, offset, stateEpoch, lock, ms } = status.claim!
+    const receipt = receiptText(queue, { topicId: target!.id, partition, offset, stateEpoch, lock })
+    const given = (data.headers ?? []).filter(({ name }) => name !== SCHEDULE_HEADERS.key)
+    return {
+      receipt: trackedReceipt(receipt, hashOf('status', status.id)),
+      lockMs: ms!,
+      key: contentOf(headerIn(data, SCHEDULE_HEADERS.key)),
+      value: contentOf(data.value),
+      headers: [
+        ...given.map(({ name, value }) => ({ name, value: contentOf(value) })),
+        ...jobHeadersOf(status),
+        { name: SCHEDULE_HEADERS.id, value: status.id },
+      ],
+      status: viewOf(status, lock),
+    }
+  }
+}
+
+/** A hold ends at the same time as the delay of the job that has asked for it, which is to go first. */
+function isRetryOwed({ store, direct, now }: Transaction): boolean {
+  const [retry] = store.table.following('retrying', null, 1, false)
+  return (
+    retry !== undefined && retry.sortKey <= Math.min(now, Math.max(direct.heldUntil, store.keys.lastHoldEnd))
+  )
+}
+
+/** Resolves with whether the transaction has changes that a choice of jobs must wait for. */
+async function promoteRetries(transaction: Transaction): Promise<boolean> {
+  const { store, now } = transaction
+  for (const row of store.table.following('retrying', null, JOBS_MAX, false)) {
+    if (row.sortKey > now || transaction.isHalfFull) break
+    const status = await transaction.statusAt(row)
+    if (status?.list === 'delayed' && status.dueAt <= now)
+      await carryOut(transaction, status, { type: 'promote' })
+  }
+  return !transaction.isEmpty
+}
+
+const NO_ENTRY = { heldMs: undefined, windowEnd: undefined }
+
+/** Returns how many more jobs run after a transaction than before it. A removed job runs on. */
+function moreRunning({ latest, store, directEnds }: Transaction): number {
+  let more = directEnds.reduce((sum, { outcome }) => sum + Number(outcome === 'dropped'), 0)
+  for (const [id, status] of latest)
+    more += Number(status?.list === 'active') - Number(store.rowOf('status', id)?.list === 'active')
+  return more
+}
+
+/** For a job that cannot run: its data is gone, or it is in a backoff that the topic has kept. */
+async function setAside(transaction: Transaction, status: Status, data: KeyAndValue | null): Promise<void> {
+  if (data !== null || !isUnsent(status))
+    await carryOut(transaction, status, { type: 'move', dueAt: data === null ? undefined : status.dueAt })
+  else await carryOut(transaction, status, { type: 'fail', reason: 'its data was deleted from the schedule' })
+}

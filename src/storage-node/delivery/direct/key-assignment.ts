@@ -1,0 +1,88 @@
+import { Choice } from '../../queues/keys/choice.ts'
+import type { KeyLanes } from '../../queues/keys/key-lanes.ts'
+import { type HeldSuspects, roomFor, together } from '../../queues/suspects.ts'
+import type { Row } from '../../queues/table/status-table.ts'
+import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
+import type { Status } from '../../queues/tracked/status.ts'
+import { putRate } from '../job-store/keys/key-rows.ts'
+import type { Transaction } from '../job-store/transaction.ts'
+
+const READ_AHEAD = 16
+
+/** The jobs that one transaction hands out by their keys. The lanes follow the table, so it must not have changed a job before. */
+export class KeyAssignment {
+  /** True: a lane has changed during a read, and the next transaction has to go on. */
+  isOutdated = false
+  readonly #transaction: Transaction
+  readonly #lanes: KeyLanes
+  readonly #version: number
+  readonly #choice: Choice
+  /** The state of its key's rate with each chosen job. */
+  readonly #rates = new Map<string, number>()
+  readonly #begun: number[] = []
+
+  constructor(transaction: Transaction, lanes: KeyLanes) {
+    this.#transaction = transaction
+    this.#lanes = lanes
+    this.#version = lanes.version
+    this.#choice = new Choice(lanes, transaction.now)
+    transaction.onEnd.push(isStored => {
+      for (const keyHash of isStored ? this.#begun : []) lanes.began(keyHash)
+    })
+  }
+
+  /** Resolves with the next jobs for a worker that holds these suspects. */
+  async jobsFor(count: number, held: HeldSuspects): Promise<Set<Status>> {
+    const { store } = this.#transaction
+    const choice = this.#choice
+    const jobs = new Set<Status>()
+    let suspects = held
+    choice.nextWorker()
+    while (jobs.size < count && choice.next !== undefined) {
+      const reading = store.isAtHand(choice.next.offset)
+        ? store.statusAt(choice.next)
+        : this.#readAhead(choice.next)
+      const status = reading instanceof Promise ? await reading : reading
+      this.isOutdated = this.#lanes.version !== this.#version || store.table.watcher !== this.#lanes
+      if (status === undefined || this.isOutdated) break
+      const limit = suspectLimitOf(status, store.rules)
+      if (limit !== null && roomFor(limit, suspects) === 0) {
+        choice.pass()
+        continue
+      }
+      if (limit !== null) suspects = together(suspects, { count: 1, limit })
+      const { allowedAtUs } = choice.take()
+      if (allowedAtUs > 0) this.#rates.set(status.id, allowedAtUs)
+      jobs.add(status)
+    }
+    return jobs
+  }
+
+  /**
+   * Reads a job, and keeps the next ones of its key that the same read has brought. In a backlog that was sent key by key, each key
+   * has its own large batch, which would be gone from the cache by its next turn.
+   */
+  async #readAhead(row: Row): Promise<Status | undefined> {
+    const { store } = this.#transaction
+    const { table } = this.#lanes
+    const length = Math.min(READ_AHEAD, this.#lanes.get(row.keyHash!)?.waiting ?? 0)
+    const next =
+      table.watcher === this.#lanes
+        ? Array.from({ length }, (_, rank) => table.ofKey(row.keyHash!, rank)!)
+        : []
+    const status = await store.statusAt(row)
+    for (const one of next) {
+      const later =
+        one.offset > row.offset && store.isAtHand(one.offset) ? await store.statusAt(one) : undefined
+      if (later !== undefined && store.isAtHand(later.dataAt)) await store.keepAtHand(one)
+    }
+    return status
+  }
+
+  /** To be called for each of those that is locked. */
+  began({ id, keyHash = 0 }: Status): void {
+    const allowedAtUs = this.#rates.get(id)
+    if (allowedAtUs !== undefined) putRate(this.#transaction, keyHash, allowedAtUs)
+    this.#begun.push(keyHash)
+  }
+}

@@ -1,0 +1,83 @@
+// What acknowledgements do to the statuses of their jobs.
+
+import { RESULT_ERRORS_ARE_STORED, supports } from '../../../../shared/metadata/features.ts'
+import type { Changed, Ending, FollowUp } from '../../../../shared/protocol/peers/tracked-messages.ts'
+import { unstoredResultReason } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import { isDirect } from '../../../queues/tracked/attempt.ts'
+import type { Status } from '../../../queues/tracked/status.ts'
+import type { Store } from '../store.ts'
+import type { Transaction } from '../transaction.ts'
+import { type End, end, renew } from './end-attempt.ts'
+import { tooLarge } from './requests.ts'
+import { refusal } from './steps.ts'
+
+/** Called with a direct lock whose job was removed while it ran. */
+type EndDropped = (lock: number) => void
+
+export async function endAll(
+  store: Store,
+  endDropped: EndDropped,
+  endings: readonly Ending[],
+): Promise<Changed> {
+  const changed: Changed = { results: Array(endings.length).fill(null), followUps: [] }
+  const followUpsOf: FollowUp[][] = []
+  const endEach = async (indexes: readonly number[], endingAt: (i: number) => Ending) => {
+    await store.writeEach(
+      indexes,
+      async (transaction, i) => {
+        const before = transaction.followUps.length
+        const result = await endOne(transaction, endDropped, endingAt(i))
+        return { result, followUps: isDirect(endings[i]) ? [] : transaction.followUps.splice(before) }
+      },
+      (i, { result, followUps }) => {
+        changed.results[i] = result
+        followUpsOf[i] = followUps
+      },
+      true,
+    )
+    for (const i of indexes) changed.results[i] ??= tooLarge(store)
+  }
+  await endEach([...endings.keys()], i => endings[i]!)
+  // An acknowledgement has no refusal. So the attempt ends here, without its result.
+  const unstored = [...endings.keys()].filter(
+    i => changed.results[i]!.error?.code === 'MESSAGE_TOO_LARGE' && endings[i]!.end.result !== undefined,
+  )
+  for (const i of unstored) {
+    const { result: _, ...end } = endings[i]!.end
+    const resultError = changed.results[i]!.error!.message
+    await endEach([i], () => ({ ...endings[i]!, end, resultError }))
+  }
+  changed.followUps = followUpsOf.flat()
+  return changed
+}
+
+async function endOne(
+  transaction: Transaction,
+  endDropped: EndDropped,
+  { hash, renews, partition, offset, end: given, resultError, holdsQueue }: Ending,
+): Promise<ChangeResult> {
+  const attempt = { partition, offset, lock: given.lock ?? 0 }
+  const reading = transaction.statusAt(transaction.store.table.get([hash[0]!, hash[1]!]))
+  const status = reading instanceof Promise ? await reading : reading
+  if (status !== undefined && renews) return renew(transaction, status, attempt)
+  if (status !== undefined) {
+    const asked = holdsQueue ? { ...given, holdsQueue } : given
+    const own = resultError === undefined ? asked : withoutResult(transaction, status, resultError)
+    return end(
+      transaction,
+      status,
+      attempt,
+      status.children === undefined ? own : { ...own, hasReceipt: true },
+    )
+  }
+  if (!renews && isDirect(attempt)) endDropped(attempt.lock)
+  return refusal('UNKNOWN_JOB', '')
+}
+
+/** A parent needs the result of its child. Any other job has done its work, and a redrive would do that work again. */
+function withoutResult({ store }: Transaction, { parent }: Status, why: string): End {
+  if (parent !== undefined) return { outcome: 'failed', reason: unstoredResultReason(why) }
+  const isStored = supports(store.broker.clusterView.image.cluster, RESULT_ERRORS_ARE_STORED)
+  return { outcome: 'completed', ...(isStored && { resultError: why }) }
+}

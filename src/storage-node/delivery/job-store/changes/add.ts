@@ -1,0 +1,239 @@
+// Adds a tracked job, unless its id or its note is taken.
+
+import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
+import { contentBytes } from '../../../../shared/protocol/kafka/records.ts'
+import { tooLargeFor } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, ChangeResult, Descendant } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Parent } from '../../../queues/tracked/family.ts'
+import { branchBelow } from '../../../queues/tracked/family.ts'
+import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
+import type { Status } from '../../../queues/tracked/status.ts'
+import { isScheduled, stateOf } from '../../../queues/tracked/status.ts'
+import { idHash } from '../../schedule/id-hash.ts'
+import { reservationOf } from '../../schedule/id-holders.ts'
+import { NotLeaderOrNotReady } from '../../schedule/not-ready.ts'
+import { runIdOf } from '../../schedule/run-id.ts'
+import { verdictOnId } from '../../schedule/unique-rules.ts'
+import { sendError } from '../keys/key-cap.ts'
+import { isOwnHeader } from '../own-headers.ts'
+import type { Store } from '../store.ts'
+import type { StoredNote, Transaction } from '../transaction.ts'
+import type { ChangeContext } from './children.ts'
+import { descendantsError, withDescendants } from './children.ts'
+import { plainVerdictOf } from './plain-ids.ts'
+import { freeId } from './reservations.ts'
+import { replace } from './set-aside.ts'
+import {
+  byClusterClock,
+  carryOut,
+  dataRecord,
+  dueAtOf,
+  fieldsError,
+  isRefusal,
+  keyHashOf,
+  notDirectError,
+  refusal,
+  timeError,
+  withFields,
+} from './steps.ts'
+
+export type QueueLimits = Pick<Store, 'queue' | 'jobBytesMax' | 'rules'>
+
+export function sizeError({ queue, jobBytesMax }: QueueLimits, data: KeyAndValue): ChangeResult | null {
+  const bytes = contentBytes(data) + 2 * data.key!.length
+  return bytes <= jobBytesMax
+    ? null
+    : refusal('MESSAGE_TOO_LARGE', tooLargeFor(queue, 'the job', bytes, jobBytesMax))
+}
+
+/** Where keys matter on a topic, a job keeps its one record there, and that has its order and counts its attempts. */
+export function keyError(
+  { rules }: Pick<QueueLimits, 'rules'>,
+  { priority = 0, attempts = 0 }: { priority?: number; attempts?: number },
+): ChangeResult | null {
+  if (rules.isDirect)
+    return rules.isOrdered && priority > 0
+      ? refusal('INVALID_REQUEST', 'the queue has order by key, so a job can have no priority')
+      : null
+  if (rules.runningPerKey === 0 || (priority === 0 && attempts <= rules.deliveriesMax)) return null
+  const what = priority > 0 ? 'no priority' : `at most the queue's ${rules.deliveriesMax} attempts`
+  return refusal(
+    'INVALID_REQUEST',
+    `the queue has order by key or a limit for each key, so a job can have ${what}`,
+  )
+}
+
+/** Returns what is wrong with a job, whatever its queue has. */
+function formError(limits: QueueLimits, job: ChangeOf<'add'>, now: number): ChangeResult | null {
+  const own = job.headers?.find(({ name }) => isOwnHeader(name))
+  if (own !== undefined)
+    return refusal('INVALID_REQUEST', `the header ${own.name} is set by the queue; leave it out`)
+  if (job.value === null) return refusal('INVALID_REQUEST', 'the value is null; expected the job')
+  if (job.descendants?.length && job.id === undefined)
+    return refusal('INVALID_REQUEST', 'a job with children needs an id')
+  if (job.reserves !== undefined && job.unless !== undefined)
+    return refusal('INVALID_REQUEST', 'give either reserves or unless')
+  return (
+    timeError({ now }, byClusterClock({ now }, job)) ??
+    keyError(limits, job) ??
+    fieldsError('event', job.eventFields)
+  )
+}
+
+/** For a job that reaches its queue only later. */
+export function newJobError(limits: QueueLimits, job: Descendant, now: number): ChangeResult | null {
+  return (
+    formError(limits, job, now) ??
+    fieldsError('job', job.fields) ??
+    sizeError(limits, dataRecord(job.id, job))
+  )
+}
+
+/** `parent`: the job is a child, and its flow was judged when that was added. */
+export async function add(
+  transaction: Transaction,
+  job: ChangeOf<'add'>,
+  context: ChangeContext,
+  parent?: Parent,
+): Promise<ChangeResult> {
+  const { takeRows, staged } = context
+  const descendants = job.descendants?.length ? job.descendants : undefined
+  const { reserves } = job
+  const when = byClusterClock(transaction, job)
+  const error =
+    formError(transaction.store, job, transaction.now) ??
+    (job.lifo && parent === undefined ? notDirectError(transaction, 'lifo needs') : null)
+  if (error !== null) return error
+
+  const number = transaction.count('lastId')
+  let id = job.id?.toWellFormed() ?? `${number}`
+  if (job.id === undefined)
+    while ((await transaction.status(id)) !== undefined) id = `${transaction.count('lastId')}`
+  const known = job.id === undefined ? undefined : await transaction.status(id)
+  if (known !== undefined && !isReplaced(known, job)) return duplicate(transaction, id, job)
+  const isUnique = reserves !== undefined && reserves !== 'no'
+  const heeded = isUnique ? reservationOf(id) : job.unless?.note
+  const holder = heeded === undefined ? undefined : await transaction.note(heeded)
+  if (isUnique ? isTaken(transaction, id, holder) : holder !== undefined)
+    return duplicate(transaction, id, job, holder)
+
+  const data = dataRecord(id, job)
+  const {
+    name,
+    priority = 0,
+    addedAt = transaction.now,
+    attempts: attemptsMax,
+    backoff,
+    keepCompleted,
+    keepFailed,
+    unless,
+  } = job
+  const status = withFields(
+    {
+      id,
+      name,
+      keyHash: keyHashOf(job.key),
+      list: 'ready',
+      turn: 0,
+      priority,
+      addedAt,
+      // A time that has passed makes it due at once, and is still the time at which it was due.
+      firstDueAt: descendants === undefined ? when.deliverAt : undefined,
+      dataAt: 0,
+      revision: 0,
+      run: '',
+      // Its dead letter then says that a retry must take the id again.
+      runId:
+        reserves === 'untilDone' && parent === undefined
+          ? runIdOf({ timestamp: transaction.now, offset: number }, idHash(Buffer.from(id))[0], {})
+          : job.past?.runId,
+      isNew: true,
+      attempts: job.past?.attempts ?? 0,
+      starts: job.past?.starts ?? 0,
+      progress: job.past?.progress,
+      stalls: 0,
+      attemptsMax,
+      backoff,
+      keepCompleted,
+      keepFailed,
+      note: unless?.note,
+      reservesMs: typeof reserves === 'number' ? reserves : undefined,
+      parent,
+    },
+    job.fields,
+  )
+  if (isRefusal(status)) return status
+  const refused =
+    sizeError(transaction.store, data) ??
+    (parent === undefined && !context.isSuccessor ? sendError(transaction, job, known) : null) ??
+    (descendants ? descendantsError(transaction, null, descendants, context) : takeRows(1))
+  if (refused !== null) return refused
+
+  if (known !== undefined) await replace(transaction, known)
+  if (reserves !== undefined) transaction.takeId({ id, isUnique })
+  if (reserves === 'no') await freeId(transaction, id)
+  if (unless !== undefined) {
+    const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
+    transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })
+  }
+  const fields = job.eventFields
+  transaction.emit({ event: 'added', id, ...(name !== undefined && { name }), ...(fields && { fields }) })
+  const { key, bullmqQueue } = job
+  const family =
+    descendants &&
+    (await withDescendants(
+      transaction,
+      { id, runId: runIdOfJob(status), key, bullmqQueue, branch: branchBelow(parent), children: undefined },
+      descendants,
+      staged,
+    ))
+  if (family !== undefined)
+    transaction.store.keys.expected.expect(transaction, key, family.number, descendants!)
+  const children = family && { ...family, delayMs: when.delayMs, deliverAt: when.deliverAt }
+  const stored = { ...status, dataAt: transaction.add(data), ...(children && { children }) }
+  const reason = job.past?.failure
+  const dueAt = dueAtOf(transaction, when)
+  await carryOut(
+    transaction,
+    stored,
+    reason === undefined ? { type: 'add', dueAt, lifo: job.lifo } : { type: 'fail', reason },
+  )
+  return { id }
+}
+
+/** For a unique job that may replace the status with its id, if there is one. */
+function isTaken(
+  { store, markerVerdicts, now }: Transaction,
+  id: string,
+  reservation: StoredNote | undefined,
+): boolean {
+  const plain = plainVerdictOf(store.schedule, markerVerdicts, id)
+  const reservedUntil = reservation === undefined ? 0 : (reservation.expiresAt ?? Number.POSITIVE_INFINITY)
+  const verdict = verdictOnId({ plain, status: undefined, reservedUntil }, now)
+  if (verdict === 'unknown') throw new NotLeaderOrNotReady()
+  return verdict === 'duplicate'
+}
+
+/** `holder`: the note that keeps the job out. Left out: another job does. */
+function duplicate(
+  transaction: Transaction,
+  id: string,
+  { eventFields }: ChangeOf<'add'>,
+  holder?: StoredNote,
+): ChangeResult {
+  if (holder === undefined) {
+    transaction.emit({ event: 'duplicated', id })
+    return { id, duplicateOf: 'id' }
+  }
+  transaction.emit({
+    event: 'duplicated',
+    id: holder.value,
+    duplicateOf: holder.name,
+    fields: { ...eventFields, id },
+  })
+  return { id: holder.value, duplicateOf: 'note' }
+}
+
+function isReplaced(known: Status, { replaces = [] }: ChangeOf<'add'>): boolean {
+  return replaces.some(state => state === stateOf(known)) && (known.list !== 'delayed' || isScheduled(known))
+}

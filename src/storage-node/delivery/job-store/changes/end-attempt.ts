@@ -1,0 +1,125 @@
+import { needsDirect } from '../../../../shared/protocol/rest/flow-limits.ts'
+import { resultFault } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { StatusTable } from '../../../queues/table/status-table.ts'
+import { type AttemptName, isAttempt, isDirect } from '../../../queues/tracked/attempt.ts'
+import { type End as EndCommand, followUpOf } from '../../../queues/tracked/attempt-steps.ts'
+import type { Family } from '../../../queues/tracked/family.ts'
+import { isOfBullmq } from '../../../queues/tracked/family.ts'
+import type { Status } from '../../../queues/tracked/status.ts'
+import { endRule, isFinished, listsOf, stateOf } from '../../../queues/tracked/status.ts'
+import { holdKeyOf } from '../keys/key-rows.ts'
+import type { Transaction } from '../transaction.ts'
+import { type ChangeContext, withMoreChildren } from './children.ts'
+import type { StoredLink } from './flow-rows.ts'
+import { isUnborn, linkName } from './flow-rows.ts'
+import { countInMinute } from './minute-counts.ts'
+import { leaveWindow } from './rate-window.ts'
+import { carryOut, isRefusal, notDirectError, refusal, withFields, wrongState } from './steps.ts'
+import { childResultError } from './tell-parent.ts'
+
+export type End = Omit<ChangeOf<'end'>, 'id' | 'lock'> &
+  Pick<EndCommand, 'resultError' | 'goesFirst' | 'hasReceipt' | 'holdsQueue'>
+
+/** Ends an attempt, and notes what the queue has to hear. `name` left out: whichever attempt runs. */
+export async function end(
+  transaction: Transaction,
+  before: Status,
+  name: AttemptName | undefined,
+  given: End,
+  context: ChangeContext = { takeRows: () => null },
+): Promise<ChangeResult> {
+  const { id } = before
+  const rule = endRule(before, name)
+  // Its leader gives a direct lock back when its worker leaves. A later word of that worker is no repeat.
+  const wasGivenBack = rule === 'repeat' && isDirect(before.ended) && before.ended!.type === 'giveBack'
+  if (rule === 'lockLost' || (wasGivenBack && given.outcome !== 'postponed'))
+    return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
+  if (rule === 'repeat') {
+    if (!isDirect(before.ended)) transaction.followUps.push(followUpOf(before))
+    return { id, state: stateOf(before), at: before.ended!.at }
+  }
+  const { store } = transaction
+  const error =
+    given.result &&
+    (resultFault(store.queue, given.result, store.resultBytesMax) ??
+      (before.parent && childResultError(transaction, before.parent, given.result)))
+  if (error) return refusal('MESSAGE_TOO_LARGE', error)
+  const fielded =
+    (given.lifo ? notDirectError(transaction, 'lifo needs') : null) ??
+    childrenError(before, given) ??
+    withFields(before, given.fields)
+  if (isRefusal(fielded)) return fielded
+  const job = given.outcome === 'waiting' ? await aboutToWait(transaction, fielded, given, context) : fielded
+  if (!('list' in job)) return job
+  const windowEnd = given.wasUnseen && given.outcome === 'postponed' ? before.claim?.windowEnd : undefined
+  if (windowEnd !== undefined) await leaveWindow(transaction, windowEnd)
+  if (given.holdsKeyMs !== undefined) await holdKeyOf(transaction, before, given.holdsKeyMs)
+  const isOvertaken = isMoreUrgentWaiting(store.table, before)
+  const status = await carryOut(transaction, job, { ...given, type: 'end', isOvertaken })
+  // The hold of the queue has begun a moment earlier, and must not end before its own job is due.
+  const { direct, now } = transaction
+  if (
+    given.holdsQueue &&
+    status.list === 'delayed' &&
+    direct.heldUntil > now &&
+    direct.heldUntil < status.dueAt
+  )
+    transaction.direct = { ...direct, heldUntil: status.dueAt }
+  if (given.metrics !== undefined && isFinished(status))
+    await countInMinute(transaction, status.list, given.metrics)
+  return { id, state: stateOf(status), at: transaction.now }
+}
+
+/** In BullMQ a job cannot complete without its children, nor wait beside one that has failed it. */
+function childrenError(status: Status, { outcome, descendants, hasReceipt }: End): ChangeResult | null {
+  if (descendants !== undefined && outcome !== 'waiting')
+    return refusal('INVALID_REQUEST', `the outcome is ${outcome}; expected waiting, with descendants`)
+  const { children } = status
+  if (children === undefined || !isOfBullmq(children) || hasReceipt) return null
+  if (outcome === 'completed' && children.open > 0)
+    return wrongState(status, 'CHILDREN_ARE_OPEN', `and ${children.open} of its children are unfinished`)
+  if ((outcome === 'completed' || outcome === 'waiting') && children.failed > 0)
+    return wrongState(status, 'CHILDREN_HAVE_FAILED', `and ${children.failed} of its children have failed`)
+  return null
+}
+
+/** Resolves with the job and its new children, or with the result of a change after which its attempt goes on. */
+async function aboutToWait(
+  transaction: Transaction,
+  status: Status,
+  { descendants = [], ifOpen }: End,
+  context: ChangeContext,
+): Promise<Status | ChangeResult> {
+  const { id, children } = status
+  if (ifOpen !== undefined && !(await isOpen(transaction, children, ifOpen)))
+    return { id, state: stateOf(status) }
+  if (!isDirect(status.claim))
+    return refusal('QUEUE_IS_NOT_DIRECT', needsDirect(transaction.store.queue, 'to wait for children needs'))
+  return withMoreChildren(transaction, status, { descendants }, context)
+}
+
+async function isOpen(
+  transaction: Transaction,
+  children: Family | undefined,
+  { queue = transaction.store.queue, id }: NonNullable<End['ifOpen']>,
+): Promise<boolean> {
+  if (children === undefined || id === undefined) return (children?.open ?? 0) > 0
+  const link = await transaction.row<StoredLink>('link', linkName({ family: children.number, queue, id }))
+  return link?.state === 'open' && !isUnborn(transaction.store.table, link.family, link.index)
+}
+
+/** Jobs without a priority go first. */
+function isMoreUrgentWaiting(table: StatusTable, { priority }: Status): boolean {
+  if (priority === 0) return false
+  const lists = [...listsOf('waiting'), ...listsOf('prioritized')]
+  return lists.some(list => (table.first(list)?.sortKey ?? priority) < priority)
+}
+
+/** Lets a direct lock begin again. */
+export function renew(transaction: Transaction, status: Status, name: AttemptName): ChangeResult {
+  if (status.list !== 'active' || !isAttempt(name, status.claim))
+    return wrongState(status, 'LOCK_LOST', 'and this attempt counts no more')
+  transaction.put({ ...status, claim: { ...status.claim, until: transaction.now + status.claim.ms! } })
+  return { id: status.id }
+}

@@ -1,0 +1,260 @@
+// How the links, reports and orders of flows are stored in a schedule.
+
+import type { Soon } from '../../../../shared/base/soon.ts'
+import type { Descendant } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Row, StatusTable } from '../../../queues/table/status-table.ts'
+import type { ChildOrder, ChildState, Link, Parent, Probe, Report } from '../../../queues/tracked/family.ts'
+import { CHILD_STATES } from '../../../queues/tracked/family.ts'
+import type { Status } from '../../../queues/tracked/status.ts'
+import { hashOf, hasKind, rowRecord, rowTombstone } from '../../schedule/tracked-keys.ts'
+import type { Store } from '../store.ts'
+import type { Transaction } from '../transaction.ts'
+
+/** A longer text has rows of its own, or it would be written again with each change of its link. */
+export const INLINE_LENGTH_MAX = 16 * 1024
+export const LINK_STATES = [...CHILD_STATES, 'leaving'] as const
+const SORT_KEYS = 8
+/** The fraction of the turn of a link that has an order. */
+const HAS_ORDER = 0.5
+
+type WithResult = { readonly result?: string | undefined; readonly isResultApart?: true | undefined }
+
+/** Until its child has succeeded it has that child and its descendants, as `jobs` or in so many parts. */
+export type StoredLink = Link &
+  WithResult & {
+    readonly jobs?: readonly Descendant[] | undefined
+    readonly jobParts?: number | undefined
+    readonly reach?: readonly string[] | undefined
+  }
+
+export type StoredReport = Report &
+  WithResult & {
+    readonly id: string
+    readonly parent: Parent
+    readonly takesParent?: boolean | undefined
+    readonly probe?: Probe | undefined
+  }
+
+/** It is carried out for the links from the index `from` on. `release`: their parent is gone, and their children go on. */
+export type StoredOrder = {
+  readonly type: 'release' | 'retry' | ChildOrder
+  readonly family: number
+  readonly parentId: string
+  readonly from: number
+  /** The queues that it may reach. Left out: all. */
+  readonly reach?: readonly string[] | undefined
+}
+
+// Links.
+
+export function linkName({ family, queue, id }: Pick<Link, 'family' | 'queue' | 'id'>): string {
+  return `${family} ${queue} ${id}`
+}
+
+/** So the links of one parent and state lie together, in the order of their indexes. */
+export function linkSortKey(family: number, state: Link['state']): number {
+  return SORT_KEYS * family + LINK_STATES.indexOf(state)
+}
+
+export function familyOf({ sortKey }: Row): number {
+  return Math.floor(sortKey / SORT_KEYS)
+}
+
+/** True if its child is to hear of it from each leader. */
+export function isLive({ sortKey, turn }: Row): boolean {
+  const state = LINK_STATES[sortKey % SORT_KEYS]
+  return state === 'open' || state === 'leaving' || turn % 1 === HAS_ORDER
+}
+
+/** The row of a link or a report has the hash of the other queue, so those for one queue are found without a read. */
+export function queueHashOf(queue: string): number {
+  return hashOf('session', queue)[0] || 1
+}
+
+export function putLink(transaction: Transaction, link: StoredLink): void {
+  transaction.setRow('link', linkName(link), link, {
+    list: 'links',
+    sortKey: linkSortKey(link.family, link.state),
+    turn: link.index + (link.order === undefined ? 0 : HAS_ORDER),
+    keyHash: queueHashOf(link.queue),
+  })
+}
+
+/** Stores a link of which its child has to hear. */
+export function sendLink(transaction: Transaction, link: StoredLink, isNew = false): void {
+  putLink(transaction, link)
+  transaction.outgoing.push({
+    about: 'links',
+    queue: link.queue,
+    high: hashOf('link', linkName(link))[0],
+    isNew,
+  })
+}
+
+export function dropLink(transaction: Transaction, link: StoredLink): void {
+  withoutJobs(transaction, link)
+  withResult(transaction, linkName(link), link, undefined)
+  transaction.deleteRow('link', linkName(link))
+}
+
+export function withoutJobs(transaction: Transaction, link: StoredLink): StoredLink {
+  for (let i = 0; i < (link.jobParts ?? 0); i++) transaction.add(rowTombstone('part', jobPartName(link, i)))
+  return { ...link, jobs: undefined, jobParts: undefined }
+}
+
+export function jobPartName(link: Link, part: number): string {
+  return `${part} ${linkName(link)}`
+}
+
+/** Undefined: it has them no longer. */
+export async function jobsOf(store: Store, link: StoredLink): Promise<readonly Descendant[] | undefined> {
+  if (link.jobParts === undefined) return link.jobs
+  const parts: (string | undefined)[] = []
+  for (let i = 0; i < link.jobParts; i++) parts.push(await partNamed(store, jobPartName(link, i)))
+  return parts.includes(undefined) ? undefined : JSON.parse(parts.join(''))
+}
+
+/** Returns up to `limit` links of a parent in these states, from an index on and in the order of their indexes. */
+export function linkRowsOf(
+  table: StatusTable,
+  family: number,
+  states: readonly Link['state'][],
+  from: number,
+  limit: number,
+): Row[] {
+  const rows = states.flatMap(state => {
+    const sortKey = linkSortKey(family, state)
+    const first = table.countBefore('links', { sortKey, turn: from })
+    return table.slice('links', first, Math.min(first + limit, table.countUpTo('links', sortKey)))
+  })
+  return rows.sort((a, b) => a.turn - b.turn).slice(0, limit)
+}
+
+/** Counts the links of a parent by their states. */
+export function countLinks(table: StatusTable, family: number): Record<ChildState, number> {
+  const count = (state: ChildState): number =>
+    linkRowsOf(table, family, [state], 0, Number.POSITIVE_INFINITY).filter(
+      ({ turn }) => !isUnborn(table, family, turn),
+    ).length
+  return {
+    open: count('open'),
+    completed: count('completed'),
+    ignored: count('ignored'),
+    failed: count('failed'),
+  }
+}
+
+/** True if the link is stored ahead of the commit that gives it to its parent. Such a row has a family and a range of indexes. */
+export function isUnborn(table: StatusTable, family: number, index: number): boolean {
+  const count = table.count('unborn')
+  return (
+    count > 0 &&
+    table
+      .slice('unborn', 0, count)
+      .some(({ sortKey, turn, keyHash }) => sortKey === family && index >= turn && index < keyHash!)
+  )
+}
+
+// Results, and other large texts.
+
+export function putPart(transaction: Transaction, name: string, text: string): void {
+  transaction.add(rowRecord('part', name, text, { list: 'parts', sortKey: 0, turn: 0 }))
+}
+
+async function partNamed(store: Store, name: string): Promise<string | undefined> {
+  const row = store.rowOf('part', name)
+  const record = row && (await store.recordAt(row.offset))
+  return record && hasKind(record, 'part') ? record.value?.toString() : undefined
+}
+
+/** Returns the fields with which a link or a report has this result, in the place of the one that it had. */
+export function withResult(
+  transaction: Transaction,
+  name: string,
+  before: WithResult | undefined,
+  result: string | undefined,
+): WithResult {
+  if (result !== undefined && result.length > INLINE_LENGTH_MAX / 16) {
+    putPart(transaction, `result ${name}`, result)
+    return { result: undefined, isResultApart: true }
+  }
+  if (before?.isResultApart) transaction.add(rowTombstone('part', `result ${name}`))
+  return { result, isResultApart: undefined }
+}
+
+export function resultOf(
+  store: Store,
+  name: string,
+  { result, isResultApart }: WithResult,
+): Soon<string | undefined> {
+  return isResultApart ? partNamed(store, `result ${name}`) : result
+}
+
+// Reports.
+
+export function reportName({
+  parent,
+  id,
+  probe,
+}: Pick<StoredReport, 'id' | 'probe'> & { readonly parent: Pick<Parent, 'queue' | 'token'> }): string {
+  const name = `${parent.queue} ${parent.token} ${id}`
+  return probe === undefined ? name : `probe ${probe.queue} ${probe.token} for ${name}`
+}
+
+/** It takes the place of a report of the same child that has not arrived yet. */
+export async function report(
+  transaction: Transaction,
+  { result, ...given }: Omit<StoredReport, 'isResultApart'>,
+): Promise<void> {
+  const name = reportName(given)
+  const before = await transaction.row<StoredReport>('report', name)
+  putReport(transaction, { ...given, ...withResult(transaction, name, before, result) })
+}
+
+export function putReport(transaction: Transaction, stored: StoredReport): void {
+  const name = reportName(stored)
+  const { queue } = stored.parent
+  transaction.setRow('report', name, stored, {
+    list: 'reports',
+    sortKey: 0,
+    turn: 0,
+    keyHash: queueHashOf(queue),
+  })
+  transaction.outgoing.push({ about: 'reports', queue, high: hashOf('report', name)[0], isNew: false })
+}
+
+export function dropReport(transaction: Transaction, stored: StoredReport): void {
+  withResult(transaction, reportName(stored), stored, undefined)
+  transaction.deleteRow('report', reportName(stored))
+}
+
+// Orders.
+
+export function orderName({ type, family }: Pick<StoredOrder, 'type' | 'family'>): string {
+  return `${family} ${type}`
+}
+
+/** True if the parent of a link is gone, also if the order that says so has not come to this link yet. */
+export function isOrphaned(store: Store, { state, family }: Link): boolean {
+  const hasOrder = (type: StoredOrder['type']): boolean =>
+    store.rowOf('order', orderName({ type, family })) !== undefined
+  return (
+    state === 'leaving' || (store.table.count('orders') > 0 && (hasOrder('release') || hasOrder('remove')))
+  )
+}
+
+/** Orders are carried out one after the other. One that is given again begins again. */
+export function giveOrder(
+  transaction: Transaction,
+  { id: parentId, children }: Status,
+  type: StoredOrder['type'],
+  reach?: readonly string[],
+): void {
+  const order = { type, family: children!.number, parentId, from: 0, reach }
+  transaction.setRow('order', orderName(order), order, {
+    list: 'orders',
+    sortKey: 0,
+    turn: transaction.count('lastTurn'),
+  })
+  if (type !== 'release') transaction.families.push(children!)
+}

@@ -1,0 +1,52 @@
+// What clients store beside the jobs: notes, and events of their own.
+
+import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import { isOfKind, tombstone } from '../../schedule/tracked-keys.ts'
+import { pageOf } from '../reads/views.ts'
+import type { Transaction } from '../transaction.ts'
+import { type CapacityCheck, fieldsError } from './steps.ts'
+
+export function note(
+  transaction: Transaction,
+  { name, value, forMs, sortKey }: ChangeOf<'note'>,
+  takeRows: CapacityCheck,
+): ChangeResult {
+  const refused =
+    value === null ? null : takeRows(Number(transaction.store.rowOf('note', name) === undefined))
+  if (refused !== null) return refused
+  const expiresAt = forMs === undefined || sortKey !== undefined ? null : transaction.now + forMs
+  transaction.setNote(name, value === null ? null : { name, value, expiresAt, sortKey: sortKey ?? null })
+  return {}
+}
+
+export function publish(
+  transaction: Transaction,
+  { event, fields = {} }: ChangeOf<'publish'>,
+  takeRows: CapacityCheck,
+): ChangeResult {
+  const refused = fieldsError('event', fields) ?? takeRows(0)
+  if (refused !== null) return refused
+  transaction.emit({ event, fields })
+  return { cursor: `${transaction.counters.lastEvents + 1}-${transaction.events.length - 1}` }
+}
+
+export async function removeNotes(
+  transaction: Transaction,
+  { from = 0 }: ChangeOf<'removeNotes'>,
+): Promise<ChangeResult> {
+  const { store } = transaction
+  const lists = ['notes', 'sortedNotes'] as const
+  const total = store.table.count('notes') + store.table.count('sortedNotes')
+  let seen = from
+  let passed = from
+  for (const row of pageOf(store.table, lists, { from, limit: TRACKED_LIMITS.page })) {
+    if (seen > from && transaction.isHalfFull) break
+    seen += 1
+    // The last requests of clients lie in the same list.
+    const key = (await store.recordAt(row.offset))?.key
+    if (key != null && isOfKind(key, 'note')) transaction.add(tombstone(Buffer.from(key)))
+    else passed += 1
+  }
+  return { count: Math.max(0, total - seen), passed }
+}

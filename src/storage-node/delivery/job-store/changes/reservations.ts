@@ -1,0 +1,50 @@
+// The id of a unique job stays reserved after its status is gone, so a note holds it.
+
+import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Status } from '../../../queues/tracked/status.ts'
+import { reservationOf } from '../../schedule/id-holders.ts'
+import type { StoredNote, Transaction } from '../transaction.ts'
+
+/**
+ * Reserves the id of a job that gets a run, and returns its status. The time begins with the first run that is due. Until then
+ * the note has no end and goes with the job, but it takes its room already: a job that becomes due cannot be refused.
+ */
+export function reserve(transaction: Transaction, status: Status): Status {
+  const { id, reservesMs, dueAt, addedAt } = status
+  if (reservesMs === undefined) return status
+  const name = reservationOf(id)
+  const expiresAt = dueAt === undefined ? transaction.now + reservesMs : null
+  transaction.setNote(name, { name, value: id, expiresAt, sortKey: null, addedAt })
+  return dueAt === undefined
+    ? { ...status, note: undefined, reservesMs: undefined }
+    : { ...status, note: name }
+}
+
+export async function freeId(transaction: Transaction, id: string): Promise<void> {
+  const name = reservationOf(id)
+  if ((await transaction.note(name)) !== undefined) transaction.setNote(name, null)
+}
+
+/**
+ * Frees the next reservations whose time has begun. `from` is a time of expiry and no rank, since other rows of the list come and go
+ * between two requests.
+ */
+export async function freeIds(
+  transaction: Transaction,
+  { before, from = 0 }: ChangeOf<'freeIds'>,
+): Promise<ChangeResult> {
+  const { store } = transaction
+  const first = store.table.countUpTo('notes', from - 1)
+  // All rows of one time are looked at together, or those that stay could fill each page.
+  const last = Math.max(first + TRACKED_LIMITS.page, store.table.countUpTo('notes', from))
+  const end = store.table.countUpTo('notes', Number.MAX_SAFE_INTEGER)
+  const rows = store.table.slice('notes', first, Math.min(last + 1, end))
+  for (const [i, row] of rows.entries()) {
+    if (first + i === last || (!transaction.isEmpty && transaction.isHalfFull))
+      return { count: end - first - i, passed: Math.ceil(row.sortKey) }
+    const note = await store.valueAt<StoredNote>(row)
+    if (note?.addedAt !== undefined && note.addedAt <= before) transaction.setNote(note.name, null)
+  }
+  return { count: 0, passed: from }
+}

@@ -1,0 +1,49 @@
+// A large result has a record of its own. The status and the event of its job name that, so it is written once.
+
+import { RESULTS_HAVE_RECORDS, supports } from '../../../../shared/metadata/features.ts'
+import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { Status } from '../../../queues/tracked/status.ts'
+import type { Step } from '../../../queues/tracked/step.ts'
+import { keyOf, rowRecord, tombstone } from '../../schedule/tracked-keys.ts'
+import type { Store } from '../store.ts'
+import { EVENTS_MS, type NewEvent, type Transaction } from '../transaction.ts'
+
+/** A shorter one costs less in the status and the event than another record would. */
+const INLINE_LENGTH_MAX = 1_024
+
+type Stored = { readonly status: Status; readonly events: readonly NewEvent[] }
+
+/** Returns the status and the events of a step as they are to be stored. */
+export function withResultApart(transaction: Transaction, step: Step): Stored {
+  const { status, events, isKept } = step
+  if (isKept && status.resultAt !== undefined && status.list !== 'completed') {
+    dropResult(transaction, status)
+    return { status: { ...status, resultAt: undefined }, events }
+  }
+  const lengthMax = isKept ? INLINE_LENGTH_MAX : TRACKED_LIMITS.inlineResultLength
+  if (!events.some(({ result }) => result !== undefined && result.length > lengthMax)) return step
+  if (!supports(transaction.store.broker.clusterView.image.cluster, RESULTS_HAVE_RECORDS)) return step
+
+  const resultAt = transaction.add(
+    isKept
+      ? { key: keyOf('result', status.id), value: Buffer.from(status.result!) }
+      : rowRecord('eventResult', status.turn, status.result!, {
+          list: 'notes',
+          sortKey: transaction.now + EVENTS_MS,
+          turn: 0,
+        }),
+  )
+  return {
+    status: isKept ? { ...status, result: undefined, resultAt } : status,
+    events: events.map(({ result, ...event }) => (result === undefined ? event : { ...event, resultAt })),
+  }
+}
+
+export function dropResult(transaction: Transaction, { id, resultAt }: Status): void {
+  if (resultAt !== undefined) transaction.add(tombstone(keyOf('result', id)))
+}
+
+/** Undefined: its job has been removed or retried, and compaction has taken the record. */
+export async function resultIn(store: Store, offset: number): Promise<string | undefined> {
+  return (await store.recordAt(offset))?.value?.toString()
+}

@@ -1,0 +1,69 @@
+// What the senders of plain jobs may do to a tracked job that waits for its first run: replace it, cancel it, or move it.
+
+import type { MOVE_RESULTS } from '../../../../shared/protocol/peers/job-codes.ts'
+import { NEXT_RUN } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { Row } from '../../../queues/table/status-table.ts'
+import { isScheduled, type Status } from '../../../queues/tracked/status.ts'
+import { reservationOf } from '../../schedule/id-holders.ts'
+import { unlessNotReady } from '../../schedule/not-ready.ts'
+import type { Store } from '../store.ts'
+import { remove } from './changes.ts'
+import { freeId } from './reservations.ts'
+import { carryOut, dueAtOf } from './steps.ts'
+
+type MoveResult = (typeof MOVE_RESULTS)[number]
+
+/**
+ * To be called when plain jobs or cancels with these ids were appended at `offset`. It frees the ids, and removes those of their
+ * jobs that wait for their first run. What was written later stays, so a batch that is sent again does no harm.
+ * Resolves with whether all that is committed. Null: there is nothing to do.
+ */
+export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): Promise<boolean> | null {
+  const isOlder = (row: Row | undefined): row is Row => row !== undefined && row.offset < offset
+  const isDelayed = (id: string): boolean => {
+    const row = store.table.count('delayed') === 0 ? undefined : store.rowOf('status', id)
+    return isOlder(row) && row.list === 'delayed'
+  }
+  const isReserved = (id: string): boolean => isOlder(store.rowOf('note', reservationOf(id)))
+  const held = [...ids].filter(id => isDelayed(id) || isReserved(id))
+  if (held.length === 0) return null
+  const writing = store.writeEach(held, async (transaction, id) => {
+    const status = isDelayed(id) ? await transaction.status(id) : undefined
+    if (status !== undefined && isOfSenders(status)) await remove(transaction, status, { id })
+    if (isReserved(id)) await freeId(transaction, id)
+  })
+  return unlessNotReady(
+    writing.then(() => store.confirmed(offset)).then(() => true),
+    false,
+  )
+}
+
+/** Gives a job that waits for its first run another time. `version`: an end offset of the schedule; -1: any. */
+export async function reschedule(
+  store: Store,
+  id: string,
+  dueAt: number,
+  version: number,
+): Promise<MoveResult> {
+  let result: MoveResult = 'missing'
+  const since = store.schedule.held.end
+  const moving = store.write(async transaction => {
+    const status = await transaction.status(id)
+    if (status !== undefined && isOfSenders(status))
+      result = version >= 0 && store.rowOf('status', id)!.offset >= version ? 'changed' : 'moved'
+    if (result === 'moved')
+      await carryOut(transaction, status!, {
+        type: 'move',
+        dueAt: dueAtOf(transaction, { deliverAt: dueAt }),
+      })
+  })
+  return unlessNotReady(
+    moving.then(() => store.confirmed(since)).then(() => result),
+    'unknown',
+  )
+}
+
+/** Any sender may cancel or move a scheduled job. A job scheduler of BullMQ would end with its next one, and that needs more rights. */
+function isOfSenders(status: Status): boolean {
+  return isScheduled(status) && !status.fields?.[NEXT_RUN]
+}

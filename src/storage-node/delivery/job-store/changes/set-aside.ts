@@ -1,0 +1,77 @@
+// A new job may take the id of a dead one. If no dead letter can bring the dead job back, its status moves to another id.
+
+import { DEAD_FLOWS_ARE_SET_ASIDE } from '../../../../shared/metadata/features.ts'
+import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import { isDirect, type Position } from '../../../queues/tracked/attempt.ts'
+import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
+import { type Finished, idBeside, isFinished, type Status } from '../../../queues/tracked/status.ts'
+import { keyOf } from '../../schedule/tracked-keys.ts'
+import type { Transaction } from '../transaction.ts'
+import { countLinks } from './flow-rows.ts'
+import { carryOut, forget, refusal, strandLetter, unknownJob } from './steps.ts'
+
+/** Leaves room for a position and a turn within the longest id. */
+const ID_LENGTH_KEPT = TRACKED_LIMITS.idLength - 50
+
+export function idAside(id: string, position: Position): string {
+  return idBeside(id.slice(0, ID_LENGTH_KEPT).toWellFormed(), position)
+}
+
+/** The second is for a job whose predecessor with the same id still waits for its dead letter too. */
+export function idsForLetter({ id, position, turn }: Status): [string, string] {
+  const aside = idAside(id, position!)
+  return [aside, `${aside}.${turn}`]
+}
+
+/** Frees the id of a job for a new one. A dead child need not stay, since its parent's link can add it again. */
+export async function replace(transaction: Transaction, known: Status): Promise<void> {
+  const isDeadRoot =
+    known.list === 'failed' &&
+    known.children !== undefined &&
+    known.parent === undefined &&
+    isDirect(known.position)
+  const keepsFlow = isDeadRoot && transaction.store.schedule.supports(DEAD_FLOWS_ARE_SET_ASIDE)
+  const isAside =
+    (keepsFlow || known.isLetterDue) && (await setAside(transaction, known as Finished, keepsFlow))
+  if (!isAside) strandLetter(transaction, known)
+  const rest = isAside && keepsFlow ? { ...known, children: undefined } : known
+  await carryOut(transaction, rest, { type: 'remove', isSilent: true, as: 'lost' })
+}
+
+async function setAside(transaction: Transaction, status: Finished, keepsFlow: boolean): Promise<boolean> {
+  const [first, other] = idsForLetter(status)
+  const copy = await copyOf(
+    transaction,
+    status,
+    (await transaction.status(first)) === undefined ? first : other,
+  )
+  if (copy !== null) transaction.put({ ...copy, formerId: status.id, keepsFlow: keepsFlow || undefined })
+  return copy !== null
+}
+
+/** Null: the job's data was deleted. */
+async function copyOf(transaction: Transaction, status: Finished, id: string): Promise<Finished | null> {
+  const data = await transaction.record(status.dataAt)
+  if (data === null) return null
+  const dataAt = transaction.add({ key: keyOf('data', id), value: data.value, headers: data.headers ?? [] })
+  return { ...status, id, runId: runIdOfJob(status), dataAt, log: undefined }
+}
+
+/** Gives a flow that was set aside its id again, by which its links and its handler know it. The caller stores the result. */
+export async function takeBack(transaction: Transaction, aside: Finished): Promise<Status | ChangeResult> {
+  const id = aside.formerId!
+  const holder = await transaction.status(id)
+  if (holder !== undefined && !isFinished(holder))
+    return refusal(
+      'JOB_ID_TAKEN',
+      `another job has taken the id ${JSON.stringify(id)}. Retry this one when that one is finished, or remove it`,
+    )
+  if (!aside.keepsFlow || (await transaction.record(aside.dataAt)) === null) return unknownJob(id)
+  if (holder !== undefined) await replace(transaction, holder)
+  const copy = (await copyOf(transaction, aside, id))!
+  await forget(transaction, { ...aside, keepsFlow: undefined })
+  // Its children have gone on, and their reports have found no parent to count them.
+  const children = { ...aside.children!, ...countLinks(transaction.store.table, aside.children!.number) }
+  return { ...copy, children, formerId: undefined, keepsFlow: undefined }
+}

@@ -1,0 +1,258 @@
+// The steps that all ways of changing a tracked job share.
+
+import { DELAY_MS_MAX, tooFarAhead } from '../../../../shared/base/due-time.ts'
+import { jsonBytesAtMost } from '../../../../shared/base/json-size.ts'
+import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
+import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/scheduled-record.ts'
+import type { LeftLetter } from '../../../../shared/protocol/peers/tracked-fields.ts'
+import {
+  deduplicationIdIn,
+  successorNoteName,
+} from '../../../../shared/protocol/rest/bullmq-deduplication.ts'
+import { needsDirect } from '../../../../shared/protocol/rest/flow-limits.ts'
+import { bytesOf } from '../../../../shared/protocol/rest/record-line.ts'
+import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import { hasDeadLetter } from '../../../queues/table/row-marks.ts'
+import { isDirect } from '../../../queues/tracked/attempt.ts'
+import type { Deletion } from '../../../queues/tracked/life.ts'
+import { advance, type Command } from '../../../queues/tracked/life.ts'
+import { type Finished, isFinished, isInFlow, type Status, stateOf } from '../../../queues/tracked/status.ts'
+import type { Step } from '../../../queues/tracked/step.ts'
+import { idHash } from '../../schedule/id-hash.ts'
+import { keyOf, tombstone } from '../../schedule/tracked-keys.ts'
+import type { DirectEnd, Transaction } from '../transaction.ts'
+import { keepDroppedLock } from './dropped-locks.ts'
+import { giveOrder } from './flow-rows.ts'
+import { reserve } from './reservations.ts'
+import { dropResult, withResultApart } from './results.ts'
+import { reportDeletion, reportState } from './tell-parent.ts'
+
+/** Takes so many rows, or returns why they cannot be stored now. `rowsLater` must be free too, for the descendants of a job. */
+export type CapacityCheck = (rows: number, rowsLater?: number) => ChangeResult | null
+
+export function refusal(code: string, message: string): ChangeResult {
+  return { error: { code, message } }
+}
+
+export function wrongState(status: Status, code: string, rest: string): ChangeResult {
+  const state = stateOf(status)
+  return { ...refusal(code, `the job ${JSON.stringify(status.id)} is ${state}, ${rest}`), state }
+}
+
+export function unknownJob(id: string): ChangeResult {
+  return refusal(
+    'UNKNOWN_JOB',
+    `the queue has no tracked job with the id ${JSON.stringify(id)}; it may be finished and no longer kept`,
+  )
+}
+
+/** The record with the key, value and headers of a job. */
+export function dataRecord(
+  id: string,
+  { key = null, value, headers = [] }: Pick<ChangeOf<'add'>, 'key' | 'value' | 'headers'>,
+): KeyAndValue {
+  const all = key === null ? headers : [...headers, { name: SCHEDULE_HEADERS.key, value: key }]
+  return {
+    key: keyOf('data', id),
+    value: bytesOf(value),
+    headers: all.map(({ name, value }) => ({ name, value: bytesOf(value) })),
+  }
+}
+
+/** Undefined: it is due now. */
+export function dueAtOf(
+  { now }: Transaction,
+  { delayMs = 0, deliverAt = now + delayMs }: { delayMs?: number; deliverAt?: number },
+): number | undefined {
+  return deliverAt > now ? deliverAt : undefined
+}
+
+const CLOCKS_DIFFER_MS = 2_000
+
+/** Clock skew under 2 s is taken for network delay. To correct it would change the order of jobs that are due at one time. */
+export function byClusterClock(
+  { now }: Pick<Transaction, 'now'>,
+  job: Pick<ChangeOf<'add'>, 'delayMs' | 'deliverAt' | 'sentAt'>,
+): Pick<ChangeOf<'add'>, 'delayMs' | 'deliverAt'> {
+  const { deliverAt, sentAt = now } = job
+  return deliverAt !== undefined && Math.abs(now - sentAt) > CLOCKS_DIFFER_MS
+    ? { deliverAt: deliverAt + now - sentAt }
+    : job
+}
+
+export function timeError(
+  { now }: Pick<Transaction, 'now'>,
+  { delayMs, deliverAt }: { delayMs?: number; deliverAt?: number },
+): ChangeResult | null {
+  if (delayMs !== undefined && deliverAt !== undefined)
+    return refusal('INVALID_REQUEST', 'give either deliverAt or delayMs')
+  if ((deliverAt ?? 0) <= now + DELAY_MS_MAX) return null
+  return refusal('INVALID_REQUEST', tooFarAhead(deliverAt!))
+}
+
+/** `what` ends with its verb. */
+export function notDirectError({ store }: Transaction, what: string): ChangeResult | null {
+  return store.rules.isDirect ? null : refusal('QUEUE_IS_NOT_DIRECT', needsDirect(store.queue, what))
+}
+
+/** Takes one step in the life of a job, and stores all that follows from it. Resolves with its next status. */
+export async function carryOut(transaction: Transaction, before: Status, command: Command): Promise<Status> {
+  const step = advance(before, command, transaction.nextMoment())
+  const { status, events } = withResultApart(transaction, step)
+  for (const event of events) transaction.emit(event)
+  tellQueue(transaction, step)
+  if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
+  if (status.postponed !== before.postponed) transaction.postponed.push(status.id)
+  if (command.type !== 'lock' && isDirect(before.claim)) noteDirectEnd(transaction, before, command, status)
+  if (status.parent !== undefined && isFinished(status) !== isFinished(before))
+    await reportState(transaction, status, step.status.result)
+  if (command.type === 'move' && status.list === 'blocked') giveOrder(transaction, status, 'retry')
+
+  if (!step.isKept)
+    await forget(
+      transaction,
+      status,
+      command.type === 'remove' ? command.as : command.type === 'cancel' ? 'lost' : 'removed',
+    )
+  else if (isFinished(status)) {
+    if (status.note !== undefined) await dropNoteOf(transaction, status)
+    transaction.put({ ...status, note: undefined })
+    if (step.keep !== undefined) transaction.trims.push({ ...step.keep, list: status.list })
+    if (command.type === 'end' && command.keep !== undefined) {
+      const { counters, now } = transaction
+      const kept = { ...counters.kept, [status.list]: { at: now, ms: command.keep.ms } }
+      transaction.counters = { ...counters, kept }
+    }
+  } else if (status.run === before.run) transaction.put(status)
+  else transaction.put(reserve(transaction, status))
+  return status
+}
+
+/** A late worker may end an attempt whose lock has expired. */
+function noteDirectEnd(transaction: Transaction, before: Status, command: Command, after: Status): void {
+  const hasDied = after.list === 'failed' && before.list !== 'failed'
+  const outcome = directOutcomeOf(before, command, after)
+  if (outcome === null) return
+  transaction.directEnds.push({ outcome, hasDied, before })
+  if (outcome === 'dropped') keepDroppedLock(transaction, before)
+  if (outcome === 'postponed' || outcome === 'dropped') return
+  const { allowedAtUs, heldUntil, finished, failed } = transaction.direct
+  const isSuccess = outcome === 'accepted'
+  transaction.direct = {
+    allowedAtUs,
+    heldUntil,
+    finished: finished + Number(isSuccess),
+    failed: failed + Number(!isSuccess),
+  }
+}
+
+function directOutcomeOf(before: Status, command: Command, after: Status): DirectEnd['outcome'] | null {
+  if (command.type === 'expire') return 'expired'
+  if (command.type === 'remove' || command.type === 'cancel')
+    return before.list === 'active' ? 'dropped' : null
+  if (command.type !== 'end') return null
+  if (after.list === 'completed') return 'accepted'
+  return command.outcome === 'failed'
+    ? 'rejected'
+    : after.failures === before.failures
+      ? 'postponed'
+      : 'released'
+}
+
+export function keyHashOf(key: Content | undefined): number | undefined {
+  return key == null ? undefined : idHash(bytesOf(key)!)[0] || 1
+}
+
+export function tellQueue(transaction: Transaction, { followUps, withdrawnRun }: Step): void {
+  transaction.followUps.push(...followUps)
+  if (withdrawnRun !== undefined) transaction.withdrawn.push(withdrawnRun)
+}
+
+function letterOf({ id, formerId = id, position, finishedAt }: Finished): LeftLetter {
+  return { id: formerId, ...position!, failedAt: finishedAt }
+}
+
+/** For a status that goes although nobody has removed its job. The dead letter of a flow would stay in the alert, and no redrive could run it. */
+export function strandLetter(transaction: Transaction, status: Status): void {
+  if (status.list === 'failed' && isInFlow(status) && isDirect(status.position))
+    transaction.strandedLetters.push(letterOf(status))
+}
+
+/** Notes that the dead letter of a job is to go, if it has one, since a user retries or removes the job. */
+export function leaveLetter(transaction: Transaction, status: Status): void {
+  if (status.list !== 'failed' || !hasDeadLetter(status) || transaction.store.rules.letterTopic === null)
+    return
+  const left = letterOf(status)
+  transaction.leftLetters.push(left)
+  // The response is stored, for a repeat of its request.
+  transaction.reserve(Buffer.byteLength(JSON.stringify(left)) + 1)
+}
+
+/** Deletes all records of a job. */
+export async function forget(
+  transaction: Transaction,
+  status: Status,
+  why: Deletion = 'lost',
+): Promise<void> {
+  transaction.delete(status.id)
+  // One that stays only for its dead letter has left its flow already.
+  const hasFlow = status.formerId === undefined || status.keepsFlow
+  if (hasFlow && status.parent !== undefined) await reportDeletion(transaction, status, why)
+  if (hasFlow && status.children !== undefined) giveOrder(transaction, status, 'release')
+  transaction.add(tombstone(keyOf('data', status.id)))
+  dropResult(transaction, status)
+  dropLogLines(transaction, status, status.log?.end ?? 0)
+  if (status.note !== undefined && (await dropNoteOf(transaction, status)) && !isFinished(status))
+    await dropSuccessor(transaction, status.note)
+}
+
+export function logLineKey(id: string, number: number): Buffer {
+  return keyOf('logLine', `${number} ${id}`)
+}
+
+export function dropLogLines(transaction: Transaction, { id, log }: Status, before: number): void {
+  for (let number = log?.first ?? 0; number < before; number++)
+    transaction.add(tombstone(logLineKey(id, number)))
+}
+
+async function dropNoteOf(transaction: Transaction, { id, note: name }: Status): Promise<boolean> {
+  const note = await transaction.note(name!)
+  const isOwn = note?.value === id && note.expiresAt === null
+  if (isOwn) transaction.setNote(name!, null)
+  return isOwn
+}
+
+/** Only the end of a job adds the one that waits behind it. After a removal it would run behind a newer job. */
+async function dropSuccessor(transaction: Transaction, key: string): Promise<void> {
+  const id = deduplicationIdIn(key)
+  const name = id === null ? null : successorNoteName(id)
+  if (name !== null && (await transaction.note(name)) !== undefined) transaction.setNote(name, null)
+}
+
+/** Returns the status with these fields too, or their refusal. */
+export function withFields(
+  status: Status,
+  given: Readonly<Record<string, string>> | undefined,
+): Status | ChangeResult {
+  if (given === undefined) return status
+  const fields = { ...status.fields, ...given }
+  return fieldsError('job', fields) ?? { ...status, fields }
+}
+
+export function fieldsError(
+  of: 'job' | 'event',
+  fields?: Readonly<Record<string, string>>,
+): ChangeResult | null {
+  const length = jsonBytesAtMost(fields) <= TRACKED_LIMITS.fieldsLength ? 0 : JSON.stringify(fields).length
+  if (length <= TRACKED_LIMITS.fieldsLength) return null
+  return refusal(
+    'MESSAGE_TOO_LARGE',
+    `the fields of the ${of} would have ${length} characters; the limit is ${TRACKED_LIMITS.fieldsLength}`,
+  )
+}
+
+export function isRefusal(value: Status | ChangeResult): value is ChangeResult {
+  return 'error' in value
+}

@@ -1,0 +1,55 @@
+// What a child reports to its parent. The report is stored in the commit of its cause.
+
+import { tooLargeFor } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { Parent } from '../../../queues/tracked/family.ts'
+import type { Deletion } from '../../../queues/tracked/life.ts'
+import type { Status } from '../../../queues/tracked/status.ts'
+import { isFinished } from '../../../queues/tracked/status.ts'
+import type { Transaction } from '../transaction.ts'
+import { report } from './flow-rows.ts'
+
+/** True if the link to this job is open. */
+export function isAwaited(status: Status): boolean {
+  return !isFinished(status) || (status.list === 'failed' && status.parent?.awaitsRetry === true)
+}
+
+/** `result`: of a job that has completed. */
+export function reportState(
+  transaction: Transaction,
+  status: Status,
+  result: string | undefined,
+): Promise<void> {
+  const { id, list, parent, failures } = status
+  const own = { id, parent: parent! }
+  if (list === 'completed') return report(transaction, { ...own, outcome: list, result })
+  if (list !== 'failed') return report(transaction, { ...own, outcome: 'open' })
+  return report(transaction, { ...own, outcome: list, reason: failures?.at(-1)?.reason })
+}
+
+export async function reportDeletion(transaction: Transaction, status: Status, why: Deletion): Promise<void> {
+  if (!isAwaited(status)) return
+  const { id, list, parent, failures } = status
+  await report(transaction, {
+    id,
+    parent: parent!,
+    outcome: why === 'lost' ? 'lost' : 'removed',
+    reason: list === 'failed' ? failures?.at(-1)?.reason : 'it was removed',
+    takesParent: (why === 'cleaned' && parent!.queue === transaction.store.queue) || undefined,
+  })
+}
+
+/** Returns why a child's result cannot be stored; null: it can. It is written with its job and with its report, and later with its link. */
+export function childResultError(
+  { store }: Transaction,
+  { queue, resultBytesMax }: Parent,
+  result: string,
+): string | null {
+  const ownMax = Math.floor(store.jobBytesMax / 2)
+  if (3 * result.length <= Math.min(ownMax, resultBytesMax)) return null
+  const bytes = Buffer.byteLength(result)
+  if (bytes > ownMax)
+    return `a child's result is stored twice, so ${tooLargeFor(store.queue, 'it', 2 * bytes, store.jobBytesMax)}`
+  return bytes > resultBytesMax
+    ? tooLargeFor(queue, 'the result for its parent', bytes, resultBytesMax)
+    : null
+}

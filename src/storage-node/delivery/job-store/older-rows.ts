@@ -1,0 +1,36 @@
+import { nextTurn } from '../../../shared/io/in-steps.ts'
+import type { Row } from '../../queues/table/status-table.ts'
+import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
+import { keyHashOf } from './changes/steps.ts'
+import { keyIn } from './keys/key-rows.ts'
+import type { Store } from './store.ts'
+
+const AT_ONCE = 2_000
+const LISTS = ['failed', 'active', 'offered', 'waiting', 'prioritized', 'ready', 'delayed'] as const
+
+export function areKeysKnown(store: Store): boolean {
+  return store.rowOf('keysKnown') !== undefined
+}
+
+/** Release 0.6 has stored statuses without the hashes of their keys. This adds those, once for each queue whose keys matter. */
+export async function hashOldKeys(store: Store): Promise<void> {
+  const { table } = store
+  if (areKeysKnown(store) || !store.schedule.isOurs) return
+  // Taken in one turn, so that no job moves past the search.
+  const ids: Row['id'][] = []
+  for (const list of LISTS)
+    for (let from = 0; from < table.count(list); from += AT_ONCE)
+      for (const { id, keyHash } of table.slice(list, from, from + AT_ONCE)) if (keyHash === 0) ids.push(id)
+  for (let from = 0; from < ids.length; from += AT_ONCE) {
+    await store.writeEach(ids.slice(from, from + AT_ONCE), async (transaction, id) => {
+      const status = await transaction.statusAt(table.get(id))
+      const keyHash = status && keyHashOf(keyIn(await transaction.record(status.dataAt)))
+      if (keyHash !== undefined) transaction.put({ ...status!, keyHash })
+    })
+    if (!(await store.schedule.committed())) throw new NotLeaderOrNotReady()
+    await nextTurn(store.broker.clock)
+  }
+  await store.write(transaction =>
+    transaction.addRow('keysKnown', '', {}, { list: 'counters', sortKey: 2, turn: 0 }),
+  )
+}

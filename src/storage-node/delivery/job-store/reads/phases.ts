@@ -1,0 +1,204 @@
+import { headerIn, SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/scheduled-record.ts'
+import type { RequestIn, ResponseIn } from '../../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../../shared/protocol/peers/messages.ts'
+import type { ListedStatus } from '../../../../shared/protocol/peers/tracked-messages.ts'
+import type { ShownRecord } from '../../../../shared/protocol/rest/letter-schemas.ts'
+import type { StatusCounts } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
+import { MARKS, marksIn } from '../../../queues/table/row-marks.ts'
+import type { Place, Row, StatusTable } from '../../../queues/table/status-table.ts'
+import { isJobList, type JobList, originOf, type Status } from '../../../queues/tracked/status.ts'
+import { shownRecord } from '../../shares/shown-record.ts'
+import { keyHashOf } from '../changes/steps.ts'
+import { ageOf, isOlder, keyCountsOf, oldestAvailableMsOf } from '../keys/key-ages.ts'
+import type { Store } from '../store.ts'
+import { isLetterDue } from '../upkeep.ts'
+import { viewWithResult } from './views.ts'
+
+// The tracked jobs that only their statuses know of, by the phases in which users see them.
+
+/** The oldest job is looked for among so many priorities, the least urgent first. */
+const PRIORITIES_MAX = 1_000
+export const LISTED_BYTES = 4 * 1024 * 1024
+/** Rows that one request looks at. */
+const ROWS_MAX = 20_000
+
+/** The others in the phase `available` have records in the topic. */
+const LISTS_OF = {
+  scheduled: ['scheduled'],
+  retrying: ['retrying'],
+  available: ['ready', 'prioritized'],
+  running: ['active'],
+  blocked: ['blocked', 'ready', 'prioritized'],
+  completed: ['completed'],
+  dead: ['failed'],
+} as const
+
+export async function statusCountsOf(store: Store): Promise<StatusCounts> {
+  const { table, rules } = store
+  const nextRuns = (...lists: readonly JobList[]): number =>
+    lists.reduce((sum, list) => sum + table.countMarked(list, MARKS.nextRun), 0)
+  const retryingNextRuns = table.countMarked('delayed', MARKS.nextRun | MARKS.retrying)
+  const cancelled = table.countMarked('failed', MARKS.cancelled)
+  const counts = {
+    ...(cancelled > 0 && { cancelled }),
+    retrying: table.count('retrying'),
+    dead:
+      rules.letterTopic === null
+        ? table.count('failed') - table.countMarked('failed', MARKS.letterDue)
+        : table.countMarked('failed', MARKS.noDeadLetter),
+    nextRuns: {
+      scheduled: nextRuns('delayed') - retryingNextRuns,
+      retrying: retryingNextRuns,
+      available: nextRuns('ready', 'waiting', 'prioritized', 'offered'),
+      running: nextRuns('active'),
+    },
+  }
+  const { lanes } = store.keys
+  if (lanes === null) return { ...counts, oldestAvailableMs: await ageOf(store, longestWaiting(table)) }
+  lanes.wake()
+  const [keys, oldestAvailableMs] = await Promise.all([
+    keyCountsOf(store, lanes),
+    oldestAvailableMsOf(store, lanes, longestWaiting(table)),
+  ])
+  return { ...counts, oldestAvailableMs, keys }
+}
+
+/** A job with a priority gets a new record whenever it was recalled, so the topic cannot tell its age. */
+function longestWaiting(table: StatusTable): Row | undefined {
+  let oldest: Row | undefined
+  for (const list of ['ready', 'prioritized', 'offered'] as const)
+    for (let end = table.count(list), looks = 0; end > 0 && looks < PRIORITIES_MAX; looks++) {
+      const { sortKey } = table.slice(list, end - 1, end)[0]!
+      // Jobs that go first have negative numbers, so the oldest stands next to zero.
+      const zero = table.countBefore(list, { sortKey, turn: 0 })
+      for (const row of table.slice(list, Math.max(0, zero - 1), Math.min(end, zero + 1)))
+        if (oldest === undefined || isOlder(row, oldest)) oldest = row
+      end = table.countUpTo(list, sortKey - 1)
+    }
+  return oldest
+}
+
+type Asked = Omit<RequestIn<typeof messages.listStatuses>, 'topicId'>
+type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
+
+export async function listStatuses(store: Store, { which, valueBytes }: Asked): Promise<Listed> {
+  const listed: Listed = { jobs: [], next: null }
+  if ('phase' in which && which.lettersSince !== undefined && which.after === null)
+    listed.expiredLetters = countExpiredLetters(store.table, which.lettersSince)
+  let bytes = 0
+  let rows = 0
+  for (const { row, cursor } of 'phase' in which ? rowsIn(store, which) : rowsWith(store, which)) {
+    // A dashboard polls the first page.
+    if (row !== undefined && 'phase' in which && which.after === null) await store.keepAtHand(row)
+    const status = await store.statusAt(row && store.table.get(row.id))
+    if (status !== undefined && (!('phase' in which) || status.list === row!.list)) {
+      const job = await listedOf(store, status, valueBytes, cursor)
+      listed.jobs.push(job)
+      bytes += JSON.stringify(job).length
+    }
+    if (
+      listed.jobs.length === ('phase' in which ? which.limit : -1) ||
+      bytes >= LISTED_BYTES ||
+      ++rows === ROWS_MAX
+    )
+      return { ...listed, next: cursor }
+  }
+  return listed
+}
+
+export async function listedOf(
+  store: Store,
+  status: Status,
+  valueBytes: number,
+  cursor: string,
+): Promise<ListedStatus> {
+  const { isLetterDue, children, turn, firstDueAt: dueAt } = status
+  const origin = originOf(status)
+  return {
+    status: await viewWithResult(store, status),
+    record: await recordOf(store, status, valueBytes),
+    cursor,
+    sequence: Math.abs(turn),
+    ...(isLetterDue && { isDying: true }),
+    ...(children && { childQueues: [...children.queues] }),
+    ...(origin && { origin: { ...origin, ...(dueAt !== undefined && { dueAt }) } }),
+  }
+}
+
+/** Counts the jobs that had a dead letter, and have failed before a time. */
+function countExpiredLetters(table: StatusTable, lettersSince: number): number {
+  const count = table.countUpTo('failed', lettersSince - 1)
+  if (table.countMarked('failed', MARKS.noDeadLetter) === 0) return count
+  let letters = 0
+  for (let from = 0; from < count; from += ROWS_MAX)
+    for (const { turn } of table.slice('failed', from, Math.min(count, from + ROWS_MAX)))
+      letters += Number((marksIn(turn) & MARKS.noDeadLetter) === 0)
+  return letters
+}
+
+type Candidate = { readonly row: Row | undefined; readonly cursor: string }
+
+/** A cursor is the number of ids that were looked at. */
+function* rowsWith(store: Store, which: Exclude<Asked['which'], { phase: unknown }>): Generator<Candidate> {
+  if ('ids' in which)
+    for (const [i, id] of which.ids.entries()) yield { row: store.rowOf('status', id), cursor: `${i + 1}` }
+  else {
+    const row = store.table.withHighHalf(which.directOffset)
+    yield { row: row && isJobList(row.list) ? row : undefined, cursor: '1' }
+  }
+}
+
+/** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
+function* rowsIn(
+  store: Store,
+  {
+    phase,
+    after,
+    limit,
+    lettersSince,
+    key,
+    keyHash = keyHashOf(key),
+  }: Extract<Asked['which'], { phase: unknown }>,
+): Generator<Candidate> {
+  const [first = 0, sortKey, turn] = after?.split(' ').map(Number) ?? []
+  const isReversed = phase === 'completed' || phase === 'dead'
+  // The dead-letter queue lists the others.
+  const marks = phase === 'dead' && store.rules.letterTopic !== null ? MARKS.noDeadLetter : 0
+  const hasOnlyLetters =
+    marks > 0 &&
+    store.table.countMarked('failed', marks) + store.table.countMarked('failed', MARKS.letterDue) === 0
+  if (hasOnlyLetters && lettersSince === undefined) return
+  const start = hasOnlyLetters ? { sortKey: lettersSince! - 1, turn: Number.MAX_SAFE_INTEGER } : null
+  const { lanes } = store.keys
+  lanes?.wake()
+  const isListed = (row: Row): boolean => {
+    // A row without a hash may be of release 0.6, and have the key.
+    if (keyHash !== undefined && row.keyHash !== keyHash && row.keyHash !== 0) return false
+    // The topic lists the other running jobs.
+    if (phase === 'running') return (marksIn(row.turn) & MARKS.direct) > 0
+    if (row.list === 'ready' || row.list === 'prioritized')
+      return (store.keys.lanes?.isBlocked(row) ?? false) === (phase === 'blocked')
+    return (marksIn(row.turn) & marks) === marks || isLetterDue(row) || row.sortKey <= (lettersSince ?? 0) - 1
+  }
+  const hasNoneOfKeys = phase === 'blocked' && (lanes === null || lanes.sums.unblocked === lanes.sums.waiting)
+  for (const [i, list] of LISTS_OF[phase].slice(0, hasNoneOfKeys ? 1 : undefined).entries()) {
+    let place: Place | null = i === first && turn !== undefined ? { sortKey: sortKey!, turn } : start
+    for (let hasMore = i >= first; hasMore; ) {
+      const rows = store.table.following(list, place, limit, isReversed)
+      for (const row of rows)
+        yield {
+          row: isListed(row) ? row : undefined,
+          cursor: `${i} ${row.sortKey} ${row.turn}`,
+        }
+      place = rows.at(-1) ?? null
+      hasMore = rows.length === limit
+    }
+  }
+}
+
+async function recordOf(store: Store, { dataAt, addedAt }: Status, valueBytes: number): Promise<ShownRecord> {
+  const record = (await store.dataAt(dataAt)) ?? { key: null, value: null }
+  const headers = (record.headers ?? []).filter(({ name }) => name !== SCHEDULE_HEADERS.key)
+  const key = headerIn(record, SCHEDULE_HEADERS.key)
+  return shownRecord({ timestamp: addedAt, key, value: record.value, headers }, valueBytes)
+}

@@ -1,0 +1,325 @@
+import { after, type Soon } from '../../../shared/base/soon.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import {
+  contentBytes,
+  detached,
+  type KeyAndValue,
+  type ReadRecord,
+} from '../../../shared/protocol/kafka/records.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { Row, StatusTable } from '../../queues/table/status-table.ts'
+import type { Status } from '../../queues/tracked/status.ts'
+import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
+import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
+import { hashOf, hasKind, type Kind } from '../schedule/tracked-keys.ts'
+import { type Counters, countersOfNewLeader } from './counters.ts'
+import { jobBytesMaxOf, resultBytesMaxOf } from './job-size.ts'
+import { Keys } from './keys/keys.ts'
+import { isStillLeader } from './leadership.ts'
+import type { RecentRecords } from './recent-records.ts'
+import { Transaction } from './transaction.ts'
+
+/** Returned by work that has changed nothing, and needs a transaction of its own. */
+export const ALONE = Symbol('alone')
+
+const SPARE_ROWS = 1_000
+
+export type StoreParts = {
+  readonly broker: Broker
+  readonly recent: RecentRecords
+  readonly passingRows: () => number
+  readonly spareRows?: number | undefined
+  /** The last step of each transaction. */
+  readonly beforeAppend: (transaction: Transaction) => Soon<void>
+  readonly written: (transaction: Transaction) => void
+}
+
+type Work = {
+  readonly run: (transaction: Transaction) => Soon<unknown>
+  readonly resolve: (result: never) => void
+  readonly reject: (error: unknown) => void
+  joins: boolean
+  result: unknown
+}
+
+/** What holds until the metadata changes. */
+type Facts = {
+  readonly image: Image
+  readonly version: number
+  readonly queue: string
+  readonly target: Topic | undefined
+  readonly rules: ShareRules
+  readonly batchBytesMax: number
+  readonly jobBytesMax: number
+  readonly resultBytesMax: number | undefined
+}
+
+/** Reads and writes the records of a schedule's tracked jobs. One transaction runs at a time, and none waits for a commit. */
+export class Store {
+  /** Of the workers' rate limit, which only their requests name. */
+  lastFullWindow: { readonly max: number; readonly ms: number; readonly end: number } | null = null
+  readonly broker: Broker
+  readonly schedule: ScheduleLeader
+  readonly keys = new Keys(this)
+  readonly #parts: StoreParts
+  readonly #owner: number
+  readonly #waiting: Work[] = []
+  #isWriting = false
+  #known: Facts | null = null
+  #counters: Counters | null = null
+  /** The proof that the reads of this moment share. */
+  #proof: Promise<boolean> | null = null
+
+  constructor(schedule: ScheduleLeader, parts: StoreParts) {
+    this.broker = parts.broker
+    this.schedule = schedule
+    this.#parts = parts
+    this.#owner = parts.recent.newOwner()
+  }
+
+  get table(): StatusTable {
+    return this.schedule.tracked.table
+  }
+
+  get #facts(): Facts {
+    const { clusterView } = this.broker
+    const { image } = clusterView
+    if (this.#known?.image === image && this.#known.version === image.version) return this.#known
+    const { targetName: queue, batchBytesMax } = this.schedule
+    this.#known = {
+      image,
+      version: image.version,
+      queue,
+      target: image.topic(queue),
+      rules: shareRulesOf(image.cluster, queue),
+      batchBytesMax,
+      jobBytesMax: jobBytesMaxOf(clusterView, queue),
+      resultBytesMax: resultBytesMaxOf(clusterView, queue),
+    }
+    return this.#known
+  }
+
+  /** Statuses belong to the queue that has the name of the schedule's target. */
+  get queue(): string {
+    return this.#facts.queue
+  }
+
+  get target(): Topic | undefined {
+    return this.#facts.target
+  }
+
+  get rules(): ShareRules {
+    return this.#facts.rules
+  }
+
+  get batchBytesMax(): number {
+    return this.#facts.batchBytesMax
+  }
+
+  get jobBytesMax(): number {
+    return this.#facts.jobBytesMax
+  }
+
+  /** Undefined: below level 20. */
+  get resultBytesMax(): number | undefined {
+    return this.#facts.resultBytesMax
+  }
+
+  /** The jobs for which others wait may pass the queue's limit by so many rows. */
+  get spareRows(): number {
+    return this.#parts.spareRows ?? SPARE_ROWS
+  }
+
+  /** Counts the rows that are free when the workers of this node's queues have caught up. */
+  passingRows(): number {
+    return this.#parts.passingRows()
+  }
+
+  /** A full disk does not count here: jobs must finish, and be removed, to free it. */
+  get isCommitting(): boolean {
+    return this.schedule.isLoaded && this.schedule.isOurs && this.schedule.held.isCommitting
+  }
+
+  rowOf(kind: Kind, name?: string | number): Row | undefined {
+    return this.table.get(hashOf(kind, name))
+  }
+
+  /** Null: it was deleted. */
+  recordAt(offset: number): Soon<ReadRecord | null> {
+    return this.schedule.recordAtOnce(offset) ?? this.#read(offset)
+  }
+
+  async #read(offset: number): Promise<ReadRecord | null> {
+    const { schedule } = this
+    let record = await schedule.recordAt(offset)
+    if (record === null && offset >= schedule.held.highWatermark && (await schedule.committed()))
+      record = await schedule.recordAt(offset)
+    if (record === null) throw new NotLeaderOrNotReady()
+    return record === 'gone' ? null : record
+  }
+
+  /**
+   * Undefined: its record was deleted, and now so is the row. One of another `kind` counts as deleted: the header or the snapshot of a
+   * forged backup could pass any record off as the link of a flow.
+   */
+  async valueAt<T>(row: Row | undefined, kind?: Kind): Promise<T | undefined> {
+    const record = row && (await this.recordAt(row.offset))
+    if (record?.value != null && (kind === undefined || hasKind(record, kind)))
+      return JSON.parse(record.value.toString())
+    if (row !== undefined && this.table.get(row.id)?.offset === row.offset) this.table.delete(row.id)
+    return undefined
+  }
+
+  statusAt(row: Row | undefined): Soon<Status | undefined> {
+    return (
+      row &&
+      ((this.#parts.recent.get(this.#owner, row.offset) as Status | undefined) ?? this.valueAt<Status>(row))
+    )
+  }
+
+  /** Null: it was deleted. */
+  dataAt(offset: number): Soon<KeyAndValue | null> {
+    const known = offset < this.schedule.held.start ? undefined : this.#parts.recent.get(this.#owner, offset)
+    return (known as KeyAndValue | undefined) ?? this.recordAt(offset)
+  }
+
+  remember(offset: number, value: Status | KeyAndValue, length: number): void {
+    this.#parts.recent.set(this.#owner, offset, value, length)
+  }
+
+  /** Reads a job, and keeps it among the recent records. For jobs that are asked for again and again, and may each lie in another batch. */
+  async keepAtHand(row: Row): Promise<void> {
+    const isKept = (offset: number): boolean => this.#parts.recent.get(this.#owner, offset) !== undefined
+    const status = await this.statusAt(row)
+    if (status === undefined) return
+    if (!isKept(row.offset)) this.remember(row.offset, status, JSON.stringify(status).length)
+    const data = isKept(status.dataAt) ? null : await this.recordAt(status.dataAt)
+    if (data !== null) this.remember(status.dataAt, detached(data), contentBytes(data))
+  }
+
+  /** True: this record needs no read of the log. */
+  isAtHand(offset: number): boolean {
+    return (
+      this.#parts.recent.get(this.#owner, offset) !== undefined || this.schedule.recordAtOnce(offset) !== null
+    )
+  }
+
+  /** What is kept for no use would be copied by each collection of garbage. */
+  forgetAt(offset: number | undefined): void {
+    if (offset !== undefined) this.#parts.recent.delete(this.#owner, offset)
+  }
+
+  async counters(): Promise<Counters> {
+    if (this.#counters !== null) return this.#counters
+    const stored = await this.valueAt<Counters>(this.rowOf('counters'))
+    this.#counters ??= countersOfNewLeader(
+      stored,
+      `${this.schedule.now.toString(36)}${this.schedule.held.leaderEpoch}`,
+    )
+    return this.#counters
+  }
+
+  /** Of the last transaction that the table has. {@link counters} must have been read. */
+  get lastSequence(): number {
+    return this.#counters!.lastTurn
+  }
+
+  /**
+   * Runs `work`, and appends what it has changed as one batch. Nobody may hear of it before {@link confirmed}. `joins`: it reads no
+   * list of the table, so it may share the transaction of the work before it.
+   */
+  write<T>(run: (transaction: Transaction) => Soon<T | typeof ALONE>, joins = false): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ run, joins, resolve, reject, result: undefined })
+      if (!this.#isWriting) void this.#writeAll()
+    })
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#isWriting = true
+    // The calls that one read of a socket has brought are all there by then.
+    await undefined
+    while (this.#waiting.length > 0) {
+      const works = [this.#waiting.shift()!]
+      try {
+        await this.#writeTogether(works)
+        for (const { resolve, result } of works) resolve(result as never)
+      } catch (error) {
+        for (const { reject } of works) reject(error)
+      }
+    }
+    this.#isWriting = false
+  }
+
+  /** Adds the works that join to the first one. */
+  async #writeTogether(works: Work[]): Promise<void> {
+    if (!this.isCommitting) throw new NotLeaderOrNotReady()
+    this.schedule.followStart()
+    const transaction = new Transaction(this, this.#counters ?? (await this.counters()))
+    let isStored = false
+    try {
+      for (const work of works) {
+        const running = work.run(transaction)
+        work.result = running instanceof Promise ? await running : running
+        if (work.result === ALONE) this.#waiting.unshift(Object.assign(works.pop()!, { joins: false }))
+        else if (this.#waiting[0]?.joins && !transaction.isHalfFull) works.push(this.#waiting.shift()!)
+      }
+      const last = this.#parts.beforeAppend(transaction)
+      if (last instanceof Promise) await last
+      const { isEmpty } = transaction
+      isStored = isEmpty || transaction.append()
+      if (!isStored) throw new NotLeaderOrNotReady()
+      if (isEmpty) return
+      this.#counters = transaction.counters
+      this.keys.expected.written(transaction)
+      this.#parts.written(transaction)
+    } finally {
+      for (const tell of transaction.onEnd) tell(isStored)
+    }
+  }
+
+  /** Does something for each item, in as many transactions as that takes. `done` is left out for one that does not fit into any. */
+  async writeEach<Item, Result>(
+    items: readonly Item[],
+    work: (transaction: Transaction, item: Item) => Soon<Result>,
+    done?: (item: Item, result: Result) => unknown,
+    joins = false,
+  ): Promise<void> {
+    for (let next = 0, mayJoin = joins; next < items.length; mayJoin = false)
+      await this.write(async transaction => {
+        do {
+          const item = items[next]!
+          let result!: Result
+          const fitting = transaction.ifItFits(() =>
+            after(work(transaction, item), value => (result = value)),
+          )
+          if (fitting instanceof Promise ? await fitting : fitting) done?.(item, result)
+          else if (!transaction.isEmpty) return
+        } while (++next < items.length)
+      }, mayJoin)
+  }
+
+  /**
+   * Resolves when all that was read or written so far is committed, and no other leader has had a later word. Throws otherwise.
+   * `since`: the end of the log when the request came.
+   */
+  async confirmed(since: number): Promise<void> {
+    const { schedule } = this
+    if (schedule.held.end === since)
+      this.#proof ??= new Promise(resolve =>
+        this.broker.clock.afterPending(() => {
+          this.#proof = null
+          resolve(this.isCommitting && this.#prove())
+        }),
+      )
+    const isCommitted = await (schedule.held.end === since ? this.#proof : schedule.committed())
+    if (!isCommitted || !schedule.isOurs) throw new NotLeaderOrNotReady()
+  }
+
+  async #prove(): Promise<boolean> {
+    const { schedule } = this
+    return ((await isStillLeader(this.broker, schedule)) || schedule.appendProof()) && schedule.committed()
+  }
+}

@@ -1,0 +1,133 @@
+import { nextTurn } from '../../../shared/io/in-steps.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { Markers } from '../schedule/markers.ts'
+import { RepeatingJobs } from '../schedule/repeating-jobs.ts'
+import { Rounds } from '../schedule/rounds.ts'
+import { Routine } from '../schedule/routine.ts'
+import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
+import { type TargetParts, TargetWriter } from '../schedule/target-writer.ts'
+import { UniqueJobs } from '../schedule/unique-jobs.ts'
+import { JobLeader, type JobLeaderParts } from './job-leader.ts'
+
+/** A round costs two commits, so jobs that are due within this time share one. */
+const ROUND_MS = 10
+const RETRY_MS = 200
+/** Timers do not follow when the date is set. */
+const LOOK_MS = 1_000
+
+export type LedScheduleParts = {
+  readonly broker: Broker
+  readonly target: TargetParts
+  /** Called when the table does not follow the log any more, as after the marker of a transaction. */
+  readonly renew: () => void
+  readonly isCapacityShort: () => boolean
+} & Pick<
+  JobLeaderParts,
+  'capacity' | 'passingRows' | 'spareRows' | 'followUp' | 'times' | 'recent' | 'direct' | 'flows'
+>
+
+/** Runs one schedule: it begins a round whenever jobs are due. */
+export class LedSchedule {
+  readonly schedule: ScheduleLeader
+  readonly markers: Markers
+  readonly unique: UniqueJobs
+  readonly repeating: RepeatingJobs
+  readonly rounds: Rounds
+  /** Why due jobs are not delivered; null: the last round went well. */
+  error: string | null = null
+  #roundEnd: Promise<unknown> = Promise.resolve()
+  readonly #broker: Broker
+  readonly #renew: () => void
+  readonly #deliveries: Routine
+  readonly #newTracked: () => JobLeader
+  #tracked: JobLeader | null = null
+
+  constructor(
+    schedule: ScheduleLeader,
+    { broker, target, renew, isCapacityShort, ...tracked }: LedScheduleParts,
+  ) {
+    this.#newTracked = () =>
+      new JobLeader(schedule, {
+        broker,
+        writer: new TargetWriter(broker, target),
+        markers: this.markers,
+        ...tracked,
+      })
+    this.#renew = renew
+    this.schedule = schedule
+    this.#broker = broker
+    this.markers = new Markers(broker, schedule, isCapacityShort)
+    this.unique = new UniqueJobs(schedule, this.markers, row => this.tracked.store.statusAt(row))
+    this.repeating = new RepeatingJobs(schedule, () => this.#roundEnd)
+    const writer = new TargetWriter(broker, target)
+    this.rounds = new Rounds({ broker, schedule, writer, repeating: this.repeating })
+    this.#deliveries = new Routine(
+      broker.expiryClock,
+      () => this.#deliverAll(),
+      () => this.#scheduleNextRound(),
+    )
+    schedule.onJobs = () => this.#scheduleNextRound()
+    // They have work to do, also if nobody asks.
+    void schedule.loading.then(() => schedule.isOurs && this.trackedIfAny)
+  }
+
+  /** The schedule must be loaded. */
+  get tracked(): JobLeader {
+    this.#tracked ??= this.#newTracked()
+    return this.#tracked
+  }
+
+  /** Null: it has never had a tracked job. */
+  get trackedIfAny(): JobLeader | null {
+    return this.schedule.isLoaded && this.schedule.tracked.table.size > 0 ? this.tracked : null
+  }
+
+  metadataChanged(): void {
+    this.#tracked?.metadataChanged()
+  }
+
+  stop(): void {
+    this.#tracked?.stop()
+    this.schedule.close()
+    this.markers.stop()
+    this.#deliveries.stop()
+  }
+
+  get #firstDue(): number {
+    const { jobs, repeats } = this.schedule
+    return Math.min(
+      jobs.first?.due ?? Number.POSITIVE_INFINITY,
+      repeats.first?.due ?? Number.POSITIVE_INFINITY,
+    )
+  }
+
+  /** For so long the first job has been due, by this node's clock. */
+  get lateMs(): number {
+    return Math.max(0, Math.floor(this.#broker.expiryClock.epoch() - this.#firstDue))
+  }
+
+  #scheduleNextRound(): void {
+    if (!this.schedule.isOurs) return this.#renew()
+    this.markers.watch()
+    const due = this.#firstDue
+    if (due === Number.POSITIVE_INFINITY || !this.schedule.isLoaded) return
+    const ms = Math.min(LOOK_MS, Math.max(due - this.schedule.now, this.error === null ? ROUND_MS : RETRY_MS))
+    this.#deliveries.runWithin(ms)
+  }
+
+  async #deliverAll(): Promise<void> {
+    const { schedule } = this
+    // Jobs that become due meanwhile wait for the next timer. The clock may also be set back.
+    const now = this.schedule.now
+    if (schedule.isOurs) schedule.followStart()
+    while (schedule.isOurs && this.#firstDue <= Math.min(now, schedule.now)) {
+      const round = this.rounds.run()
+      this.#roundEnd = round
+      this.error = await round
+      if (this.error !== null) return
+      await nextTurn(this.#broker.clock)
+    }
+    this.error = null
+    this.#scheduleNextRound()
+  }
+}

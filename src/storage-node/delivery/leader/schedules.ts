@@ -1,0 +1,232 @@
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { LocalPartition } from '../../broker/local-partition.ts'
+import type { StatusTable } from '../../queues/table/status-table.ts'
+import { countRunnable } from '../direct/next-jobs.ts'
+import { RecentRecords } from '../job-store/recent-records.ts'
+import { evictionsOf, type History } from '../schedule/history-rules.ts'
+import { ScheduleLeader } from '../schedule/schedule-leader.ts'
+import type { TargetParts } from '../schedule/target-writer.ts'
+import { roomLeft } from '../schedule/unique-rules.ts'
+import { BatchCache } from '../shares/batch-cache.ts'
+import type { JobLeaderParts } from './job-leader.ts'
+import { LedSchedule } from './led-schedule.ts'
+
+/** A caller does not wait longer for a schedule that is being loaded. It is told so, and asks again. */
+const LOAD_MS_MAX = 1_000
+/** Nor longer than this for room. Then it is refused. */
+const FREE_CAPACITY_MS = 2_000
+const QUICK_SEARCH_IDS = 1_000
+
+export type SchedulesParts = TargetParts &
+  Pick<JobLeaderParts, 'followUp' | 'times' | 'flows'> & {
+    readonly broker: Broker
+    readonly direct: Omit<JobLeaderParts['direct'], 'freeCapacity'>
+    /** Called when finished jobs of a queue were dropped to make room. */
+    readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
+    readonly budgets: {
+      readonly scheduledMax: number
+      readonly jobBatchBytes: number
+      readonly recordsPerIndex?: number
+      readonly spareRows?: number
+    }
+  }
+
+/** The schedules that this node leads. Each is loaded when the node begins to lead it. */
+export class Schedules {
+  /** The most ids of a schedule that is alone here. Markers and repeating jobs count too. */
+  readonly jobsMax: number
+  readonly #broker: Broker
+  readonly #cache: BatchCache
+  readonly #recent: RecentRecords
+  readonly #direct: SchedulesParts['direct']
+  readonly #recordsPerIndex: number | undefined
+  readonly #spareRows: number | undefined
+  readonly #target: TargetParts
+  readonly #followUp: JobLeaderParts['followUp']
+  readonly #flows: JobLeaderParts['flows']
+  readonly #times: JobLeaderParts['times']
+  readonly #onEviction: SchedulesParts['onEviction']
+  /** By the id of the topic. */
+  readonly #led = new Map<string, LedSchedule>()
+  #stopWatching: (() => void) | null = null
+  #isStopped = false
+  #freeing: Promise<boolean> | null = null
+  #searchesAgainAt = Number.NEGATIVE_INFINITY
+
+  constructor({ broker, budgets, followUp, times, onEviction, direct, flows, ...target }: SchedulesParts) {
+    this.#flows = flows
+    this.#onEviction = onEviction
+    this.#followUp = followUp
+    this.#times = times
+    this.jobsMax = budgets.scheduledMax
+    this.#broker = broker
+    this.#recordsPerIndex = budgets.recordsPerIndex
+    this.#spareRows = budgets.spareRows
+    this.#direct = direct
+    const recentBytes = Math.floor(budgets.jobBatchBytes / 2)
+    this.#recent = new RecentRecords(recentBytes)
+    this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes - recentBytes)
+    this.#target = target
+  }
+
+  get all(): Iterable<LedSchedule> {
+    return this.#led.values()
+  }
+
+  /** For how many more ids the node has room, beside its reserve. It may be negative. */
+  get capacity(): number {
+    let rest = this.jobsMax
+    for (const { schedule } of this.#led.values()) rest -= schedule.size
+    return rest
+  }
+
+  capacityOf(schedule: ScheduleLeader): number {
+    return Math.max(0, this.#balanceOf(schedule))
+  }
+
+  #balanceOf({ size }: ScheduleLeader): number {
+    return roomLeft(this.jobsMax, size, Math.max(0, this.jobsMax - this.capacity - size))
+  }
+
+  /** If a schedule lacks room for so many ids, the schedules here first drop finished jobs. */
+  async freeCapacity(schedule: ScheduleLeader, ids: number): Promise<void> {
+    const { clock } = this.#broker
+    const lacking = (): number => ids - this.#balanceOf(schedule)
+    const end = clock.monotonic() + timeoutOf(clock, FREE_CAPACITY_MS)
+    while (
+      ids > 0 &&
+      lacking() > 0 &&
+      clock.monotonic() >= this.#searchesAgainAt &&
+      clock.monotonic() < end
+    ) {
+      this.#freeing ??= this.#free(lacking).finally(() => {
+        this.#freeing = null
+      })
+      if (!(await within(this.#freeing, end - clock.monotonic(), clock, false))) return
+    }
+  }
+
+  /** Resolves with whether that was enough. */
+  async #free(lacking: () => number): Promise<boolean> {
+    const isNeeded = (): boolean => lacking() > 0
+    const { clock } = this.#broker
+    const began = clock.monotonic()
+    const ids = this.#led.values().reduce((sum, { schedule }) => sum + schedule.idsUntilDone.size, 0)
+    for (const { markers } of [...this.#led.values()]) await markers.free(isNeeded)
+    // The first pass shows which links have belonged to completed jobs.
+    if ((await this.#evict(lacking)) > 0 && isNeeded()) await this.#evict(lacking)
+    if (!isNeeded()) return true
+    // Senders that are refused must not keep the node searching.
+    if (ids > QUICK_SEARCH_IDS) this.#searchesAgainAt = clock.monotonic() + 4 * (clock.monotonic() - began)
+    return false
+  }
+
+  /** Resolves with the number of jobs that have given way. */
+  async #evict(lacking: () => number): Promise<number> {
+    let all = 0
+    for (const { owner, list, count } of evictionsOf([...this.all].map(historyOf), this.jobsMax)) {
+      const dropped = (await owner.led.trackedIfAny?.evict(list, count, lacking)) ?? 0
+      if (dropped > 0) this.#onEviction?.(owner.led.schedule.targetName, list, dropped)
+      all += dropped
+    }
+    return all
+  }
+
+  /** Returns the scheduler of a partition, which may still be loading. Null: it is no schedule that this node runs. */
+  of(held: LocalPartition): LedSchedule | null {
+    const known = this.#led.get(held.topicId)
+    const isWanted = this.#isWanted(held)
+    if (isWanted && known?.schedule.held === held && known.schedule.isOurs) return known
+    known?.stop()
+    this.#led.delete(held.topicId)
+    if (!isWanted) return null
+
+    const schedule = new ScheduleLeader(this.#broker, held, this.#cache, this.#recordsPerIndex)
+    const led: LedSchedule = new LedSchedule(schedule, {
+      broker: this.#broker,
+      target: this.#target,
+      renew: () => this.#led.get(held.topicId) === led && void this.of(held),
+      capacity: () => this.#balanceOf(schedule),
+      passingRows: () =>
+        [...this.all].reduce(
+          (sum, one) => sum + passingRowsOf(one.schedule.tracked.table),
+          this.capacityOf(schedule),
+        ),
+      spareRows: this.#spareRows,
+      followUp: this.#followUp,
+      times: this.#times,
+      flows: this.#flows,
+      recent: this.#recent,
+      direct: {
+        ...this.#direct,
+        freeCapacity: ids => this.freeCapacity(schedule, ids).then(() => this.capacityOf(schedule)),
+      },
+      isCapacityShort: () => this.capacity < this.jobsMax / 2,
+    })
+    this.#led.set(held.topicId, led)
+    this.#watchMetadata()
+    return led
+  }
+
+  /** A schedule that is being copied delivers nothing: its source still does. */
+  #isWanted({ topicId, isLeader }: LocalPartition): boolean {
+    const topic = isLeader && !this.#isStopped ? this.#broker.clusterView.image.topicById(topicId) : undefined
+    return topic !== undefined && scheduleTargetOf(topic) !== null && !topic.config[COPY_OF]
+  }
+
+  /** The same, when it is loaded. Null too if that takes long. */
+  async loaded(held: LocalPartition): Promise<LedSchedule | null> {
+    const led = this.of(held)
+    if (led === null) return null
+    const { schedule } = led
+    if (!schedule.isLoaded) await within(schedule.loading, LOAD_MS_MAX, this.#broker.clock, undefined)
+    return schedule.isLoaded && schedule.isOurs ? led : null
+  }
+
+  #watchMetadata(): void {
+    this.#stopWatching ??= this.#broker.whenMetadata(changedGroups => {
+      this.#stopWatching = null
+      // New topics and the configs of groups end no schedule.
+      if (changedGroups === null)
+        for (const { schedule } of [...this.#led.values()])
+          this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)?.metadataChanged()
+      else
+        for (const group of changedGroups) {
+          const schedule = this.#broker.clusterView.image.topic(scheduleNameOf(group))
+          this.#led.get(schedule?.id ?? '')?.metadataChanged()
+        }
+      if (this.#led.size > 0) this.#watchMetadata()
+    })
+  }
+
+  /** For a clock that a test moves. */
+  extendLocks(ms: number): void {
+    for (const { trackedIfAny } of this.#led.values()) trackedIfAny?.direct.locks.extend(ms)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#stopWatching?.()
+    for (const led of this.#led.values()) led.stop()
+  }
+}
+
+function historyOf(led: LedSchedule): History & { readonly led: LedSchedule } {
+  const { size, tracked } = led.schedule
+  return {
+    led,
+    size,
+    completed: tracked.table.count('completed'),
+    failed: tracked.table.count('failed'),
+    links: tracked.table.count('links'),
+    extraFailed: led.trackedIfAny?.extraFailed ?? 0,
+  }
+}
+
+function passingRowsOf(table: StatusTable): number {
+  const parents = table.count('completed') + table.count('blocked')
+  return countRunnable(table) + table.count('retrying') + parents + (parents > 0 ? table.count('links') : 0)
+}

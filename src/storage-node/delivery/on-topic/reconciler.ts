@@ -1,0 +1,135 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import type { RecordFate } from '../../../shared/protocol/peers/job-codes.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { Row } from '../../queues/table/status-table.ts'
+import { findingOf } from '../../queues/tracked/finding.ts'
+import { type Active, isInQueue, type Queued } from '../../queues/tracked/status.ts'
+import { carryOut } from '../job-store/changes/steps.ts'
+import type { Store } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
+
+const LISTS = ['waiting', 'offered', 'active'] as const
+/** Of each list: its first jobs, and so many more that all have their turn. */
+const FIRST = 100
+const FURTHER = 200
+
+export type Reconciled = { readonly ended: number; readonly unknown: number }
+type Inspected = { readonly row: Row; readonly status: Queued | Active; readonly fate: RecordFate }
+
+/**
+ * Compares statuses with their records in the queue. A share consumer may have finished one, its lock may have expired, or the queue
+ * may have dropped it in a purge, a reset or a restore.
+ */
+export class Reconciler {
+  /** Jobs that have got a new run, since their records were gone without a word of success. */
+  repairs = 0
+  readonly #store: Store
+  #next = FIRST
+  /** The offsets of the statuses whose records a recall is taking out of the queue. */
+  #recalled = new Set<number>()
+
+  constructor(store: Store) {
+    this.#store = store
+  }
+
+  async check(): Promise<Reconciled> {
+    const { table } = this.#store
+    if (this.#next >= Math.max(...LISTS.map(list => table.count(list)))) this.#next = FIRST
+    const rows = LISTS.flatMap(list => [
+      ...table.slice(list, 0, FIRST),
+      ...table.slice(list, this.#next, this.#next + FURTHER),
+    ])
+    this.#next += FURTHER
+    const all = await this.#inspect(rows, false)
+    const hasSilentEnds = all.some(({ fate }) => fate === 'finished') && (await this.#hasSilentEnds())
+    const found = all.flatMap(job => {
+      const finding = findingOf(job.status, job.fate, hasSilentEnds)
+      return finding === null ? [] : [{ ...job, finding }]
+    })
+
+    let ended = 0
+    await this.#store.writeEach(
+      found,
+      async (transaction, job) => {
+        const isOurs = !this.#recalled.has(job.row.offset) && (await this.#isUnchanged(transaction, job))
+        if (isOurs) await carryOut(transaction, job.status, { type: 'reconcile', finding: job.finding })
+        return isOurs
+      },
+      ({ finding }, isDone) => {
+        if (isDone) ended += 1
+        if (isDone && finding === 'gone') this.repairs += 1
+      },
+    )
+    return {
+      ended,
+      unknown: all.filter(({ fate, status }) => fate === 'unknown' && status.list !== 'active').length,
+    }
+  }
+
+  /**
+   * Takes the jobs with a priority out of the queue, unless a worker or consumer has them. The queue decides that first, since the
+   * status does not know of a share consumer. Resolves with whether all are out.
+   */
+  async recall(): Promise<boolean> {
+    // A crash between the two steps would leave records that pass for accepted.
+    if ((await this.#hasSilentEnds()) !== false) return false
+    const rows = this.#store.table.slice('offered', 0, Number.POSITIVE_INFINITY)
+    this.#recalled = new Set(rows.map(({ offset }) => offset))
+    try {
+      const out = (await this.#inspect(rows, true)).filter(({ fate }) => fate === 'waiting')
+      await this.#store.writeEach(out, async (transaction, job) => {
+        if (await this.#isUnchanged(transaction, job))
+          await carryOut(transaction, job.status, { type: 'recall' })
+      })
+      return out.length === rows.length
+    } finally {
+      this.#recalled.clear()
+    }
+  }
+
+  /** Whoever has changed the status since it was inspected knows better. */
+  async #isUnchanged(transaction: Transaction, { row }: Inspected): Promise<boolean> {
+    const isCurrent = this.#store.table.get(row.id)?.offset === row.offset
+    return isCurrent && (await transaction.statusAt(row)) !== undefined
+  }
+
+  async #inspect(rows: readonly Row[], dropsWaiting: boolean): Promise<Inspected[]> {
+    const store = this.#store
+    const { target, queue: group } = store
+    if (target === undefined) return []
+    const jobs = []
+    for (const row of rows) {
+      const status = await store.statusAt(row)
+      if (status !== undefined && isInQueue(status))
+        jobs.push({ ...status.position, topicId: target.id, run: status.run, row, status })
+    }
+    const asked = jobs.filter(({ partition }) => partition < target.rows.length)
+    const answers = await store.broker.peerClient.askLeaders(asked, {
+      message: messages.inspectRecords,
+      requestOf: own => ({ group, jobs: own, dropsWaiting }),
+      resultsOf: ({ results }) => results,
+      ifDeleted: 'unknown',
+      timeoutMs: 0,
+      isPartial: true,
+    })
+    const fates = new Map(asked.map((job, i) => [job, answers[i]!]))
+    return jobs.map(job => ({ row: job.row, status: job.status, fate: fates.get(job) ?? 'lost' }))
+  }
+
+  /** Resolves with whether a share consumer can have accepted a record without a trace; null: that is not known now. */
+  async #hasSilentEnds(): Promise<boolean | null> {
+    const { rules, broker, queue: group } = this.#store
+    if (rules.consumerEnds === 'stored') return false
+    const coordinator = broker.peerClient.coordinatorOf(group)
+    if (typeof coordinator !== 'number') return coordinator === 'noPartition' ? false : null
+    try {
+      const checked = await broker.peerClient.askOnce(coordinator, messages.checkQueue, { group })
+      // A coordinator of release 0.6 does not say.
+      return checked === UNKNOWN ? null : (checked.hadConsumers ?? true)
+    } catch (error) {
+      if (error instanceof DmqError) return null
+      throw error
+    }
+  }
+}
