@@ -34,8 +34,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a worker hears of a direct lock before it is committed',
     'storage-node/delivery/direct/direct-queue.ts',
-    'if (taken.jobs.length > 0 || clusterView.lacksController) await',
-    'if (clusterView.lacksController) await',
+    '(taken.jobs.length > 0 || clusterView.lacksController)',
+    'clusterView.lacksController',
   ),
   mutation(
     'the intake does not know the job that a record has become before the switch',
@@ -48,7 +48,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     mutation(
       'the intake forgets a record whose job is gone',
       'storage-node/delivery/job-store/changes/adoption.ts',
-      "if (beginner.wasTakenIn(job)) return 'accept'",
+      "if (context.wasTakenIn(job)) return 'accept'",
       '',
     ),
   ),
@@ -56,7 +56,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'a direct queue gives up a dead letter that was refused',
     'storage-node/delivery/direct/direct-letters.ts',
     'if (this.error !== null) return RETRY_MS',
-    'this.fault = null',
+    'this.error = null',
   ),
   mutation(
     'a retry gets another run id',

@@ -6,7 +6,6 @@ import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
-import { BulkChanges } from '../../src/storage-node/delivery/bulk/bulk-changes.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
 import { afterFirstRead, KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
@@ -333,11 +332,11 @@ test('a purge survives the loss of its leader, and counts each job once', async 
   // The leader stores its first write, and dies before it can tell of that.
   const store = queue.tracked().store
   const stored = Promise.withResolvers<void>()
-  const steps = t.mock.method(BulkChanges.prototype, 'step')
-  const confirmed = store.confirmed.bind(store)
-  t.mock.method(store, 'confirmed', async (since: number) => {
-    await confirmed(since)
-    if (steps.mock.callCount() === 0 && store.table.count('ready') === 901) return
+
+  const committed = store.committed.bind(store)
+  t.mock.method(store, 'committed', async (...args: Parameters<typeof committed>) => {
+    const result = await committed(...args)
+    if (store.table.count('ready') === 901) return result
     stored.resolve()
     await new Promise(() => {})
   })

@@ -7,6 +7,7 @@ import { until } from '../../harness/until.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
+import { interceptCalls } from './leader-calls.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 describe('a direct queue whose topic is not served', () => {
@@ -74,10 +75,10 @@ describe('a direct queue whose leader stops', () => {
     const queue = await directQueueIn(scene, 'doubted')
     await queue.add('a')
     const { tracked, receiver } = scene.cluster.nodes.running[0]!.jobs
-    const take = tracked.take.bind(tracked)
+
     // The lock is committed, but the node loses its lead before it knows that, and cannot give the job back.
-    t.mock.method(tracked, 'take', async (...args: Parameters<typeof take>) => {
-      await take(...args)
+    interceptCalls(t, tracked, 'take', async take => {
+      await take()
       receiver.stop()
       return UNKNOWN
     })

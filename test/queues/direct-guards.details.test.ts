@@ -12,6 +12,7 @@ import type { Store } from '../../src/storage-node/delivery/job-store/store.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { receiptsOf, sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
+import { callAt } from './leader-calls.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 const TAKE = { worker: 'w', request: '1', max: 1, lockMs: 0 }
@@ -78,7 +79,10 @@ describe('the guards of a direct queue', () => {
     const queue = await newQueue('together')
     await queue.read({})
     const body = { client: { id: 'client', request: 1 }, changes: [{ add: { value: 'v' } }] }
-    const [first, second] = await Promise.all([queue.tracked().change(body), queue.tracked().change(body)])
+    const [first, second] = await Promise.all([
+      callAt(queue.tracked(), 'change', { body }),
+      callAt(queue.tracked(), 'change', { body }),
+    ])
     assert.deepEqual(second.results, first.results)
     assert.equal((await queue.read({})).counts.waiting, 1)
   })
@@ -90,8 +94,8 @@ describe('the guards of a direct queue', () => {
     const record = { key: null, value: 'v', headers: [], timestamp: 1 }
     const claim = { partition: 0, offset: 0, stateEpoch: 0, lock: 1, deliveryCount: 1 }
     const jobs = [{ id: 'a', run: null, isRedriven: false, record, ...claim }]
-    const { topicId } = tracked.store.schedule.held
-    assert.deepEqual(await tracked.begin({ topicId, worker: 'w', jobs, wanted: 0 }), ['unknown'])
+
+    assert.deepEqual(await callAt(tracked, 'begin', { worker: 'w', jobs, wanted: 0 }), ['unknown'])
     assert.deepEqual(await queue.states('a'), [undefined])
   })
 

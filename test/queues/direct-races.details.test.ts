@@ -224,13 +224,12 @@ describe('races in a direct queue', () => {
     assert.equal(steps.mock.callCount(), 1)
   })
 
-  test('the leader hears of a change of the queue, and on the way back sends its jobs to the topic', async t => {
+  test('the leader hears of a change of the queue, and on the way back sends its jobs to the topic', async () => {
     const { scene } = shared
     const queue = await directQueueIn(scene, 'back')
     await queue.add('a')
-    const changed = t.mock.method(queue.tracked().direct, 'metadataChanged')
+    assert.equal(queue.tracked().onTopic, null)
     await scene.configure('back', { 'dmq.share.direct': 'false' })
     assert.deepEqual(valuesOf(await scene.arrived('back', 1)), ['a'])
-    assert.ok(changed.mock.calls.some(({ result }) => result))
   })
 })

@@ -71,7 +71,7 @@ describe('a direct queue whose schedule is restored', () => {
                 { list: 'counters', sortKey: 1, turn: 0 },
               ),
         )
-        await store().confirmed(-1)
+        await store().caughtUp()
         await scene.bounce(1, [name, `${name}.scheduled`])
       }
     }
@@ -277,7 +277,7 @@ describe('a direct queue whose schedule is restored', () => {
     })
     const withOneAway = { ...store.target!, rows: [0, 0] } as never
     assert.equal(await findLost(store, withOneAway, [1], old, TAKEN_IN_MAX), UNKNOWN)
-    t.mock.method(store, 'confirmed', () => Promise.reject(new NotLeaderOrNotReady()))
+    t.mock.method(store, 'proveLeadership', () => Promise.reject(new NotLeaderOrNotReady()))
     await assert.rejects(find(), NotLeaderOrNotReady)
   })
 })

@@ -6,6 +6,7 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { DeliveryScene, valuesOf } from './delivery-scene.ts'
+import { interceptCalls } from './leader-calls.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
 
 const children = (queue: string, prefix: string, count: number, more = {}) =>
@@ -80,7 +81,12 @@ test('the links of a completed parent give way before any dead job, and dead job
 
 test('a flow goes on at a node that is far beyond its limit, a thousand children at a time', async t => {
   const { scene, queue, add } = await start(t)
-  const away = t.mock.method(scene.cluster.nodes.running[0]!.jobs.tracked, 'carryFlows', async () => UNKNOWN)
+  const away = interceptCalls(
+    t,
+    scene.cluster.nodes.running[0]!.jobs.tracked,
+    'carryFlows',
+    async () => UNKNOWN,
+  )
   await add('flat', children('jobs', 'row', 1_200, { keepCompleted: { count: 0 } }))
   scene.leaveRoom(t, 'jobs.scheduled', -1_100)
   away.mock.restore()

@@ -5,8 +5,10 @@ import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { BROKER_LIMITS } from '../../src/storage-node/broker/limits.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
+import { LEADER_CALLS } from '../../src/storage-node/delivery/leader/calls.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
+import { callAt } from './leader-calls.ts'
 
 describe('flows between two nodes', () => {
   const shared = sharedScene(2)
@@ -47,7 +49,7 @@ describe('flows between two nodes', () => {
     )
     const settled = Promise.allSettled(asking)
     await until('a request waits', async () => load.mock.callCount() > 0)
-    const read = await jobs.tracked.read(schedule, { ids: ['loaded'] })
+    const read = await jobs.tracked.ask('read', schedule, { body: { ids: ['loaded'] } })
     const waiting = load.mock.callCount()
     end.resolve()
     await settled
@@ -79,18 +81,20 @@ describe('flows between two nodes', () => {
     const { upper, lower, jobs, schedule, flowOf } = await newQueues('busy')
     const end = Promise.withResolvers<null>()
     t.after(() => end.resolve(null))
-    const read = t.mock.method(lower.tracked(), 'read', () => end.promise)
+    const read = t.mock.method(LEADER_CALLS.read, 'serve', () => end.promise)
     const slots = BROKER_LIMITS.peerRequestsMax / 2
-    for (let i = 0; i <= slots; i++) void jobs.tracked.read(schedule, {})
+    for (let i = 0; i <= slots; i++) void jobs.tracked.ask('read', schedule, { body: {} })
     await until('all slots are taken', async () => read.mock.callCount() === slots)
 
-    const { results } = await upper.tracked().change({ changes: [flowOf('a'), flowOf('b')] })
+    const { results } = await callAt(upper.tracked(), 'change', {
+      body: { changes: [flowOf('a'), flowOf('b')] },
+    })
     assert.deepEqual(
       results.map(({ id, error }) => error?.code ?? id),
       ['a', 'KEY_IS_FULL'],
     )
     await until('the children are there', async () => lower.tracked().store.rowOf('status', 'a2'))
-    assert.equal(await jobs.tracked.flushFlows(schedule), true)
+    assert.equal(await jobs.tracked.ask('flushFlows', schedule, {}), true)
     assert.equal(read.mock.callCount(), slots)
   })
 })

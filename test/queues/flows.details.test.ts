@@ -8,6 +8,7 @@ import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { headersOf, sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
+import { callAt, interceptCalls } from './leader-calls.ts'
 
 const FLOW_LISTS = ['links', 'reports', 'orders', 'parts', 'unborn'] as const
 
@@ -42,11 +43,9 @@ describe('the messages of a flow', () => {
   /** Has `fate` decide on each request with items. `send` passes it on. */
   function intercept(t: TestContext, fate: (request: any, send: () => Promise<any>) => unknown) {
     const { tracked } = shared.scene.cluster.nodes.running[0]!.jobs
-    const { carryFlows } = tracked
-    return t.mock.method(tracked, 'carryFlows', (schedule: any, request: any) => {
-      const send = () => carryFlows(schedule, request)
-      return request.items.length === 0 ? send() : fate(request, send)
-    })
+    return interceptCalls(t, tracked, 'carryFlows', (send, request) =>
+      request.items.length === 0 ? send() : fate(request, send),
+    )
   }
 
   /** Keeps back the first request `about` links or reports until it is released: before it is sent, or else its response. */
@@ -334,15 +333,10 @@ describe('the messages of a flow', () => {
     const { upper, lower, add, child } = await newFlow()
     await upper.add('first')
     const { store } = upper.tracked()
-    const confirmed = store.confirmed.bind(store)
-    let proofs = 0
-    const proving = t.mock.method(store, 'confirmed', (since: number) =>
-      since === store.schedule.held.end && ++proofs
-        ? Promise.reject(new NotLeaderOrNotReady())
-        : confirmed(since),
-    )
+
+    const proving = t.mock.method(store, 'proveLeadership', () => Promise.reject(new NotLeaderOrNotReady()))
     await add(child('c'))
-    await until('it has tried twice', async () => proofs >= 2)
+    await until('it has tried twice', async () => proving.mock.callCount() >= 2)
     assert.deepEqual(await lower.states('c'), [undefined])
     proving.mock.restore()
     await lower.until({ c: 'waiting' })
@@ -490,7 +484,8 @@ describe('the messages of a flow', () => {
     const { tracked } = shared.scene.cluster.nodes.running[0]!.jobs
     const change = tracked.change.bind(tracked)
     t.mock.method(tracked, 'change', async (...args: Parameters<typeof change>) => {
-      if (args[2].changes[0]!.move) await upper.tracked().change({ changes: [{ cancel: { id: 'p' } }] })
+      if (args[2].changes[0]!.move)
+        await callAt(upper.tracked(), 'change', { body: { changes: [{ cancel: { id: 'p' } }] } })
       return change(...args)
     })
     await upper.redrive()

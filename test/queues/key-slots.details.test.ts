@@ -62,7 +62,7 @@ describe('the slots of a direct queue', () => {
       const queue = await queueIn(scene, `${hold}-${fair}`, 'direct', { fair })
       await queue.send(['a1', 'a2'], 'a')
       const [job] = await scene.take(queue.name, 1)
-      const { routine } = queue.tracked().dispatcher
+      const { routine } = queue.tracked().promotion
       for (const name of ['run', 'runWithin'] as const) t.mock.method(routine, name, async () => {})
       await scene.acknowledge(queue.name, {
         release: [{ receipt: job!.receipt, delayMs: HOUR_MS, counts: false, [hold]: true }],

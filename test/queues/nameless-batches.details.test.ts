@@ -34,11 +34,11 @@ describe('a batch of tracked jobs', () => {
     const { store } = queue.tracked()
     await until('no batch is on its way', async () => store.table.count('batches') === 0)
     const batch = { partition: 0, state: null, runs: [] }
-    const since = store.schedule.held.end
+
     await store.write(transaction =>
       transaction.addRow('batch', 0, batch, { list: 'batches', sortKey: 0, turn: 0 }),
     )
-    await store.confirmed(since)
+    await store.caughtUp()
     assert.equal(store.table.count('batches'), 1)
     await scene.bounce(1, ['stored', 'stored.scheduled'])
     await queue.add('b')

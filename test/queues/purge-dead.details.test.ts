@@ -8,6 +8,7 @@ import type { TopicIdPartition } from '../../src/shared/base/topic-partition.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { type DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
+import { interceptCall } from './leader-calls.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 /** Makes a queue with a plain job that waits for its dead letter. Resolves with a function that lets that be written. */
@@ -232,9 +233,8 @@ describe('a purge of dead jobs', () => {
       const queue = await newQueue(name, { direct, track: true })
       await queue.add('a')
       const { tracked } = scene.cluster.nodes.running[0]!.jobs
-      const change = tracked.changeMany.bind(tracked)
-      t.mock.method(tracked, 'changeMany').mock.mockImplementationOnce(async (...given) => {
-        const changed = await change(...given)
+      interceptCall(t, tracked, 'changeMany', async change => {
+        const changed = await change()
         await scene.advance(1_000)
         await scene.kill(name, 1)
         await queue.until({ a: 'failed' })

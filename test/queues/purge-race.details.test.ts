@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
-import { TrackedClient } from '../../src/storage-node/delivery/leader/tracked-client.ts'
+import { interceptCall } from './leader-calls.ts'
 import { QueueScene } from './queue-scene.ts'
 
 test('a record that was locked just before a purge gets no status after it', async t => {
   await using cluster = await InnerCluster.start()
   await using connection = connect({ urls: cluster.storage[0]!.url })
   const scene = new QueueScene(cluster)
-  const { begin } = TrackedClient.prototype
+
   for (const [name, which, left] of [
     ['all', {}, []],
     ['one-key', { key: 'a' }, ['b']],
@@ -21,15 +21,10 @@ test('a record that was locked just before a purge gets no status after it', asy
       name,
       ['a', 'b'].map(key => ({ key, value: key })),
     )
-    const late = t.mock.method(
-      TrackedClient.prototype,
-      'begin',
-      async function (this: TrackedClient, ...args: Parameters<typeof begin>) {
-        late.mock.restore()
-        await connection.queue(name).purge(which)
-        return begin.apply(this, args)
-      },
-    )
+    const late = interceptCall(t, cluster.nodes.running[0]!.jobs.tracked, 'begin', async begin => {
+      await connection.queue(name).purge(which)
+      return begin()
+    })
     const jobs = await scene.receive(name, { max: 2, waitMs: 0 })
     assert.deepEqual([late.mock.callCount(), jobs.map(({ value }) => value)], [1, left])
     assert.equal((await scene.describe(name)).tracked!.active, left.length)

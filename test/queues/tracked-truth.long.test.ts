@@ -20,6 +20,7 @@ import { DEATHS_MAX } from '../../src/storage-node/queues/recent-deaths.ts'
 import { Application } from '../bullmq/application.ts'
 import { failureOf, HOUR_MS, jobsInTopic, PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
 import { DeliveryScene } from './delivery-scene.ts'
+import { callAt, interceptCall } from './leader-calls.ts'
 
 async function start(level?: number) {
   const cluster = await InnerCluster.start(1, {}, { level })
@@ -48,7 +49,7 @@ const jobsOf = (...ids: string[]) => ids.map(id => ({ id, value: id }))
 const inTopic = (queue: Queue<any>, count: number) =>
   until(`${count} jobs are in the topic`, async () => (await jobsInTopic(queue)).length === count)
 const positionOf = async (it: Awaited<ReturnType<typeof start>>, id: string) =>
-  (await it.trackedOf('mails').read({ ids: [id] })).jobs[0]?.position
+  (await callAt(it.trackedOf('mails'), 'read', { body: { ids: [id] } })).jobs[0]?.position
 const deadOf = async (queue: Queue<any>) =>
   (await Array.fromAsync(queue.deadJobs())).map(({ id }) => id).sort()
 
@@ -81,7 +82,7 @@ describe('a retry is the same job', () => {
         const status = await tracked.store.statusAt(tracked.store.rowOf('status', 'a'))
         return status?.list === 'waiting' && status
       })
-      const { position } = (await tracked.read({ ids: ['a'] })).jobs[0]!
+      const { position } = (await callAt(tracked, 'read', { body: { ids: ['a'] } })).jobs[0]!
       const job = {
         ...position!,
         id: 'a',
@@ -91,10 +92,10 @@ describe('a retry is the same job', () => {
         deliveryCount: 1,
         isRedriven: false,
       }
-      const [begun]: any[] = await tracked.begin({ topicId: '', worker: 'w', wanted: 0, jobs: [job] })
+      const [begun]: any[] = await callAt(tracked, 'begin', { worker: 'w', wanted: 0, jobs: [job] })
       tokens.push(begun.status.lock)
       const end = { id: 'a', lock: begun.status.lock, outcome }
-      await tracked.change({ changes: [{ end }] })
+      await callAt(tracked, 'change', { body: { changes: [{ end }] } })
     }
     const { state, failures } = (await queue.status('a'))!
     assert.deepEqual([tokens, state, failures.length], [[5, 6], 'failed', 2])
@@ -240,7 +241,7 @@ describe('a job whose record is gone runs again', () => {
     const writeEach = tracked.store.writeEach.bind(tracked.store)
     t.mock.method(tracked.store, 'writeEach', async (items: any[], work: any, done: any) => {
       if (items.some(item => item?.finding === 'gone'))
-        await tracked.change({ changes: [{ remove: { id: 'removed' } }] })
+        await callAt(tracked, 'change', { body: { changes: [{ remove: { id: 'removed' } }] } })
       return writeEach(items, work, done)
     })
     const { jobs, broker } = it.cluster.nodes.running[0]!
@@ -308,7 +309,7 @@ describe('share consumers', () => {
     const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
     await queue.sendMany(jobsOf('dropped', 'accepted'))
     await inTopic(queue, 2)
-    t.mock.method(it.trackedOf('mails').reconciler, 'check', async () => ({ ended: 0, unknown: 0 }))
+    t.mock.method(it.trackedOf('mails').onTopic!.reconciler, 'check', async () => ({ ended: 0, unknown: 0 }))
     const { jobs, broker } = it.cluster.nodes.running[0]!
     await jobs.leaders.change('mails', 'remove', [
       { topicId: broker.clusterView.image.topic('mails')!.id, partition: 0, offset: 0 },
@@ -345,7 +346,7 @@ describe('share consumers', () => {
     await working
     await it.scene.bounce(1, ['mails', 'mails.scheduled'])
     assert.equal((await failureOf(queue.result('0'))).code, 'JOB_FAILED')
-    assert.equal(it.trackedOf('mails').reconciler.repairs, 0)
+    assert.equal(it.trackedOf('mails').onTopic!.reconciler.repairs, 0)
   })
 
   test('at level 19 a dropped record runs again until a share consumer has used the queue', async () => {
@@ -368,7 +369,7 @@ describe('share consumers', () => {
     await working
     await it.scene.bounce(1, ['mails', 'mails.scheduled'])
     assert.deepEqual(
-      [await queue.result('accepted'), it.trackedOf('mails').reconciler.repairs],
+      [await queue.result('accepted'), it.trackedOf('mails').onTopic!.reconciler.repairs],
       [undefined, 0],
     )
   })
@@ -378,7 +379,7 @@ describe('share consumers', () => {
     const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
     await queue.sendMany(jobsOf('a'))
     await until('the run is sent', () => positionOf(it, 'a'))
-    const check = t.mock.method(it.trackedOf('mails').reconciler, 'check', async () => ({
+    const check = t.mock.method(it.trackedOf('mails').onTopic!.reconciler, 'check', async () => ({
       ended: 0,
       unknown: 0,
     }))
@@ -407,7 +408,7 @@ describe('share consumers', () => {
     await queue.send('slow', { id: 'slow', priority: 9 })
     const position = await until('the run is sent', () => positionOf(it, 'slow'))
     assert.deepEqual(
-      [await it.trackedOf('mails').reconciler.recall(), await positionOf(it, 'slow')],
+      [await it.trackedOf('mails').onTopic!.reconciler.recall(), await positionOf(it, 'slow')],
       [false, position],
     )
   })
@@ -421,7 +422,7 @@ describe('share consumers', () => {
       got.push(value) === 1 ? goOn.promise : undefined,
     )
     await until('the consumer has it', async () => got.length === 1)
-    const recall = t.mock.method(it.trackedOf('mails').reconciler, 'recall')
+    const recall = t.mock.method(it.trackedOf('mails').onTopic!.reconciler, 'recall')
     await queue.send('urgent', { id: 'urgent', priority: 1 })
     await until('a recall has ended', async () => recall.mock.callCount() > 1)
     goOn.resolve()
@@ -451,7 +452,9 @@ describe("an operator's command changes queue, status and dead letter alike", ()
     const queue = await it.connection.createQueue<string>('mails', { track: true })
     await rejectAll(queue, 'retried', 'dropped')
     await it.scene.untilDead('mails', 2)
-    await it.trackedOf('mails').change({ changes: [{ move: { id: 'retried', delayMs: HOUR_MS } }] })
+    await callAt(it.trackedOf('mails'), 'change', {
+      body: { changes: [{ move: { id: 'retried', delayMs: HOUR_MS } }] },
+    })
     await it.cluster.dmq('queue', 'purge', 'mails', '--dead', '--search', 'dropped', '--yes')
     const { reopened, repeated } = await it.scene.write('POST', '/queues/mails/redrive', {})
     assert.deepEqual(
@@ -475,7 +478,9 @@ describe("an operator's command changes queue, status and dead letter alike", ()
     const judging = t.mock.method(LetterStatuses.prototype, 'judge', async function (this: any, all: any) {
       const judged = await judge.call(this, all)
       if ([...judged.failed.values()].includes('expired'))
-        await it.trackedOf('mails').change({ changes: [{ remove: { id: 'expired', isSilent: true } }] })
+        await callAt(it.trackedOf('mails'), 'change', {
+          body: { changes: [{ remove: { id: 'expired', isSilent: true } }] },
+        })
       return judged
     })
     const { reopened } = await it.scene.write('POST', '/queues/mails/redrive', {})
@@ -489,9 +494,8 @@ describe("an operator's command changes queue, status and dead letter alike", ()
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
     const { tracked } = it.cluster.nodes.running[0]!.jobs
-    const read = tracked.read.bind(tracked)
-    t.mock.method(tracked, 'read').mock.mockImplementationOnce(async (...asked) => {
-      const answer = await read(...asked)
+    interceptCall(t, tracked, 'read', async read => {
+      const answer = await read()
       await queue.sendMany(jobsOf('a'))
       await inTopic(queue, 1)
       return answer
@@ -509,9 +513,9 @@ describe("an operator's command changes queue, status and dead letter alike", ()
     })
     await queue.sendMany(jobsOf('a'))
     const [job] = await it.scene.take('mails', 1)
-    const { followUps } = await it
-      .trackedOf('mails')
-      .change({ changes: [{ end: { id: 'a', lock: job!.status!.lock!, outcome: 'failed' } }] })
+    const { followUps } = await callAt(it.trackedOf('mails'), 'change', {
+      body: { changes: [{ end: { id: 'a', lock: job!.status!.lock!, outcome: 'failed' } }] },
+    })
     await queue.retry('a')
     await it.cluster.nodes.running[0]!.jobs.tracked.followUp('mails', followUps)
     assert.deepEqual(await runAll(queue, ['a']), ['a'])
@@ -645,10 +649,10 @@ test('an eviction ends at a job whose removal does not fit into a write, and doe
   await runAll(queue, [id])
   const tracked = it.trackedOf('mails')
   for (let i = 0; i < 10; i++)
-    await tracked.change({ changes: Array(80).fill({ log: { id, line: 'line' } }) })
+    await callAt(tracked, 'change', { body: { changes: Array(80).fill({ log: { id, line: 'line' } }) } })
   await it.scene.advance(HOUR_MS / 30)
   // Without a limit, a loop that makes no progress would never let this test fail.
   let rounds = 0
-  const dropped = await tracked.evict('completed', 1, () => Number(++rounds < 100))
+  const dropped = await tracked.history.evict('completed', 1, () => Number(++rounds < 100))
   assert.equal(dropped, (await queue.status(id)) === null ? 1 : 0)
 })

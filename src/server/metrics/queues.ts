@@ -230,7 +230,7 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
   ofEach(
     'dmq_schedule_repaired_jobs_total',
     'Tracked jobs that were sent to their queue again, since it had dropped their records and nobody had finished them.',
-    one => one.trackedIfAny?.reconciler.repairs ?? 0,
+    one => one.trackedIfAny?.onTopic?.reconciler.repairs ?? 0,
   )
   exposition.gauge(
     {

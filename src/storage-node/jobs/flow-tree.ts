@@ -68,7 +68,7 @@ class FlowWalk {
     const all: (JobStatus | null | Unknown)[] = []
     // Large results end a response early.
     while (all.length < ids.length) {
-      const answer = await jobs.tracked.read(schedule, { ids: ids.slice(all.length) })
+      const answer = await jobs.tracked.ask('read', schedule, { body: { ids: ids.slice(all.length) } })
       if (answer === UNKNOWN) this.#silent.add(queue)
       all.push(...(answer === UNKNOWN ? ids.slice(all.length).map((): Unknown => UNKNOWN) : answer.jobs))
     }
@@ -109,7 +109,9 @@ class FlowWalk {
     for (const state of parent.children <= limit ? [undefined] : SHOWN_FIRST) {
       const body = { id: parent.id, limit: limit - links.length, ...(state && { state }) }
       const page =
-        schedule === null || body.limit === 0 ? UNKNOWN : await jobs.tracked.children(schedule, body)
+        schedule === null || body.limit === 0
+          ? UNKNOWN
+          : await jobs.tracked.ask('children', schedule, { body })
       if (typeof page === 'string') break
       links.push(...page.children)
     }

@@ -149,7 +149,8 @@ async function begin(
     const indexes = [...all.keys()].filter(i => results[i] === wanted)
     if (indexes.length === 0) continue
     const jobs = indexes.map(i => beginningOf(all[i]!, wanted === 'needsRecord'))
-    const begun = await context.jobs.tracked.begin(
+    const begun = await context.jobs.tracked.ask(
+      'begin',
       schedule,
       { worker, jobs, wanted: all.length < max ? max : 0, ...(window && { window }) },
       Math.min(RETRY_TIMEOUT_MS, end - clock.monotonic()),
@@ -245,7 +246,7 @@ async function endTracked(
       },
     }),
   )
-  const changed = await context.jobs.tracked.end(schedule, endings)
+  const changed = await context.jobs.tracked.ask('end', schedule, { endings })
   if (changed === UNKNOWN) return all.map(() => UNKNOWN)
   const followUps = changed.followUps.values()
   return all.map((one, i) => {

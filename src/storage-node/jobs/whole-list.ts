@@ -207,8 +207,7 @@ class WholeList {
       delete cursor.ends
     }
     const { boundary, jobs, next } = this.#served(
-      await this.#access.jobs.tracked.listUnfinished({
-        topicId: schedule.id,
+      await this.#access.jobs.tracked.ask('listUnfinished', schedule, {
         id: cursor.id,
         page: cursor.page,
         from: isFirst ? null : Number(cursor.after ?? 0),
@@ -239,7 +238,7 @@ class WholeList {
     if (this.#schedule === null) return []
     const { id, page } = this.#cursor
     return this.#served(
-      await this.#access.jobs.tracked.compareListed({ topicId: this.#schedule.id, id, page, asked, shown }),
+      await this.#access.jobs.tracked.ask('compareListed', this.#schedule, { id, page, asked, shown }),
     )
   }
 

@@ -66,21 +66,24 @@ export class BulkChanges {
   async step(step: Step): Promise<Stepped> {
     const store = this.#store
     const { clock } = store.broker
-    let since = store.schedule.held.end
+
     const test = jobTestOf(step.wanted.filter)
-    const run = await store.write(transaction => this.#begin(transaction, step, test))
+    const run = await store.committed(
+      () => store.write(transaction => this.#begin(transaction, step, test)),
+      // The first step only tells its boundary, which must hold at the next leader.
+      () => step.boundary === undefined,
+    )
     const { walk, stepped } = run
     const stopAt = { ms: clock.monotonic() + STEP.ms, job: Math.min(walk.size, walk.next + STEP.jobs) }
     try {
       for (let goesOn = step.boundary !== undefined; goesOn; ) {
-        await this.#betweenLetters(() => store.write(transaction => this.#takeSome(transaction, run)))
-        // The other queues of the node have their turn meanwhile.
-        await store.confirmed(since)
-        since = store.schedule.held.end
+        // The other queues of the node have their turn during the commit.
+        await store.committed(() =>
+          this.#betweenLetters(() => store.write(transaction => this.#takeSome(transaction, run))),
+        )
         const leftovers = stepped.followUps.length + stepped.leftLetters.length
         goesOn = walk.next < stopAt.job && clock.monotonic() < stopAt.ms && leftovers < STEP.leftovers
       }
-      if (step.boundary === undefined) await store.confirmed(since)
     } catch (error) {
       // It has passed jobs whose changes may not be stored.
       this.#walks.delete(step.id)

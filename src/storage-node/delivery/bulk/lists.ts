@@ -7,7 +7,6 @@ import type { ListedStatus } from '../../../shared/protocol/peers/tracked-messag
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import { LISTED_BYTES, listedOf } from '../job-store/reads/phases.ts'
 import type { Store } from '../job-store/store.ts'
-import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { partsOf, Selection } from './selection.ts'
 import { ShownJobs } from './shown-jobs.ts'
 import { Walks } from './walks.ts'
@@ -69,7 +68,7 @@ export class Lists {
       jobs.push(await listedOf(store, status, asked.valueBytes, `${next}`))
       bytes += JSON.stringify(jobs.at(-1)).length
     }
-    if (!(await store.schedule.committed())) throw new NotLeaderOrNotReady()
+    await store.caughtUp()
     return { boundary, jobs, next: next < selection.size ? next : null }
   }
 

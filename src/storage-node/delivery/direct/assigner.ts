@@ -22,6 +22,7 @@ import { enterWindow, hasWindow } from '../job-store/changes/rate-window.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
 import { jobHeadersOf } from '../job-store/job-record.ts'
 import { areKeysKnown } from '../job-store/older-rows.ts'
+import { promote } from '../job-store/promotion.ts'
 import { viewOf } from '../job-store/reads/views.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -362,9 +363,7 @@ async function promoteRetries(transaction: Transaction): Promise<boolean> {
   const { store, now } = transaction
   for (const row of store.table.following('retrying', null, JOBS_MAX, false)) {
     if (row.sortKey > now || transaction.isHalfFull) break
-    const status = await transaction.statusAt(row)
-    if (status?.list === 'delayed' && status.dueAt <= now)
-      await carryOut(transaction, status, { type: 'promote' })
+    await promote(transaction, row)
   }
   return !transaction.isEmpty
 }

@@ -1,7 +1,7 @@
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
-import { MARKS } from '../../queues/table/row-marks.ts'
+import { isLetterDue, MARKS } from '../../queues/table/row-marks.ts'
 import type { Row } from '../../queues/table/status-table.ts'
 import type { Finished, Status } from '../../queues/tracked/status.ts'
 import { idsForLetter } from '../job-store/changes/set-aside.ts'
@@ -9,7 +9,6 @@ import { forget, strandLetter } from '../job-store/changes/steps.ts'
 import { recordOfJob } from '../job-store/job-record.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
-import { isLetterDue } from '../job-store/upkeep.ts'
 import { Routine } from '../schedule/routine.ts'
 import { type DeadLetters, type Death, LETTERS_AT_ONCE, LetterBatch } from '../shares/dead-letters.ts'
 
@@ -73,14 +72,14 @@ export class DirectLetters {
       this.error = null
       return Number.POSITIVE_INFINITY
     }
-    const since = store.schedule.held.end
     // In a transaction, so that the requests which have begun before come first.
-    let dead = await store.write(async transaction => {
-      const all: (Status | undefined)[] = []
-      for (const row of this.due().slice(0, LETTERS_AT_ONCE)) all.push(await transaction.statusAt(row))
-      return all.filter(status => status !== undefined)
-    })
-    await store.confirmed(since)
+    let dead = await store.committed(() =>
+      store.write(async transaction => {
+        const all: (Status | undefined)[] = []
+        for (const row of this.due().slice(0, LETTERS_AT_ONCE)) all.push(await transaction.statusAt(row))
+        return all.filter(status => status !== undefined)
+      }),
+    )
     const { letterTopic, copiesRecords } = store.rules
     if (letterTopic !== null && dead.length > 0)
       this.error = await this.#letters.send(letterTopic, async bytesMax => {

@@ -61,6 +61,27 @@ export class HeldLocks {
     this.isLoaded = true
   }
 
+  async loaded(): Promise<void> {
+    if (!this.isLoaded) await this.#store.write(() => (this.isLoaded ? undefined : this.load()))
+  }
+
+  /** Does something with each job whose lock is meant. */
+  async change(
+    isMeant: (held: HeldLock) => boolean,
+    act: (transaction: Transaction, status: Status) => unknown,
+  ): Promise<void> {
+    if (!this.isLoaded) await this.loaded()
+    await this.#store.writeEach([...this.all.filter(isMeant)], async (transaction, held) => {
+      // A renewal or a repeat may have come meanwhile.
+      if (!isMeant(held)) return
+      const status = await transaction.status(held.id)
+      if (status !== undefined && isLockedDirectly(status) && status.claim!.lock === held.lock)
+        await act(transaction, status)
+      // Its record was deleted.
+      else if (status === undefined) this.#forget(held)
+    })
+  }
+
   get size(): number {
     return this.#all.size
   }
@@ -117,7 +138,7 @@ export class HeldLocks {
       before.until = Math.max(before.until, claim.until!)
       return
     }
-    if (before !== undefined) this.forget(before)
+    if (before !== undefined) this.#forget(before)
     if (claim === undefined) return
     const held: HeldLock = {
       id,
@@ -137,7 +158,7 @@ export class HeldLocks {
     if (held.suspectLimit !== null) this.#suspects.add(held)
   }
 
-  forget(held: HeldLock): void {
+  #forget(held: HeldLock): void {
     const name = requestName(held.worker, held.request)
     const ofRequest = this.#byRequest.get(name)
     if (ofRequest?.delete(held) && ofRequest.size === 0) this.#byRequest.delete(name)

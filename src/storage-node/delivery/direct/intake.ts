@@ -4,16 +4,17 @@ import { LOCK_MS_MAX } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
-import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { INTAKE_WORKER } from '../../../shared/protocol/rest/job-limits.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { TakenInBy } from '../../queues/consumer-ends.ts'
-import type { JobTimes } from '../../queues/job-times.ts'
 import { MARKS } from '../../queues/table/row-marks.ts'
 import type { Active, Queued } from '../../queues/tracked/status.ts'
-import { begin, rejectionOf } from '../job-store/changes/adoption.ts'
+import type { AdoptionContext, NoOwner } from '../job-store/changes/adoption.ts'
+import { ownerOf, rejectionOf } from '../job-store/changes/adoption.ts'
+import { carryOut } from '../job-store/changes/steps.ts'
 import { beginningAt, runHeaderAmong } from '../job-store/job-record.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -38,11 +39,10 @@ const SETTLE_MS = 30_000
 
 export type IntakeParts = {
   readonly store: Store
-  readonly times: () => JobTimes
+
   readonly leaders: () => Leaders
   readonly receiver: () => Receiver
-  /** Resolves with for how many more jobs the node has room, after it has tried to free that for so many. */
-  readonly freeCapacity: (jobs: number) => Promise<number>
+  readonly freeCapacity: (rows: number) => Promise<void>
   readonly hasWorkers: () => boolean
 }
 
@@ -197,7 +197,7 @@ export class Intake {
       await store.write(transaction =>
         row.write(transaction, { ends: lost.ranges.map(({ partition, first }) => [partition, first]) }),
       )
-    await store.confirmed(store.schedule.held.end)
+    await store.proveLeadership()
     const served = [...rows.keys()].filter(partition => !away.includes(partition))
     if ((await leaders().giveBack({ group, topicId, worker: INTAKE_WORKER, call: null }, served)) === UNKNOWN)
       return false
@@ -247,7 +247,8 @@ export class Intake {
   async #takeInOrGiveBack(target: Topic, jobs: readonly DeliveredJob[]): Promise<boolean> {
     const { store, leaders, freeCapacity } = this.#parts
     try {
-      return await this.#takeIn(target, jobs, await freeCapacity(jobs.length))
+      await freeCapacity(jobs.length)
+      return await this.#takeIn(target, jobs, Math.max(0, store.capacity()))
     } catch (error) {
       // If this node leads no more, it runs no other round.
       void leaders().acknowledge(
@@ -260,48 +261,45 @@ export class Intake {
 
   /** Resolves with whether all are taken in and accepted. */
   async #takeIn({ id: topicId }: Topic, jobs: readonly DeliveredJob[], capacity: number): Promise<boolean> {
-    const { store, leaders, times } = this.#parts
+    const { store, leaders } = this.#parts
     this.#mayHoldRecords = true
     const row = await this.#load()
-    const beginner = {
-      worker: null,
-      window: undefined,
-      times: times(),
-      hasCapacity: () => true,
+    const context = {
+      takeRow: () => true,
       wasTakenIn: await this.takenIn(),
       turnOf: await this.barriers.turns(),
     }
-    const results = new Map<DeliveredJob, Begun>()
+    const results = new Map<DeliveredJob, NoOwner>()
     this.#lacksCapacity = capacity < jobs.length
     const needed = this.#lacksCapacity ? await this.barriers.neededAmong(jobs) : []
     const left = needed.length > 0 ? needed : jobs.slice(0, Math.max(0, capacity))
-    const since = store.schedule.held.end
     // While lost records may be left, the row stays where it is: the next leader has to find them too.
     const advances = this.#lost!.isWhole && this.#lost!.ranges.length === 0
     const round = row.round + Number(advances)
-    while (left.length > 0)
-      await store.write(async transaction => {
-        const taken: Entry[] = []
-        transaction.reserve(row.bytesWith(left.length))
-        do {
-          const job = left[0]!
-          // The rest is given back, and comes again when its barrier knows the partition.
-          if (beginner.turnOf(job) === null) {
-            left.length = 0
-            break
-          }
-          let begun: Begun = 'untracked'
-          const fits = await transaction.ifItFits(
-            async () => (begun = await begin(transaction, beginningOf(job), beginner)),
-          )
-          if (!fits && !transaction.isEmpty) break
-          results.set(left.shift()!, fits ? begun : 'untracked')
-          if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
-        } while (left.length > 0)
-        const ends = advances ? endsOf(results.keys(), store.rules.isOrdered) : []
-        row.write(transaction, { entries: taken, ends, round })
-      })
-    await store.confirmed(since)
+    await store.committed(async () => {
+      while (left.length > 0)
+        await store.write(async transaction => {
+          const taken: Entry[] = []
+          transaction.reserve(row.bytesWith(left.length))
+          do {
+            const job = left[0]!
+            // The rest is given back, and comes again when its barrier knows the partition.
+            if (context.turnOf(job) === null) {
+              left.length = 0
+              break
+            }
+            let begun: NoOwner = 'untracked'
+            const fits = await transaction.ifItFits(
+              async () => (begun = await takeIn(transaction, beginningOf(job), context)),
+            )
+            if (!fits && !transaction.isEmpty) break
+            results.set(left.shift()!, fits ? begun : 'untracked')
+            if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
+          } while (left.length > 0)
+          const ends = advances ? endsOf(results.keys(), store.rules.isOrdered) : []
+          row.write(transaction, { entries: taken, ends, round })
+        })
+    })
 
     const by = { schedule: store.schedule.held.topicId, round }
     const acknowledgements = jobs.map(job => acknowledgementOf(topicId, job, results.get(job), by))
@@ -311,6 +309,18 @@ export class Intake {
     this.#mayHoldRecords = applied.some(result => result !== 'applied')
     return results.size === jobs.length && !applied.includes(UNKNOWN)
   }
+}
+
+/** The job of the record waits in the schedule from now on, so the record is to be accepted. */
+async function takeIn(
+  transaction: Transaction,
+  record: Beginning,
+  context: AdoptionContext,
+): Promise<NoOwner> {
+  const owner = await ownerOf(transaction, record, context)
+  if (typeof owner === 'string') return owner
+  await carryOut(transaction, owner.status, { type: 'takeIn' })
+  return 'accept'
 }
 
 /** A round begins with the first unfinished record of a partition. In an ordered queue it leaves out those that wait for their keys. */
@@ -324,7 +334,7 @@ function endsOf(jobs: Iterable<DeliveredJob>, isOrdered: boolean): End[] {
 function acknowledgementOf(
   topicId: string,
   job: DeliveredJob,
-  begun: Begun | undefined,
+  begun: NoOwner | undefined,
   takenInBy?: TakenInBy,
 ): Acknowledgement {
   const { partition, offset, stateEpoch, lock } = job

@@ -65,7 +65,7 @@ export async function findLost(
     if (round > row.round) ranges.push({ topicId, partition, first, end })
   }
   // The group is also ahead of a leader that has been deposed.
-  if (ranges.length > 0) await store.confirmed(store.schedule.held.end)
+  if (ranges.length > 0) await store.proveLeadership()
   return { ranges, round: Math.max(...reached.map(({ round }) => round)), isWhole: true }
 }
 

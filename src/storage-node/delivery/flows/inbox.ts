@@ -6,14 +6,13 @@ import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Link } from '../../queues/tracked/family.ts'
 import { branchBelow } from '../../queues/tracked/family.ts'
 import { listsOf } from '../../queues/tracked/status.ts'
-import { spareRowsOf } from '../job-store/capacity.ts'
+import { capacityCheck, spareRowsOf } from '../job-store/capacity.ts'
 import type { ChangeContext, NewParent, Staged } from '../job-store/changes/children.ts'
 import type { StoredLink } from '../job-store/changes/flow-rows.ts'
 import { isUnborn, linkName } from '../job-store/changes/flow-rows.ts'
 import type { MarkerVerdicts } from '../job-store/changes/plain-ids.ts'
 import { NO_VERDICTS } from '../job-store/changes/plain-ids.ts'
 import { tooLarge } from '../job-store/changes/requests.ts'
-import type { CapacityCheck } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
 import { isChildOf, passUp, takeChild, takeOrder } from './child-side.ts'
@@ -32,9 +31,6 @@ export type InboxParts = {
   readonly store: Store
   readonly staging: Staging
   readonly isConfirmed: (link: Link, transaction: Transaction) => boolean
-  /** For how many more rows the queue has room. It is negative beyond its limit. */
-  readonly capacity: () => number
-  readonly capacityCheck: (transaction: Transaction, capacity: () => number) => CapacityCheck
   readonly judgeMarkers: (changes: readonly Change[]) => Promise<MarkerVerdicts>
   /** Runs what may retry or remove a failed job. */
   readonly betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
@@ -51,23 +47,24 @@ export class Inbox {
 
   async take(request: Carried): Promise<NonNullable<ResponseIn<typeof messages.carryFlows>>> {
     const { store, betweenLetters, dropLetters } = this.#parts
-    const since = store.schedule.held.end
+
     const results = new Map<FlowItem, FlowResult>()
     const left: LeftLetter[] = []
     const work = (): Promise<void> => this.#takeAll(request, results, left)
     const mayTouchFailed = request.items.some(
       item => item.type !== 'report' && (item.type !== 'add' || item.parent.round > 0),
     )
-    await (mayTouchFailed ? betweenLetters(work) : work())
-    const known = await store.valueAt<Session>(store.rowOf('session', sessionName(request)))
-    await store.confirmed(since)
+    const known = await store.committed(async () => {
+      await (mayTouchFailed ? betweenLetters(work) : work())
+      return store.valueAt<Session>(store.rowOf('session', sessionName(request)))
+    })
     if (left.length > 0) await dropLetters(left)
     const isTaken = request.items.length > 0 && results.size === request.items.length
     return { session: known?.session ?? '', results: isTaken ? [...results.values()] : null }
   }
 
   async #takeAll(request: Carried, results: Map<FlowItem, FlowResult>, left: LeftLetter[]): Promise<void> {
-    const { store, staging, judgeMarkers, capacityCheck } = this.#parts
+    const { store, staging, judgeMarkers } = this.#parts
     const { items, from } = request
     const verdicts = await judgeMarkers(
       items.flatMap(item => (item.type === 'add' && item.jobs ? { add: item.jobs[0]! } : [])),
@@ -78,13 +75,13 @@ export class Inbox {
       await store.writeEach(
         some,
         async (transaction, item) => {
-          if (verdicts !== NO_VERDICTS) transaction.markerVerdicts = verdicts
           if (!(await enter(transaction, request))) return { result: null, letters: [] }
           const before = transaction.leftLetters.length
           const isParent = item.type === 'add' && (item.jobs?.length ?? 0) > 1
           const context = {
             takeRows: capacityCheck(transaction, () => this.#roomFor(isParent)),
             staged,
+            markerVerdicts: verdicts,
           }
           const result = await this.#takeOne(transaction, from, item, context)
           return { result, letters: transaction.leftLetters.splice(before) }
@@ -136,7 +133,8 @@ export class Inbox {
   }
 
   #roomFor(isParent: boolean): number {
-    const { store, capacity } = this.#parts
+    const { store } = this.#parts
+    const { capacity } = store
     if (isParent) return capacity() + spareRowsOfParents(store)
     const { table } = store
     const waiting = NOT_BEGUN.reduce((sum, list) => sum + table.count(list), 0)

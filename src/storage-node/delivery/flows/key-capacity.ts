@@ -7,7 +7,7 @@ import { holdKeyCapacity, type KeyCapacityRequest } from '../../../shared/protoc
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { Change, ChangeError, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
-import type { HeldCapacity, Request } from '../job-store/changes/requests.ts'
+import type { ChangeRequest, HeldCapacity } from '../job-store/changes/requests.ts'
 import { eraOf } from '../job-store/counters.ts'
 import { partsOf } from '../job-store/keys/key-cap.ts'
 import { keyIn } from '../job-store/keys/key-rows.ts'
@@ -53,7 +53,7 @@ export class KeyCapacity {
   }
 
   /** Throws `NotLeaderOrNotReady` if a queue with a limit does not answer. */
-  async take({ body, faults: refused }: Request): Promise<HeldCapacity> {
+  async take({ body, faults: refused }: ChangeRequest): Promise<HeldCapacity> {
     // Flows that cannot be stored would fill the keys of other queues for as long as their senders try.
     if (!this.#store.isCommitting) throw new NotLeaderOrNotReady()
     const byQueue = new Map<string, Asked[]>()

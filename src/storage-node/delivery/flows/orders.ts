@@ -14,7 +14,6 @@ import {
 import { carryOut } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
-import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 
 const LINKS_AT_ONCE = 500
 const ORDERS_AT_ONCE = 200
@@ -36,7 +35,7 @@ export async function carryOutOrders(store: Store, isConfirmed: (link: Link) => 
         else return transaction.setRow('order', orderName(order), { ...order, from }, row)
       }
     })
-    if (table.count('orders') > 0 && !(await store.schedule.committed())) throw new NotLeaderOrNotReady()
+    if (table.count('orders') > 0) await store.caughtUp()
   }
 }
 

@@ -11,7 +11,6 @@ import { eraOf } from '../job-store/counters.ts'
 import { areStatusesCopied, statusesOf } from '../job-store/statuses-of.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Outgoing } from '../job-store/transaction.ts'
-import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { Routine } from '../schedule/routine.ts'
 import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
 
@@ -122,7 +121,7 @@ export class Outbox {
     if (schedule === null) return this.#failed('it is a copy, and not promoted yet')
     const all = this.#replaces === undefined ? [] : await this.#next()
     if (all.length === 0 && this.#replaces !== undefined) return 0
-    if (!(await store.schedule.committed())) throw new NotLeaderOrNotReady()
+    await store.caughtUp()
     const response = await this.#carry(schedule, {
       from,
       about: this.#about,
@@ -135,7 +134,7 @@ export class Outbox {
     const { session, results } = response
     if (results === null) {
       // A deposed leader cannot prove this, and so never takes the session back from its successor.
-      await store.confirmed(store.schedule.held.end)
+      await store.proveLeadership()
       this.#replaces = session
       return 0
     }

@@ -24,7 +24,7 @@ import {
   putLink,
   putPart,
 } from '../job-store/changes/flow-rows.ts'
-import type { Request } from '../job-store/changes/requests.ts'
+import type { ChangeRequest } from '../job-store/changes/requests.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
 import { unlessNotReady } from '../schedule/not-ready.ts'
@@ -50,13 +50,12 @@ export type Brood = {
  */
 export class Staging {
   readonly #store: Store
-  readonly #capacity: () => number
+
   /** Two at a time might store the same child, and each count on the other's link. */
   readonly #turns = new Semaphore(1)
 
-  constructor(store: Store, capacity: () => number) {
+  constructor(store: Store) {
     this.#store = store
-    this.#capacity = capacity
   }
 
   /** `value`: of their parent, if that is added with them. */
@@ -93,7 +92,7 @@ export class Staging {
       if (found === undefined || store.broker.writeFault !== null) return undefined
       // It counts as the change does. If that found room for links that are not staged, it would refuse them as too large.
       const rows = newRowsOf(store, 'list' in found ? found : null, descendants)
-      if (rows > 0 && this.#capacity() + spareRows < rows + rowsBelow(descendants)) return undefined
+      if (rows > 0 && store.capacity() + spareRows < rows + rowsBelow(descendants)) return undefined
       const parent = 'list' in found ? await asParent(transaction, found, bullmqQueue) : found
       const before = familyFor(transaction, parent)
       const links = linksTo(transaction, parent, before, descendants)
@@ -174,8 +173,8 @@ function partsOf(text: string, lengthMax: number): string[] {
 /** Has `write` make the first changes of a request. One with many descendants goes alone, and its sender repeats those behind it. */
 export function withStagedLinks<T>(
   staging: Staging,
-  request: Request,
-  write: (part: Request) => Promise<T>,
+  request: ChangeRequest,
+  write: (part: ChangeRequest) => Promise<T>,
 ): Promise<T> {
   const { body } = request
   const at = body.changes.findIndex(({ add, attach, end }) =>

@@ -1,10 +1,39 @@
-// A queue may be full of jobs that wait for others which are not stored yet: parents for their children, and sends for the records before
-// them. If those needed room too, the queue would stand still for good.
+// How many more jobs and links a queue may store at its node.
 
+import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { refusal } from './changes/steps.ts'
+import { HISTORY_MS_MIN } from './history.ts'
 import type { Store } from './store.ts'
-import { HISTORY_MS_MIN } from './upkeep.ts'
+import type { Transaction } from './transaction.ts'
+
+/** Takes so many rows, or returns why they cannot be stored now. `rowsLater` must be free too, for the descendants of a job. */
+export type CapacityCheck = (rows: number, rowsLater?: number) => ChangeResult | null
+
+/** `capacityNow` is asked once, since it looks at all schedules of the node. */
+export function capacityCheck(
+  transaction: Transaction,
+  capacityNow = transaction.store.capacity,
+): CapacityCheck {
+  const { store } = transaction
+  let capacity: number | undefined
+  return (rows, rowsLater = 0) => {
+    if (store.broker.writeFault !== null) return refusal('KAFKA_STORAGE_ERROR', store.broker.writeFault)
+    capacity ??= capacityNow()
+    if (rows === 0 || transaction.newRows + rows + rowsLater <= capacity) {
+      transaction.newRows += rows
+      return null
+    }
+    return refusal(
+      'SCHEDULE_FULL',
+      `the leader of the schedule of ${store.queue} has no room for ${rows + rowsLater > 1 ? `the ${rows + rowsLater} jobs and links of this flow` : 'another tracked job'}, and forgets no unfinished one. Let workers catch up, ${store.rules.isDirect ? '' : 'send jobs without tracking, '}or raise its --memory`,
+    )
+  }
+}
 
 /**
+ * A queue may be full of jobs that wait for others which are not stored yet: parents for their children, and sends for the records before
+ * them. If those needed capacity too, the queue would never move again.
+ *
  * Returns how many such jobs a queue takes, however far a failover or other queues have pushed it beyond its limit. Each counts until its
  * row can give way. `waiting`: those that it has, and that have not begun.
  */

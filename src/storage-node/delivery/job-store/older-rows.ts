@@ -1,6 +1,8 @@
+// Brings the rows that older releases have stored up to date. A leader does that once.
+
 import { nextTurn } from '../../../shared/io/in-steps.ts'
+import { MARKS, marksIn } from '../../queues/table/row-marks.ts'
 import type { Row } from '../../queues/table/status-table.ts'
-import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { keyHashOf } from './changes/steps.ts'
 import { keyIn } from './keys/key-rows.ts'
 import type { Store } from './store.ts'
@@ -27,10 +29,37 @@ export async function hashOldKeys(store: Store): Promise<void> {
       const keyHash = status && keyHashOf(keyIn(await transaction.record(status.dataAt)))
       if (keyHash !== undefined) transaction.put({ ...status!, keyHash })
     })
-    if (!(await store.schedule.committed())) throw new NotLeaderOrNotReady()
+    await store.caughtUp()
     await nextTurn(store.broker.clock)
   }
   await store.write(transaction =>
     transaction.addRow('keysKnown', '', {}, { list: 'counters', sortKey: 2, turn: 0 }),
   )
+}
+
+function hasOldRows({ table }: Store, list: 'failed' | 'delayed'): boolean {
+  const count = (marks: number): number => table.countMarked(list, marks)
+  if (count(MARKS.known) < table.count(list)) return true
+  return list === 'failed' && count(MARKS.cancelled) + count(MARKS.notCancelled) < count(MARKS.noDeadLetter)
+}
+
+function isOldRow({ list, turn }: Row): boolean {
+  const marks = marksIn(turn)
+  return marks === 0 || (list === 'failed' && marks === (MARKS.known | MARKS.noDeadLetter))
+}
+
+/** Writes the delayed and failed jobs again that older releases have stored with fewer marks, so that they are counted rightly. */
+export async function markOldRows(store: Store): Promise<void> {
+  for (const list of ['failed', 'delayed'] as const)
+    for (let last: Row | undefined; hasOldRows(store, list); ) {
+      const rows = store.table.following(list, last ?? null, AT_ONCE, false)
+      last = rows.at(-1)
+      if (last === undefined) break
+      await store.writeEach(rows.filter(isOldRow), async (transaction, row) => {
+        const status = store.table.isCurrent(row) ? await transaction.statusAt(row) : undefined
+        if (status !== undefined) transaction.put(status)
+      })
+      await store.caughtUp()
+      await nextTurn(store.broker.clock)
+    }
 }

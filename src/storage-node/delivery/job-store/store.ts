@@ -29,6 +29,9 @@ const SPARE_ROWS = 1_000
 export type StoreParts = {
   readonly broker: Broker
   readonly recent: RecentRecords
+  /** For how many more rows the queue has capacity. It is negative beyond its limit. */
+  readonly capacity: () => number
+  /** Counts the rows that are free when the workers of this node's queues have caught up. */
   readonly passingRows: () => number
   readonly spareRows?: number | undefined
   /** The last step of each transaction. */
@@ -63,6 +66,10 @@ export class Store {
   readonly broker: Broker
   readonly schedule: ScheduleLeader
   readonly keys = new Keys(this)
+  readonly capacity: StoreParts['capacity']
+  readonly passingRows: StoreParts['passingRows']
+  /** The jobs for which others wait may pass the queue's limit by so many rows. */
+  readonly spareRows: number
   readonly #parts: StoreParts
   readonly #owner: number
   readonly #waiting: Work[] = []
@@ -75,6 +82,9 @@ export class Store {
   constructor(schedule: ScheduleLeader, parts: StoreParts) {
     this.broker = parts.broker
     this.schedule = schedule
+    this.capacity = parts.capacity
+    this.passingRows = parts.passingRows
+    this.spareRows = parts.spareRows ?? SPARE_ROWS
     this.#parts = parts
     this.#owner = parts.recent.newOwner()
   }
@@ -127,16 +137,6 @@ export class Store {
     return this.#facts.resultBytesMax
   }
 
-  /** The jobs for which others wait may pass the queue's limit by so many rows. */
-  get spareRows(): number {
-    return this.#parts.spareRows ?? SPARE_ROWS
-  }
-
-  /** Counts the rows that are free when the workers of this node's queues have caught up. */
-  passingRows(): number {
-    return this.#parts.passingRows()
-  }
-
   /** A full disk does not count here: jobs must finish, and be removed, to free it. */
   get isCommitting(): boolean {
     return this.schedule.isLoaded && this.schedule.isOurs && this.schedule.held.isCommitting
@@ -168,7 +168,7 @@ export class Store {
     const record = row && (await this.recordAt(row.offset))
     if (record?.value != null && (kind === undefined || hasKind(record, kind)))
       return JSON.parse(record.value.toString())
-    if (row !== undefined && this.table.get(row.id)?.offset === row.offset) this.table.delete(row.id)
+    if (row !== undefined && this.table.isCurrent(row)) this.table.delete(row.id)
     return undefined
   }
 
@@ -227,7 +227,7 @@ export class Store {
   }
 
   /**
-   * Runs `work`, and appends what it has changed as one batch. Nobody may hear of it before {@link confirmed}. `joins`: it reads no
+   * Runs `work`, and appends what it has changed as one batch. Nobody may hear of it before {@link committed}. `joins`: it reads no
    * list of the table, so it may share the transaction of the work before it.
    */
   write<T>(run: (transaction: Transaction) => Soon<T | typeof ALONE>, joins = false): Promise<T> {
@@ -302,20 +302,40 @@ export class Store {
   }
 
   /**
-   * Resolves when all that was read or written so far is committed, and no other leader has had a later word. Throws otherwise.
-   * `since`: the end of the log when the request came.
+   * Runs `work`, and resolves with its result once all that it has read or written is committed, and no other leader can have had a later
+   * word. Every response that tells of jobs goes through this, or a client could hear of what a failover takes back.
+   * `isFinal` false: this result promises nothing, and need not wait.
    */
-  async confirmed(since: number): Promise<void> {
+  async committed<T>(work: () => Soon<T>, isFinal?: (result: T) => boolean): Promise<T> {
     const { schedule } = this
-    if (schedule.held.end === since)
-      this.#proof ??= new Promise(resolve =>
-        this.broker.clock.afterPending(() => {
-          this.#proof = null
-          resolve(this.isCommitting && this.#prove())
-        }),
-      )
-    const isCommitted = await (schedule.held.end === since ? this.#proof : schedule.committed())
+    const since = schedule.held.end
+    const working = work()
+    const result = working instanceof Promise ? await working : working
+    if (isFinal?.(result) === false) return result
+    // The commit of a batch that was appended meanwhile proves the leadership too.
+    const isCommitted = await (schedule.held.end === since ? this.#sharedProof() : schedule.committed())
     if (!isCommitted || !schedule.isOurs) throw new NotLeaderOrNotReady()
+    return result
+  }
+
+  /** Throws unless this node still leads, and all that it has written is committed. */
+  proveLeadership(): Promise<void> {
+    return this.committed(() => {})
+  }
+
+  /** Waits until all that is written is committed. It proves no leadership, so it writes nothing, and a deposed leader may pass it. */
+  async caughtUp(): Promise<void> {
+    if (!(await this.schedule.committed())) throw new NotLeaderOrNotReady()
+  }
+
+  #sharedProof(): Promise<boolean> {
+    this.#proof ??= new Promise(resolve =>
+      this.broker.clock.afterPending(() => {
+        this.#proof = null
+        resolve(this.isCommitting && this.#prove())
+      }),
+    )
+    return this.#proof
   }
 
   async #prove(): Promise<boolean> {

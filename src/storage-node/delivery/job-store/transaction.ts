@@ -9,12 +9,13 @@ import { MARK_SETS, MARKS, markedTurnOf } from '../../queues/table/row-marks.ts'
 import type { Row } from '../../queues/table/status-table.ts'
 import { type DirectState, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
 import type { Family } from '../../queues/tracked/family.ts'
-import { type JobList, type Keep, type Status, sortKeyOf } from '../../queues/tracked/status.ts'
+import { type JobList, type Status, sortKeyOf } from '../../queues/tracked/status.ts'
 import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
 import { type Kind, type Placing, rowRecord, rowTombstone } from '../schedule/tracked-keys.ts'
-import { type MarkerVerdicts, NO_VERDICTS, type TakenId, tombstonesFor } from './changes/plain-ids.ts'
+import { type TakenId, tombstonesFor } from './changes/plain-ids.ts'
 import { type Counters, runOf } from './counters.ts'
+import type { Trim } from './history.ts'
 import type { ExpectedChild } from './keys/expected-children.ts'
 import type { Store } from './store.ts'
 
@@ -38,7 +39,6 @@ export type StoredNote = {
   /** Only in the reservation of an id: when its job was added. */
   readonly addedAt?: number
 }
-export type Trim = Keep & { readonly list: 'completed' | 'failed' }
 
 /** `dropped`: the job was removed, and its worker may still run it. */
 export type DirectEnd = {
@@ -94,8 +94,6 @@ export class Transaction {
   /** Called when it is appended, or has failed. */
   readonly onEnd: ((isStored: boolean) => void)[] = []
   readonly events: NewEvent[] = []
-  /** What was found out about the markers of plain jobs before it began. */
-  markerVerdicts: MarkerVerdicts = NO_VERDICTS
   readonly #takenIds: TakenId[] = []
   readonly #before: Counters
   readonly #records: NewRecord[] = []
@@ -342,8 +340,7 @@ export class Transaction {
     this.#emitIfDrained()
     const base = store.schedule.held.end
     const records = this.#records.map(record => (typeof record === 'function' ? record(base) : record))
-    if (this.#takenIds.length > 0)
-      records.push(...tombstonesFor(store.schedule, this.markerVerdicts, this.#takenIds))
+    if (this.#takenIds.length > 0) records.push(...tombstonesFor(store.schedule, this.#takenIds))
     const remembered: (readonly [number, Status, number])[] = []
     for (const [id, changed] of this.#statuses) {
       if (this.#latest.get(id) !== changed) continue

@@ -21,10 +21,7 @@ export type LedScheduleParts = {
   /** Called when the table does not follow the log any more, as after the marker of a transaction. */
   readonly renew: () => void
   readonly isCapacityShort: () => boolean
-} & Pick<
-  JobLeaderParts,
-  'capacity' | 'passingRows' | 'spareRows' | 'followUp' | 'times' | 'recent' | 'direct' | 'flows'
->
+} & Omit<JobLeaderParts, 'writer' | 'markers'>
 
 /** Runs one schedule: it begins a round whenever jobs are due. */
 export class LedSchedule {

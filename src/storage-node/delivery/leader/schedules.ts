@@ -20,10 +20,12 @@ const LOAD_MS_MAX = 1_000
 const FREE_CAPACITY_MS = 2_000
 const QUICK_SEARCH_IDS = 1_000
 
+/** What all schedules of a node get in the same way. */
+type Wiring = Pick<JobLeaderParts, 'followUp' | 'dropLetters' | 'times' | 'direct' | 'flows'>
+
 export type SchedulesParts = TargetParts &
-  Pick<JobLeaderParts, 'followUp' | 'times' | 'flows'> & {
+  Wiring & {
     readonly broker: Broker
-    readonly direct: Omit<JobLeaderParts['direct'], 'freeCapacity'>
     /** Called when finished jobs of a queue were dropped to make room. */
     readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
     readonly budgets: {
@@ -41,13 +43,10 @@ export class Schedules {
   readonly #broker: Broker
   readonly #cache: BatchCache
   readonly #recent: RecentRecords
-  readonly #direct: SchedulesParts['direct']
   readonly #recordsPerIndex: number | undefined
   readonly #spareRows: number | undefined
   readonly #target: TargetParts
-  readonly #followUp: JobLeaderParts['followUp']
-  readonly #flows: JobLeaderParts['flows']
-  readonly #times: JobLeaderParts['times']
+  readonly #wiring: Wiring
   readonly #onEviction: SchedulesParts['onEviction']
   /** By the id of the topic. */
   readonly #led = new Map<string, LedSchedule>()
@@ -56,20 +55,17 @@ export class Schedules {
   #freeing: Promise<boolean> | null = null
   #searchesAgainAt = Number.NEGATIVE_INFINITY
 
-  constructor({ broker, budgets, followUp, times, onEviction, direct, flows, ...target }: SchedulesParts) {
-    this.#flows = flows
+  constructor({ broker, budgets, onEviction, send, newProducerId, ...wiring }: SchedulesParts) {
     this.#onEviction = onEviction
-    this.#followUp = followUp
-    this.#times = times
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
     this.#recordsPerIndex = budgets.recordsPerIndex
     this.#spareRows = budgets.spareRows
-    this.#direct = direct
     const recentBytes = Math.floor(budgets.jobBatchBytes / 2)
     this.#recent = new RecentRecords(recentBytes)
     this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes - recentBytes)
-    this.#target = target
+    this.#target = { send, newProducerId }
+    this.#wiring = wiring
   }
 
   get all(): Iterable<LedSchedule> {
@@ -128,7 +124,7 @@ export class Schedules {
   async #evict(lacking: () => number): Promise<number> {
     let all = 0
     for (const { owner, list, count } of evictionsOf([...this.all].map(historyOf), this.jobsMax)) {
-      const dropped = (await owner.led.trackedIfAny?.evict(list, count, lacking)) ?? 0
+      const dropped = (await owner.led.trackedIfAny?.history.evict(list, count, lacking)) ?? 0
       if (dropped > 0) this.#onEviction?.(owner.led.schedule.targetName, list, dropped)
       all += dropped
     }
@@ -146,6 +142,7 @@ export class Schedules {
 
     const schedule = new ScheduleLeader(this.#broker, held, this.#cache, this.#recordsPerIndex)
     const led: LedSchedule = new LedSchedule(schedule, {
+      ...this.#wiring,
       broker: this.#broker,
       target: this.#target,
       renew: () => this.#led.get(held.topicId) === led && void this.of(held),
@@ -156,14 +153,8 @@ export class Schedules {
           this.capacityOf(schedule),
         ),
       spareRows: this.#spareRows,
-      followUp: this.#followUp,
-      times: this.#times,
-      flows: this.#flows,
       recent: this.#recent,
-      direct: {
-        ...this.#direct,
-        freeCapacity: ids => this.freeCapacity(schedule, ids).then(() => this.capacityOf(schedule)),
-      },
+      freeCapacity: rows => this.freeCapacity(schedule, rows),
       isCapacityShort: () => this.capacity < this.jobsMax / 2,
     })
     this.#led.set(held.topicId, led)
@@ -222,7 +213,7 @@ function historyOf(led: LedSchedule): History & { readonly led: LedSchedule } {
     completed: tracked.table.count('completed'),
     failed: tracked.table.count('failed'),
     links: tracked.table.count('links'),
-    extraFailed: led.trackedIfAny?.extraFailed ?? 0,
+    extraFailed: led.trackedIfAny?.history.extraFailed ?? 0,
   }
 }
 

@@ -6,12 +6,14 @@ import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-mess
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { anyStateOf } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { MARKS } from '../../queues/table/row-marks.ts'
+import { listStatuses } from '../job-store/reads/phases.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import { unlessNotReady } from '../schedule/not-ready.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import { shownRecord } from '../shares/shown-record.ts'
 import type { JobLeader } from './job-leader.ts'
 import type { LedSchedule } from './led-schedule.ts'
+import { summaryOf } from './summary.ts'
 
 /** A list ends when its jobs have so many bytes. */
 export const LISTED_BYTES = 4 * 1024 * 1024
@@ -23,12 +25,12 @@ export async function show(
 ): Promise<ShownSchedule | null> {
   const { schedule } = led
   schedule.followStart()
-  const tracked = await led.trackedIfAny?.summary()
+  const tracked = led.trackedIfAny === null ? undefined : await summaryOf(led.trackedIfAny)
   // The lookup of one job is not to pay for them.
   const counting = id === null ? led.trackedIfAny?.jobSchedulers.summary() : undefined
   const ofBullmq = counting && (await unlessNotReady(counting, undefined))
   const lateMs = Math.max(led.lateMs, tracked?.lateMs ?? 0)
-  const error = led.error ?? tracked?.error ?? null
+  const error = led.error ?? led.trackedIfAny?.error ?? null
   const { refused } = led.rounds
   const { size: count, first } = schedule.jobs
   const nextRunAt = Math.min(
@@ -105,7 +107,7 @@ async function trackedJobs(
 ): Promise<ShownSchedule['jobs']> {
   if (id === null && limit === 0) return []
   const which = id === null ? { phase: 'scheduled' as const, after: null, limit } : { ids: [id.toString()] }
-  const { jobs } = await tracked.list({ which, valueBytes: Number.MAX_SAFE_INTEGER })
+  const { jobs } = await listStatuses(tracked.store, { which, valueBytes: Number.MAX_SAFE_INTEGER })
   return jobs
     .filter(({ status }) => anyStateOf(status) === 'delayed' && status.starts === 0)
     .map(({ status, record: { key, value, headers } }) => ({

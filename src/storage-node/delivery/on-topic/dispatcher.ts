@@ -1,5 +1,4 @@
-import { nextTurn } from '../../../shared/io/in-steps.ts'
-import { carryOut } from '../job-store/changes/steps.ts'
+import { CANNOT_COMMIT } from '../job-store/promotion.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
 import { Routine } from '../schedule/routine.ts'
@@ -8,10 +7,7 @@ import { PriorityWindow, QUIET_MS, RECALLS_BELOW } from './priority-window.ts'
 import type { Reconciler } from './reconciler.ts'
 import { RecordSender, type SendError } from './record-sender.ts'
 
-const AT_ONCE = 1_000
 const RETRY_MS = 200
-/** Timers do not follow when the date is set. */
-const LOOK_MS = 1_000
 
 /** Decides which tracked jobs go to the queue, and when. */
 export class Dispatcher {
@@ -45,15 +41,9 @@ export class Dispatcher {
   }
 
   get #hasWork(): boolean {
-    const { table, schedule } = this.#store
-    const isDue = (table.first('delayed')?.sortKey ?? Number.POSITIVE_INFINITY) <= schedule.now
-    if (this.#store.rules.isDirect) return isDue
-    return (
-      isDue ||
-      table.count('ready') > 0 ||
-      this.window.capacity(table, this.#monotonic) > 0 ||
-      this.#shouldRecall
-    )
+    const { table, rules } = this.#store
+    if (rules.isDirect) return false
+    return table.count('ready') > 0 || this.window.capacity(table, this.#monotonic) > 0 || this.#shouldRecall
   }
 
   get #shouldRecall(): boolean {
@@ -70,14 +60,10 @@ export class Dispatcher {
   }
 
   get #nextMs(): number {
-    const { table, schedule } = this.#store
+    const { table, rules } = this.#store
     if (this.error !== null) return RETRY_MS
     if (this.#hasWork) return 0
-    const dueAt = table.first('delayed')?.sortKey
-    const untilDue = dueAt === undefined ? Number.POSITIVE_INFINITY : Math.min(LOOK_MS, dueAt - schedule.now)
-    return !this.#store.rules.isDirect && this.window.isOvertaken(table)
-      ? Math.min(QUIET_MS, untilDue)
-      : untilDue
+    return !rules.isDirect && this.window.isOvertaken(table) ? QUIET_MS : Number.POSITIVE_INFINITY
   }
 
   async #dispatch(): Promise<number> {
@@ -88,26 +74,14 @@ export class Dispatcher {
       return this.#nextMs
     }
     if (!store.isCommitting) {
-      this.error = 'the schedule cannot commit: too few of its replicas are in sync'
+      this.error = CANNOT_COMMIT
       return RETRY_MS
     }
-    while (await this.#promote()) await nextTurn(store.broker.clock)
+
     if (this.#shouldRecall && !(await this.#reconciler.recall()))
       this.#recallsFrom = this.#monotonic + QUIET_MS
     this.error = await this.#sender.round(this.window.capacity(store.table, this.#monotonic))
     if (this.error === null && this.#hasWork) void this.routine.run()
     return this.#nextMs
-  }
-
-  /** Ends the delay of jobs that are due. Resolves with whether there may be more. */
-  async #promote(): Promise<boolean> {
-    const store = this.#store
-    const due = Math.min(AT_ONCE, store.table.countUpTo('delayed', store.schedule.now))
-    await store.writeEach(store.table.slice('delayed', 0, due), async (transaction, row) => {
-      const status = await transaction.statusAt(store.table.get(row.id))
-      if (status?.list === 'delayed' && status.dueAt <= transaction.now)
-        await carryOut(transaction, status, { type: 'promote' })
-    })
-    return due === AT_ONCE
   }
 }

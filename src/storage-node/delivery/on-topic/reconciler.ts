@@ -90,8 +90,7 @@ export class Reconciler {
 
   /** Whoever has changed the status since it was inspected knows better. */
   async #isUnchanged(transaction: Transaction, { row }: Inspected): Promise<boolean> {
-    const isCurrent = this.#store.table.get(row.id)?.offset === row.offset
-    return isCurrent && (await transaction.statusAt(row)) !== undefined
+    return this.#store.table.isCurrent(row) && (await transaction.statusAt(row)) !== undefined
   }
 
   async #inspect(rows: readonly Row[], dropsWaiting: boolean): Promise<Inspected[]> {

@@ -145,18 +145,20 @@ export class RecordSender {
     if (typeof state === 'string') return state
 
     const runs: Run[] = []
-    const since = store.schedule.held.end
-    const batch = await store.write(async transaction => {
-      for (const one of all)
-        if (isToSend(await transaction.status(one.status.id), one.status.run)) runs.push(one)
-      if (runs.length === 0) return null
-      const named: Batch = { partition, state, runs: runs.map(({ status }) => [status.id, status.run]) }
-      transaction.addRow('batch', partition, named, { list: 'batches', sortKey: partition, turn: 0 })
-      this.#pending.add(named)
-      return named
-    })
+    const batch = await store.committed(
+      () =>
+        store.write(async transaction => {
+          for (const one of all)
+            if (isToSend(await transaction.status(one.status.id), one.status.run)) runs.push(one)
+          if (runs.length === 0) return null
+          const named: Batch = { partition, state, runs: runs.map(({ status }) => [status.id, status.run]) }
+          transaction.addRow('batch', partition, named, { list: 'batches', sortKey: partition, turn: 0 })
+          this.#pending.add(named)
+          return named
+        }),
+      named => named !== null,
+    )
     if (batch === null) return null
-    await store.confirmed(since)
     return this.#end(
       batch,
       await this.#writer.send(

@@ -8,6 +8,7 @@ import { PHASES, PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Stepped } from '../../delivery/bulk/bulk-changes.ts'
 import { statusesOf } from '../../delivery/job-store/statuses-of.ts'
+import type { LeaderRequest } from '../../delivery/leader/tracked-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { statusesNotServed } from '../faults.ts'
 import { type Bulk, count, dropsTopicRanges, hasAll, IN_TOPIC, type Stage } from './bulk.ts'
@@ -163,9 +164,9 @@ async function tellQueue(
 async function ask(
   { access }: Bulk,
   schedule: Topic,
-  request: Parameters<Bulk['access']['jobs']['tracked']['changeMany']>[1],
+  request: LeaderRequest<'changeMany'>,
 ): Promise<Stepped> {
-  const stepped = await access.jobs.tracked.changeMany(schedule, request)
+  const stepped = await access.jobs.tracked.ask('changeMany', schedule, request)
   if (stepped !== UNKNOWN) return stepped
   throw statusesNotServed(
     schedule,

@@ -68,7 +68,7 @@ export class LetterExpiry {
   async #before(time: number): Promise<ExpiredLetters | null> {
     const since = Math.floor(time)
     const which = { phase: 'dead', after: null, limit: 1, lettersSince: since } as const
-    const listed = await this.#access.jobs.tracked.list(this.#schedule, { which, valueBytes: 0 })
+    const listed = await this.#access.jobs.tracked.ask('list', this.#schedule, { which, valueBytes: 0 })
     const count = listed === UNKNOWN ? 0 : (listed.expiredLetters ?? 0)
     return count === 0 ? null : { since, count }
   }

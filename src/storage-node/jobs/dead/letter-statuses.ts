@@ -48,7 +48,7 @@ export class LetterStatuses {
     // A response ends early when its statuses are large.
     while (schedule !== null && open.length > 0) {
       const ids = open.slice(0, TRACKED_LIMITS.page).map(({ id }) => id)
-      const answer = await this.#records.jobs.tracked.read(schedule, { ids })
+      const answer = await this.#records.jobs.tracked.ask('read', schedule, { body: { ids } })
       if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
       for (const [i, status] of answer.jobs.entries()) {
         const { job, id } = open[i]!

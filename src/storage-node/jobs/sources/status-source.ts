@@ -123,7 +123,7 @@ export class StatusSource implements JobSource {
     )
       return NO_JOBS
     const expired = phase === 'dead' ? await this.#expiredLetters(schedule) : null
-    const listed = await this.#access.jobs.tracked.list(schedule, {
+    const listed = await this.#access.jobs.tracked.ask('list', schedule, {
       which: {
         phase,
         after,
@@ -169,7 +169,7 @@ export class StatusSource implements JobSource {
 
     const known = new Map<string, ListedStatus>()
     while (ids.length > 0) {
-      const listed = await this.#access.jobs.tracked.list(schedule, {
+      const listed = await this.#access.jobs.tracked.ask('list', schedule, {
         which: { ids },
         valueBytes: page.isFiltered ? VALUE_BYTES.listed : valueBytesFor(request),
       })
@@ -207,7 +207,9 @@ export class StatusSource implements JobSource {
     if (schedule !== null && which.partition === NO_PARTITION)
       return this.#findDirect(schedule, which.offset!)
     if (schedule === null || id === undefined || id === '' || id.length > TRACKED_LIMITS.idLength) return []
-    const answer = await this.#access.jobs.tracked.read(schedule, { ids: [id], withData: true })
+    const answer = await this.#access.jobs.tracked.ask('read', schedule, {
+      body: { ids: [id], withData: true },
+    })
     if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
     const [status] = answer.jobs
     if (status == null) return []
@@ -220,7 +222,7 @@ export class StatusSource implements JobSource {
   /** A worker names a job of a direct queue by the position that it has got with it. */
   async #findDirect(schedule: Topic, directOffset: number): Promise<Found[]> {
     if (!supports(this.#access.node.image.cluster, QUEUES_CAN_BE_DIRECT)) return []
-    const listed = await this.#access.jobs.tracked.list(schedule, {
+    const listed = await this.#access.jobs.tracked.ask('list', schedule, {
       which: { directOffset },
       valueBytes: VALUE_BYTES.found,
     })
@@ -239,7 +241,7 @@ export class StatusSource implements JobSource {
       one => one !== '' && one.length <= TRACKED_LIMITS.idLength,
     )
     if (schedule === null || ids.length === 0) return undefined
-    const listed = await this.#access.jobs.tracked.list(schedule, {
+    const listed = await this.#access.jobs.tracked.ask('list', schedule, {
       which: { ids },
       valueBytes: VALUE_BYTES.found,
     })
@@ -335,7 +337,10 @@ export class StatusSource implements JobSource {
 
   /** The leader would refuse the removal too, but only after the dead letter is dropped. */
   async #requireReach(schedule: Topic, id: string, reach: readonly string[]): Promise<void> {
-    const listed = await this.#access.jobs.tracked.list(schedule, { which: { ids: [id] }, valueBytes: 0 })
+    const listed = await this.#access.jobs.tracked.ask('list', schedule, {
+      which: { ids: [id] },
+      valueBytes: 0,
+    })
     if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
     const fault = reachError(id, listed.jobs[0]?.childQueues, reach)
     if (fault !== null) throw errorOf(fault.error!)

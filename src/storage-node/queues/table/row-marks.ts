@@ -4,6 +4,7 @@
 
 import { isAt } from '../tracked/attempt.ts'
 import { isCancelled, isFinished, isLockedDirectly, type Status } from '../tracked/status.ts'
+import type { Row } from './status-table.ts'
 
 export const MARKS = {
   /** Delayed and failed jobs have it, unless release 0.6 has stored them. */
@@ -49,4 +50,8 @@ function marksOf(status: Status): number {
 
 export function marksIn(turn: number): number {
   return Math.floor((turn - Math.floor(turn)) * MARK_SETS)
+}
+
+export function isLetterDue({ list, turn }: Row): boolean {
+  return list === 'failed' && (marksIn(turn) & MARKS.letterDue) > 0
 }

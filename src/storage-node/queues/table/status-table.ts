@@ -157,6 +157,11 @@ export class StatusTable {
     return row === NONE ? undefined : this.#rowAt(row)
   }
 
+  /** False: the row has been written again or deleted since it was read. */
+  isCurrent({ id, offset }: Row): boolean {
+    return this.get(id)?.offset === offset
+  }
+
   /** Finds a row by the first half of its id. */
   withHighHalf(high: number): Row | undefined {
     let row = this.#buckets[this.#bucketOf(high)]!

@@ -31,7 +31,7 @@ export const handleReadChildren = storageEndpoint(routes.readChildren, async (co
     throw new DmqError('INVALID_REQUEST', 'give skip with a state, and without after')
   const schedule = requireStatuses(context, params.groupId)
   if (!supports(context.node.image.cluster, JOBS_HAVE_CHILDREN)) return { children: [], next: null, total: 0 }
-  const page = await context.jobs.tracked.children(schedule, body)
+  const page = await context.jobs.tracked.ask('children', schedule, { body })
   if (page === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
   if (page === 'unknownJob') throw errorOf(unknownJob(body.id).error!)
   if (page === 'lockLost')

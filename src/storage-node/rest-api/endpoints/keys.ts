@@ -48,13 +48,13 @@ export const handleListKeys = storageEndpoint(
         'to search keys, or to list failing or full ones, needs',
       )
     const end = context.clock.monotonic() + SEARCH_MS
-    let list = await context.jobs.tracked.listKeys(schedule, asked)
+    let list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
     for (
       let left = Number.POSITIVE_INFINITY;
       list !== UNKNOWN && (list.unsearched ?? left) < left && context.clock.monotonic() < end;
     ) {
       left = list.unsearched!
-      list = await context.jobs.tracked.listKeys(schedule, asked)
+      list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
     }
     if (list === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
     if (access.sees(reading)) return list
@@ -77,7 +77,7 @@ export const handleSetKey = storageEndpoint(
         `maxRunning is ${body.maxRunning}, and order by key runs one job of a key at a time. Leave it out`,
       )
     const checked = body.rate === undefined ? body : { ...body, rate: rate.value ?? '' }
-    const view = await context.jobs.tracked.setKey(schedule, checked)
+    const view = await context.jobs.tracked.ask('setKey', schedule, { body: checked })
     if (view === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
     const isIgnored = (body.weight ?? 1) !== 1 && !shareRulesOf(context.node.image.cluster, queue).isFair
     const warning = `the weight is stored, and has no effect until the queue is fair: dmq queue create ${queue} --fair`

@@ -126,7 +126,7 @@ export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, 
         `a partition of ${name} has no leader, and is still held; try again`,
       )
   const schedule = directScheduleOf(context.node.image, group)
-  if (schedule !== null && (await context.jobs.tracked.hold(schedule, -1)) === UNKNOWN)
+  if (schedule !== null && (await context.jobs.tracked.ask('hold', schedule, { holdMs: -1 })) === UNKNOWN)
     throw new DmqError('LEADER_NOT_AVAILABLE', `${schedule.name} has no leader, and is still held; try again`)
   return new Answer(204)
 })

@@ -22,7 +22,7 @@ export function removeJobScheduler(
   const name = schedulerNoteName(id)
   let wasFound = false
   return peers.retry(async () => {
-    const ofNote = await tracked.read(schedule, { notes: [name] })
+    const ofNote = await tracked.ask('read', schedule, { body: { notes: [name] } })
     if (ofNote === UNKNOWN) return UNKNOWN
     const note = ofNote.notes?.[0] ?? null
     const scheduler = note && schedulerIn(note)
@@ -30,7 +30,7 @@ export function removeJobScheduler(
     wasFound = true
 
     const jobId = schedulerJobId(id, scheduler.next)
-    const ofJob = await tracked.read(schedule, { ids: [jobId] })
+    const ofJob = await tracked.ask('read', schedule, { body: { ids: [jobId] } })
     if (ofJob === UNKNOWN) return UNKNOWN
     const job = ofJob.jobs[0] ?? null
     const changed = await tracked.change(schedule, scheduleTargetOf(schedule)!, {

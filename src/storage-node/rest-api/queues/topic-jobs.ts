@@ -78,7 +78,9 @@ export async function receiveFromTopics(
     if (isAnswer(got) || look.isOutdated?.()) return got
     if (all.every(jobs => jobs.length === 0)) {
       if (unflushed.length === 0 || (body.waitMs ?? 0) > 0 || look.takesNoMore) return got
-      const areWaiting = await Promise.all(unflushed.map(schedule => tracked.flush(schedule)))
+      const areWaiting = await Promise.all(
+        unflushed.map(async schedule => (await tracked.ask('flush', schedule, {})) === true),
+      )
       unflushed = []
       if (areWaiting.includes(true)) continue
       return got

@@ -20,7 +20,8 @@ import type { Store } from '../store.ts'
 import type { StoredNote, Transaction } from '../transaction.ts'
 import type { ChangeContext } from './children.ts'
 import { descendantsError, withDescendants } from './children.ts'
-import { plainVerdictOf } from './plain-ids.ts'
+import type { MarkerVerdicts } from './plain-ids.ts'
+import { NO_VERDICTS, plainVerdictOf } from './plain-ids.ts'
 import { freeId } from './reservations.ts'
 import { replace } from './set-aside.ts'
 import {
@@ -96,7 +97,7 @@ export async function add(
   context: ChangeContext,
   parent?: Parent,
 ): Promise<ChangeResult> {
-  const { takeRows, staged } = context
+  const { takeRows, staged, markerVerdicts = NO_VERDICTS } = context
   const descendants = job.descendants?.length ? job.descendants : undefined
   const { reserves } = job
   const when = byClusterClock(transaction, job)
@@ -114,7 +115,7 @@ export async function add(
   const isUnique = reserves !== undefined && reserves !== 'no'
   const heeded = isUnique ? reservationOf(id) : job.unless?.note
   const holder = heeded === undefined ? undefined : await transaction.note(heeded)
-  if (isUnique ? isTaken(transaction, id, holder) : holder !== undefined)
+  if (isUnique ? isTaken(transaction, id, holder, markerVerdicts) : holder !== undefined)
     return duplicate(transaction, id, job, holder)
 
   const data = dataRecord(id, job)
@@ -170,7 +171,7 @@ export async function add(
   if (refused !== null) return refused
 
   if (known !== undefined) await replace(transaction, known)
-  if (reserves !== undefined) transaction.takeId({ id, isUnique })
+  if (reserves !== undefined) transaction.takeId({ id, isUnique, markerVerdicts })
   if (reserves === 'no') await freeId(transaction, id)
   if (unless !== undefined) {
     const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
@@ -203,9 +204,10 @@ export async function add(
 
 /** For a unique job that may replace the status with its id, if there is one. */
 function isTaken(
-  { store, markerVerdicts, now }: Transaction,
+  { store, now }: Transaction,
   id: string,
   reservation: StoredNote | undefined,
+  markerVerdicts: MarkerVerdicts,
 ): boolean {
   const plain = plainVerdictOf(store.schedule, markerVerdicts, id)
   const reservedUntil = reservation === undefined ? 0 : (reservation.expiresAt ?? Number.POSITIVE_INFINITY)

@@ -13,6 +13,7 @@ import { mayWaitForCapacity, rowsBelow } from '../../../queues/tracked/flow-rows
 import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
 import { isCancelled, type Status } from '../../../queues/tracked/status.ts'
 import { hashOf } from '../../schedule/tracked-keys.ts'
+import type { CapacityCheck } from '../capacity.ts'
 import { eraOf } from '../counters.ts'
 import { childrenCapError } from '../keys/key-cap.ts'
 import { keyIn } from '../keys/key-rows.ts'
@@ -30,7 +31,8 @@ import {
   report,
   sendLink,
 } from './flow-rows.ts'
-import { byClusterClock, type CapacityCheck, carryOut, isRefusal, leaveLetter, refusal } from './steps.ts'
+import type { MarkerVerdicts } from './plain-ids.ts'
+import { byClusterClock, carryOut, isRefusal, leaveLetter, refusal } from './steps.ts'
 import { isAwaited } from './tell-parent.ts'
 
 /** The queues that an order names at most. */
@@ -49,6 +51,8 @@ export type ChangeContext = {
   /** True: a running job adds it with its own end, which no limit may refuse. */
   readonly isSuccessor?: boolean | undefined
   readonly takeRows: CapacityCheck
+  /** What was found out about the markers of plain jobs before the transaction began. */
+  readonly markerVerdicts?: MarkerVerdicts | undefined
   readonly staged?: Staged | undefined
   readonly reach?: readonly string[] | undefined
 }

@@ -3,9 +3,10 @@
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { isOfKind, tombstone } from '../../schedule/tracked-keys.ts'
+import type { CapacityCheck } from '../capacity.ts'
 import { pageOf } from '../reads/views.ts'
 import type { Transaction } from '../transaction.ts'
-import { type CapacityCheck, fieldsError } from './steps.ts'
+import { fieldsError } from './steps.ts'
 
 export function note(
   transaction: Transaction,

@@ -13,7 +13,11 @@ import { tombstone } from '../../schedule/tracked-keys.ts'
 import type { IdVerdict } from '../../schedule/unique-rules.ts'
 
 /** `isUnique` false: the job takes the id from whoever has it. */
-export type TakenId = { readonly id: string; readonly isUnique: boolean }
+export type TakenId = {
+  readonly id: string
+  readonly isUnique: boolean
+  readonly markerVerdicts: MarkerVerdicts
+}
 
 /** By the offsets of the markers. */
 export type MarkerVerdicts = ReadonlyMap<number, IdVerdict>
@@ -47,15 +51,11 @@ export function plainVerdictOf(schedule: ScheduleLeader, verdicts: MarkerVerdict
 }
 
 /** Returns the records that end the holds of plain jobs on these ids. They must be appended in the same turn. */
-export function tombstonesFor(
-  schedule: ScheduleLeader,
-  verdicts: MarkerVerdicts,
-  taken: readonly TakenId[],
-): KeyAndValue[] {
-  return taken.flatMap(({ id, isUnique }) => {
+export function tombstonesFor(schedule: ScheduleLeader, taken: readonly TakenId[]): KeyAndValue[] {
+  return taken.flatMap(({ id, isUnique, markerVerdicts }) => {
     const entry = plainEntryOf(schedule, id)
     if (entry === undefined) return []
-    if (isUnique && verdicts.get(entry.offset) !== 'free') throw new IdsChanged()
+    if (isUnique && markerVerdicts.get(entry.offset) !== 'free') throw new IdsChanged()
     // A job that is due is not replaced: its sender counts on its run.
     return entry.table === 'jobs' && entry.due <= schedule.now ? [] : tombstone(Buffer.from(id))
   })

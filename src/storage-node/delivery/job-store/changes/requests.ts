@@ -10,11 +10,14 @@ import type {
   ChangesBody,
 } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { stateOf } from '../../../queues/tracked/status.ts'
+import type { CapacityCheck } from '../capacity.ts'
+import { capacityCheck } from '../capacity.ts'
 import { ALONE, type Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'
 import { apply } from './changes.ts'
 import type { ChangeContext } from './children.ts'
-import { type CapacityCheck, refusal } from './steps.ts'
+import { NO_VERDICTS } from './plain-ids.ts'
+import { refusal } from './steps.ts'
 
 /** A client's last request is remembered for longer than it is repeated. */
 const CLIENT_MS = 600_000
@@ -42,17 +45,21 @@ export type HeldCapacity = {
 }
 
 /** `faults`: why the asked node has refused changes, by their indexes. `staged`: for the first change. */
-export type Request = Omit<ChangeContext, 'takeRows' | 'keyError'> & {
+export type ChangeRequest = Omit<ChangeContext, 'takeRows' | 'keyError'> & {
   readonly capacity?: HeldCapacity | undefined
   readonly body: ChangesBody
   readonly faults?: Readonly<Record<string, ChangeError>> | undefined
 }
 
 /** True if it reads no list of the table, which would lack the changes of the requests before it. */
-export function mayJoin({ changes }: ChangesBody): boolean {
-  return changes.every(
-    ({ add, end, take, update, log, attach }) =>
-      (add ?? end ?? take ?? update ?? log ?? attach) !== undefined,
+export function mayJoin({ body, staged, markerVerdicts = NO_VERDICTS }: ChangeRequest): boolean {
+  return (
+    staged === undefined &&
+    markerVerdicts === NO_VERDICTS &&
+    body.changes.every(
+      ({ add, end, take, update, log, attach }) =>
+        (add ?? end ?? take ?? update ?? log ?? attach) !== undefined,
+    )
   )
 }
 
@@ -66,8 +73,7 @@ export function mayTouchFailed({ changes }: ChangesBody): boolean {
 /** The caller sees to the follow-ups and the dead letters in its result. */
 export async function applyRequest(
   transaction: Transaction,
-  request: Request,
-  takeRows: CapacityCheck,
+  request: ChangeRequest,
 ): Promise<Changed | typeof ALONE> {
   const { store, clients, followUps, leftLetters, isEmpty: isFirst } = transaction
   const { changes, client, ifNotes, ifJobs } = request.body
@@ -93,7 +99,7 @@ export async function applyRequest(
   const results = await applyAll(
     transaction,
     isSuccessor ? { ...request, isSuccessor } : request,
-    isSuccessor ? () => null : takeRows,
+    isSuccessor ? () => null : capacityCheck(transaction),
   )
   if (results === null && !isFirst) return ALONE
   const left = leftLetters.splice(before.leftLetters)
@@ -113,7 +119,7 @@ export async function applyRequest(
 /** Makes as many changes as fit, and leaves a flow that has to be judged again to the next request. Null: not even the first fits. */
 async function applyEach(
   transaction: Transaction,
-  request: Request,
+  request: ChangeRequest,
   takeRows: CapacityCheck,
 ): Promise<ChangeResult[] | null> {
   const results: ChangeResult[] = []
@@ -126,7 +132,7 @@ async function applyEach(
 /** Makes all changes or none. Null: they do not fit. */
 async function applyWhole(
   transaction: Transaction,
-  request: Request,
+  request: ChangeRequest,
   takeRows: CapacityCheck,
 ): Promise<ChangeResult[] | null> {
   const { changes } = request.body
@@ -143,7 +149,7 @@ async function applyWhole(
 
 async function applyNext(
   transaction: Transaction,
-  { body, faults, staged, reach, by, isSuccessor, capacity }: Request,
+  { body, faults, staged, reach, by, isSuccessor, capacity, markerVerdicts }: ChangeRequest,
   takeRows: CapacityCheck,
   results: ChangeResult[],
 ): Promise<void> {
@@ -157,6 +163,7 @@ async function applyNext(
     by,
     isSuccessor,
     keyError,
+    markerVerdicts,
     staged: results.length === 0 ? staged : undefined,
   }
   const key = transaction.store.rules.isOrdered ? change.add?.key : undefined

@@ -27,40 +27,31 @@ export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): 
   const isReserved = (id: string): boolean => isOlder(store.rowOf('note', reservationOf(id)))
   const held = [...ids].filter(id => isDelayed(id) || isReserved(id))
   if (held.length === 0) return null
-  const writing = store.writeEach(held, async (transaction, id) => {
-    const status = isDelayed(id) ? await transaction.status(id) : undefined
-    if (status !== undefined && isOfSenders(status)) await remove(transaction, status, { id })
-    if (isReserved(id)) await freeId(transaction, id)
-  })
+  const writing = store.committed(() =>
+    store.writeEach(held, async (transaction, id) => {
+      const status = isDelayed(id) ? await transaction.status(id) : undefined
+      if (status !== undefined && isOfSenders(status)) await remove(transaction, status, { id })
+      if (isReserved(id)) await freeId(transaction, id)
+    }),
+  )
   return unlessNotReady(
-    writing.then(() => store.confirmed(offset)).then(() => true),
+    writing.then(() => true),
     false,
   )
 }
 
 /** Gives a job that waits for its first run another time. `version`: an end offset of the schedule; -1: any. */
-export async function reschedule(
-  store: Store,
-  id: string,
-  dueAt: number,
-  version: number,
-): Promise<MoveResult> {
-  let result: MoveResult = 'missing'
-  const since = store.schedule.held.end
-  const moving = store.write(async transaction => {
-    const status = await transaction.status(id)
-    if (status !== undefined && isOfSenders(status))
-      result = version >= 0 && store.rowOf('status', id)!.offset >= version ? 'changed' : 'moved'
-    if (result === 'moved')
-      await carryOut(transaction, status!, {
-        type: 'move',
-        dueAt: dueAtOf(transaction, { deliverAt: dueAt }),
-      })
-  })
-  return unlessNotReady(
-    moving.then(() => store.confirmed(since)).then(() => result),
-    'unknown',
+export function reschedule(store: Store, id: string, dueAt: number, version: number): Promise<MoveResult> {
+  const moving = store.committed(() =>
+    store.write(async (transaction): Promise<MoveResult> => {
+      const status = await transaction.status(id)
+      if (status === undefined || !isOfSenders(status)) return 'missing'
+      if (version >= 0 && store.rowOf('status', id)!.offset >= version) return 'changed'
+      await carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, { deliverAt: dueAt }) })
+      return 'moved'
+    }),
   )
+  return unlessNotReady(moving, 'unknown')
 }
 
 /** Any sender may cancel or move a scheduled job. A job scheduler of BullMQ would end with its next one, and that needs more rights. */

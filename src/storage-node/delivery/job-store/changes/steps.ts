@@ -29,9 +29,6 @@ import { reserve } from './reservations.ts'
 import { dropResult, withResultApart } from './results.ts'
 import { reportDeletion, reportState } from './tell-parent.ts'
 
-/** Takes so many rows, or returns why they cannot be stored now. `rowsLater` must be free too, for the descendants of a job. */
-export type CapacityCheck = (rows: number, rowsLater?: number) => ChangeResult | null
-
 export function refusal(code: string, message: string): ChangeResult {
   return { error: { code, message } }
 }

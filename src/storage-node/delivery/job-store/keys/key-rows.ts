@@ -9,6 +9,7 @@ import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts
 import { PAUSED, packed } from '../../../queues/keys/lane.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
+import { capacityCheck } from '../capacity.ts'
 import { keyHashOf } from '../changes/steps.ts'
 import type { Transaction } from '../transaction.ts'
 
@@ -57,7 +58,6 @@ function putHold(transaction: Transaction, keyHash: number, hold: StoredHold): v
 export async function setKey(
   transaction: Transaction,
   { key: whole, isPaused, resets = false, ...given }: SetKeyBody,
-  hasCapacity: () => boolean,
 ): Promise<boolean> {
   const keyHash = keyHashOf(whole)!
   const key = shortened(whole)
@@ -66,7 +66,7 @@ export async function setKey(
   const hasSettings = Object.keys(given).length > 0
   // To pause a key must be possible when its jobs have filled the queue.
   const isNew = transaction.store.keys.required.get(keyHash) === undefined
-  if (isNew && (hasSettings || isPaused === true) && !hasCapacity()) return false
+  if (isNew && (hasSettings || isPaused === true) && capacityCheck(transaction)(1) !== null) return false
 
   if (isPaused === true) putHold(transaction, keyHash, { key, until: null })
   else if (isPaused === false && hold !== undefined) transaction.deleteRow('keyHold', keyHash)

@@ -4,14 +4,13 @@ import type * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { ListedStatus } from '../../../../shared/protocol/peers/tracked-messages.ts'
 import type { ShownRecord } from '../../../../shared/protocol/rest/letter-schemas.ts'
 import type { StatusCounts } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
-import { MARKS, marksIn } from '../../../queues/table/row-marks.ts'
+import { isLetterDue, MARKS, marksIn } from '../../../queues/table/row-marks.ts'
 import type { Place, Row, StatusTable } from '../../../queues/table/status-table.ts'
 import { isJobList, type JobList, originOf, type Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
 import { keyHashOf } from '../changes/steps.ts'
 import { ageOf, isOlder, keyCountsOf, oldestAvailableMsOf } from '../keys/key-ages.ts'
 import type { Store } from '../store.ts'
-import { isLetterDue } from '../upkeep.ts'
 import { viewWithResult } from './views.ts'
 
 // The tracked jobs that only their statuses know of, by the phases in which users see them.
@@ -81,7 +80,15 @@ function longestWaiting(table: StatusTable): Row | undefined {
 type Asked = Omit<RequestIn<typeof messages.listStatuses>, 'topicId'>
 type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
 
-export async function listStatuses(store: Store, { which, valueBytes }: Asked): Promise<Listed> {
+/** For those who watch a queue. It writes nothing, so a deposed leader may still answer. */
+export async function listStatuses(store: Store, asked: Asked): Promise<Listed> {
+  store.schedule.followStart()
+  const listed = await pageOfStatuses(store, asked)
+  await store.caughtUp()
+  return listed
+}
+
+async function pageOfStatuses(store: Store, { which, valueBytes }: Asked): Promise<Listed> {
   const listed: Listed = { jobs: [], next: null }
   if ('phase' in which && which.lettersSince !== undefined && which.after === null)
     listed.expiredLetters = countExpiredLetters(store.table, which.lettersSince)

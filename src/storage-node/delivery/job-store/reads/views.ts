@@ -131,6 +131,7 @@ export function pageOf(
 }
 
 export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
+  store.schedule.followStart()
   const { table } = store
   const { lastId } = await store.counters()
   const counts = await countsOf(store)

@@ -42,6 +42,7 @@ async function start(t: TestContext) {
     broker: brokers.broker(1),
     recent: new RecentRecords(2 ** 20),
     beforeAppend() {},
+    capacity: () => 0,
     passingRows: () => 0,
     written() {},
   })
@@ -155,6 +156,8 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     passingRows: () => 0,
     capacity: () => 0,
     followUp() {},
+    dropLetters: none,
+    freeCapacity: none,
     times: new TimesByQueue(),
     recent: new RecentRecords(2 ** 20),
     direct: null as never,

@@ -1,0 +1,75 @@
+import { nextTurn } from '../../../shared/io/in-steps.ts'
+import type { Row } from '../../queues/table/status-table.ts'
+import { Routine } from '../schedule/routine.ts'
+import { carryOut } from './changes/steps.ts'
+import type { Store } from './store.ts'
+import type { Transaction } from './transaction.ts'
+
+const AT_ONCE = 1_000
+const RETRY_MS = 200
+/** Timers do not follow when the date is set. */
+const LOOK_MS = 1_000
+
+export const CANNOT_COMMIT = 'the schedule cannot commit: too few of its replicas are in sync'
+
+/** Ends the delays and backoffs of jobs when those are due. */
+export class Promotion {
+  readonly routine: Routine
+  /** Why jobs that are due are still delayed; null: none is. */
+  error: string | null = null
+  readonly #store: Store
+  readonly #promoted: () => Promise<void> | undefined
+
+  /** `promoted`: what follows for the jobs that have become due. A clock that a test moves waits for it. */
+  constructor(store: Store, promoted: () => Promise<void> | undefined) {
+    this.#store = store
+    this.#promoted = promoted
+    this.routine = new Routine(store.broker.expiryClock, () => this.#promoteAll())
+    this.routine.runWithin(0)
+  }
+
+  /** Called after each transaction. */
+  written(): void {
+    const ms = this.#nextMs
+    if (ms === 0) void this.routine.run()
+    else this.routine.runWithin(ms)
+  }
+
+  get #untilDueMs(): number {
+    const { table, schedule } = this.#store
+    const first = table.first('delayed')
+    return first === undefined
+      ? Number.POSITIVE_INFINITY
+      : Math.max(0, Math.min(LOOK_MS, first.sortKey - schedule.now))
+  }
+
+  get #nextMs(): number {
+    return this.error === null ? this.#untilDueMs : RETRY_MS
+  }
+
+  async #promoteAll(): Promise<number> {
+    const store = this.#store
+    if (!store.schedule.isOurs) return Number.POSITIVE_INFINITY
+    const isDue = this.#untilDueMs === 0
+    this.error = isDue && !store.isCommitting ? CANNOT_COMMIT : null
+    if (!isDue || this.error !== null) return this.#nextMs
+    while (await this.#promoteSome()) await nextTurn(store.broker.clock)
+    await this.#promoted()
+    return this.#nextMs
+  }
+
+  /** Resolves with whether more may be due. */
+  async #promoteSome(): Promise<boolean> {
+    const store = this.#store
+    const due = Math.min(AT_ONCE, store.table.countUpTo('delayed', store.schedule.now))
+    await store.writeEach(store.table.slice('delayed', 0, due), promote)
+    return due === AT_ONCE
+  }
+}
+
+/** Does nothing if the job of this row has got another time, or is no longer delayed. */
+export async function promote(transaction: Transaction, { id }: Row): Promise<void> {
+  const status = await transaction.statusAt(transaction.store.table.get(id))
+  if (status?.list === 'delayed' && status.dueAt <= transaction.now)
+    await carryOut(transaction, status, { type: 'promote' })
+}

@@ -1,0 +1,102 @@
+// A request that changes jobs, from its arrival at the leader to its response. `job-store/changes/` has what each change does.
+
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { Changed } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { Descendant, Taken } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Family } from '../../queues/tracked/family.ts'
+import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
+import { withStagedLinks } from '../flows/staging.ts'
+import { IdsChanged } from '../job-store/changes/plain-ids.ts'
+import type { ChangeRequest } from '../job-store/changes/requests.ts'
+import { applyRequest, mayJoin, mayTouchFailed } from '../job-store/changes/requests.ts'
+import { ALONE } from '../job-store/store.ts'
+import type { Transaction } from '../job-store/transaction.ts'
+import type { JobLeader } from './job-leader.ts'
+
+/** How often a request begins at once if plain jobs take its ids meanwhile. After that its sender repeats it. */
+const TRIES = 4
+
+type Asked = Omit<RequestIn<typeof messages.changeTracked>, 'topicId'>
+
+/** `families`: set if other jobs of a flow have to hear of it. */
+type Made = { readonly changed: Changed; readonly families: readonly Family[] | undefined }
+
+export async function changeJobs(
+  leader: JobLeader,
+  { body, call = '', faults, reach, by }: Asked,
+): Promise<Changed> {
+  const { store, flows, direct } = leader
+  const { changes } = body
+  const rows = changes.reduce(
+    (sum, { add, attach, end }) =>
+      sum + Number(add !== undefined) + rowsOf((add ?? attach ?? end)?.descendants),
+    0,
+  )
+  if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rows)
+  const raising = changes.some(({ add }) => add?.key != null) && direct.intake.barriers.raise()
+  if (raising) await raising
+  const capacity = flows.keyCapacity.isNeededBy(changes)
+    ? await flows.keyCapacity.take({ body, faults })
+    : undefined
+  const loading = changes.some(({ add }) => add) ? store.keys.expected.load() : null
+  if (loading !== null) await loading
+
+  for (let tries = 1; ; tries++)
+    try {
+      const judging = leader.verdictsFor(changes)
+      const markerVerdicts = judging instanceof Promise ? await judging : judging
+      const request = { body, faults, reach, by, capacity, markerVerdicts }
+      const { changed, families } = await store.committed(() => make(leader, request, call))
+      if (families !== undefined) await flows.delivered(families)
+      return changed
+    } catch (error) {
+      if (!(error instanceof IdsChanged) || tries === TRIES) throw error
+    }
+}
+
+async function make(
+  { store, direct, flows, history }: JobLeader,
+  request: ChangeRequest,
+  call: string,
+): Promise<Made> {
+  const { body } = request
+  const takeAt = body.changes.findIndex(({ take }) => take !== undefined)
+  let taking: Promise<Taken> | undefined
+  let families: Family[] | undefined
+  const work = async (transaction: Transaction, part: ChangeRequest): Promise<Changed | typeof ALONE> => {
+    const { length: outgoing } = transaction.outgoing
+    const changed = await applyRequest(transaction, part)
+    if (changed === ALONE) return ALONE
+    if (transaction.outgoing.length > outgoing || transaction.families.length > 0)
+      families = transaction.families.splice(0)
+    const result = changed.results[takeAt]
+    if (result !== undefined && result.error === undefined && store.rules.isDirect)
+      taking = direct.takeWith(transaction, body.changes[takeAt]!.take!, call)
+    return changed
+  }
+  const write = (): Promise<Changed> =>
+    withStagedLinks(flows.staging, request, part =>
+      store.write(transaction => work(transaction, part), mayJoin(part)),
+    )
+
+  const changed = await (mayTouchFailed(body) ? direct.letters.between(write) : write())
+  for (const [i, { error }] of changed.results.entries())
+    if (error?.code === 'UNKNOWN_JOB') direct.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
+  // The repeat of a request has the results of its first time, and adds nothing.
+  if (request.capacity !== undefined)
+    await request.capacity.settle(families === undefined ? [] : changed.results)
+  const taken = taking && (await taking)
+  if (history.isTrimAsked) await history.trimAsAsked()
+  return {
+    changed: taken ? { ...changed, results: changed.results.with(takeAt, { taken }) } : changed,
+    families,
+  }
+}
+
+/** Counts the rows that these descendants will need in the queue of their root. */
+export function rowsOf(descendants: readonly Descendant[] | undefined): number {
+  return descendants === undefined
+    ? 0
+    : descendants.filter(({ under }) => under === undefined).length + rowsBelow(descendants)
+}
