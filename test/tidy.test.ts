@@ -183,6 +183,15 @@ test('only broker/ reaches past the face of a partition into its replica, its lo
     assert.doesNotMatch(importsOf(file).join(' '), /\/held-partition\.ts/, file)
 })
 
+test('only the table knows how the turn of a row is packed', () => {
+  const outside = files.filter(file => /^src\/storage-node\/(?!queues\/table\/)/.test(file))
+  const unpacks = /import \{[^}]*\b(numberOf|MARK_SETS)\b[^}]*\} from '[^']*table\/turn\.ts'/
+  assert.deepEqual(
+    outside.filter(file => unpacks.test(readFileSync(join(root, file), 'utf8'))),
+    [],
+  )
+})
+
 test('only the sources of jobs and the older routes read jobs by their positions', () => {
   // A job of a direct queue has no position, and the retry of a tracked one has another.
   const byPosition = /\bqueues\s*\.(unfinished|jobs)\(|routes\.listJobs(AtStorage)?\b/

@@ -5,12 +5,9 @@ import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts
 import { CODECS, recompressed } from '../../src/shared/protocol/kafka/compression.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { PIECES, piecesBytes } from '../../src/shared/protocol/rest/copy-schemas.ts'
-import {
-  linkName,
-  linkSortKey,
-  queueHashOf,
-} from '../../src/storage-node/delivery/job-store/changes/flow-rows.ts'
+import { linkName, queueHashOf } from '../../src/storage-node/delivery/job-store/changes/flow-rows.ts'
 import { type Kind, rowRecord } from '../../src/storage-node/delivery/schedule/tracked-keys.ts'
+import { placingOfLink } from '../../src/storage-node/queues/table/link-rows.ts'
 import { failureOf, Scene } from '../queue-client/scene.ts'
 
 const password = 'secret'
@@ -111,12 +108,12 @@ describe('rights on flows', () => {
       state: 'open',
       jobs: [{ ...child, value: '0' }],
     })
-    const record = rowRecord(kind, linkName(link), json, {
-      list: 'links',
-      sortKey: linkSortKey(link.family, 'open'),
-      turn: 0,
-      keyHash: queueHashOf(child.queue),
-    })
+    const record = rowRecord(
+      kind,
+      linkName(link),
+      json,
+      placingOfLink(JSON.parse(json), queueHashOf(child.queue)),
+    )
     const batches = [await recompressed(batchWith([record], { timestamp: Date.now() }), codec, {})]
     const body = piecesBytes([{ partition: 0, at: 0, start: 0, batches }])
     const { error } = await until('the node leads the schedule', async () => {

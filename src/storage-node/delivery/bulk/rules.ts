@@ -3,8 +3,14 @@
 import type { Boundary, Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
-import { hasDeadLetter } from '../../queues/table/row-marks.ts'
-import { isCancelled, isFinished, isInBackoff, isInQueue, type Status } from '../../queues/tracked/status.ts'
+import {
+  hasDeadLetter,
+  isCancelled,
+  isFinished,
+  isInBackoff,
+  isInQueue,
+  type Status,
+} from '../../queues/tracked/status.ts'
 
 /** `waitsForKey`: for a job that could run otherwise. */
 export function phaseOfStatus(status: Status, now: number, waitsForKey: boolean): Phase {

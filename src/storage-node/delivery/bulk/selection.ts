@@ -1,8 +1,8 @@
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { IdHash } from '../../queues/due-table.ts'
 import { NO_KEY } from '../../queues/keys/lane.ts'
-import { MARKS, marksIn } from '../../queues/table/row-marks.ts'
 import type { DelayedPart, List, RowTest } from '../../queues/table/status-table.ts'
+import { hasMark, MARKS } from '../../queues/table/turn.ts'
 import { areKeysKnown } from '../job-store/older-rows.ts'
 import type { Store } from '../job-store/store.ts'
 
@@ -91,7 +91,7 @@ export type Meant = {
 export function partsOf(store: Store, meant: Meant): Part[] {
   const { phases, hasQueued } = meant
   const has = (phase: Phase): boolean => phases.includes(phase)
-  const isDirect: RowTest = (_keyHash, _sortKey, turn) => (marksIn(turn) & MARKS.direct) > 0
+  const isDirect: RowTest = (_keyHash, _sortKey, turn) => hasMark(turn, MARKS.direct)
   // Where keys matter, a job waits for its retry in the topic.
   const isInTopic = hasQueued && (has('available') || has('blocked') || has('retrying'))
   const parts: (Part | false)[] = [
@@ -123,6 +123,6 @@ function deadPart({ rules }: Store, { hasLettered, lettersSince = 0 }: Meant): P
   return {
     list: 'failed',
     isWanted: (_keyHash, failedAt, turn) =>
-      failedAt < lettersSince || (marksIn(turn) & (MARKS.noDeadLetter | MARKS.letterDue)) > 0,
+      failedAt < lettersSince || hasMark(turn, MARKS.noDeadLetter | MARKS.letterDue),
   }
 }

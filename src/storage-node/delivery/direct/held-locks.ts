@@ -5,7 +5,7 @@ import {
   type SuspectLimit,
   together,
 } from '../../queues/suspects.ts'
-import { MARKS } from '../../queues/table/row-marks.ts'
+import { MARKS } from '../../queues/table/turn.ts'
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
 import { isLockedDirectly, type Status } from '../../queues/tracked/status.ts'
 import { type DroppedLock, droppedRowsIn, forgetDroppedLock } from '../job-store/changes/dropped-locks.ts'

@@ -12,7 +12,7 @@ type Added = { readonly entries: readonly Entry[]; readonly ends: readonly End[]
 /** `topicId`: the topic in which the ends are meant. */
 type Stored = Added & { readonly topicId: string }
 
-const ROW = { list: 'counters', sortKey: 1, turn: 0 } as const
+const ROW = { list: 'counters', sortKey: 1 } as const
 const ENTRY_BYTES = 48
 const NOTHING: Added = { entries: [], ends: [], round: 0 }
 

@@ -3,6 +3,7 @@
 import type { DirectFacts } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
+import { sequenceOf } from '../../queues/table/turn.ts'
 import { limitOf, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -47,7 +48,7 @@ export async function directFactsOf(
     available: lanes?.sums.available ?? countRunnable(table),
   }
   const due = letters.due().slice(0, DYING_TOLD_MAX)
-  const offsets = due.map(({ turn }) => Math.floor(turn)).sort((a, b) => a - b)
+  const offsets = due.map(({ turn }) => sequenceOf(turn)).sort((a, b) => a - b)
   return {
     counts: {
       running: locks.size,

@@ -5,6 +5,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { inspectLogs } from '../../../shared/protocol/peers/queue-messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Row } from '../../queues/table/status-table.ts'
+import { turnOf } from '../../queues/table/turn.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import {
   awaitedBy,
@@ -98,7 +99,10 @@ export class TopicBarriers {
     const store = this.#store
     const [first] = await this.#load()
     if (first === undefined) return []
-    const capacity = spareRowsOf(store, store.table.countBefore('ready', { sortKey: 0, turn: first.turn }))
+    const capacity = spareRowsOf(
+      store,
+      store.table.countBefore('ready', { sortKey: 0, sequence: first.turn }),
+    )
     return records
       .filter(({ partition, offset }) => offset < (first.spans[partition]?.backlog?.end ?? 0))
       .slice(0, Math.max(0, capacity))
@@ -177,6 +181,6 @@ export class TopicBarriers {
 }
 
 function put(transaction: Transaction, barrier: Barrier, stored: () => unknown): void {
-  transaction.addRow('intake', barrier.turn, barrier, { ...BARRIER_ROWS, turn: barrier.turn })
+  transaction.addRow('intake', barrier.turn, barrier, { ...BARRIER_ROWS, turn: turnOf(barrier.turn) })
   transaction.onEnd.push(isStored => isStored && stored())
 }

@@ -3,13 +3,14 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { isUnborn } from '../../queues/table/link-rows.ts'
 import type { Link } from '../../queues/tracked/family.ts'
 import { branchBelow } from '../../queues/tracked/family.ts'
 import { listsOf } from '../../queues/tracked/status.ts'
 import { capacityCheck, spareRowsOf } from '../job-store/capacity.ts'
 import type { ChangeContext, NewParent, Staged } from '../job-store/changes/children.ts'
 import type { StoredLink } from '../job-store/changes/flow-rows.ts'
-import { isUnborn, linkName } from '../job-store/changes/flow-rows.ts'
+import { linkName } from '../job-store/changes/flow-rows.ts'
 import type { MarkerVerdicts } from '../job-store/changes/plain-ids.ts'
 import { NO_VERDICTS } from '../job-store/changes/plain-ids.ts'
 import { tooLarge } from '../job-store/changes/requests.ts'
@@ -181,7 +182,7 @@ async function enter(transaction: Transaction, request: Carried): Promise<boolea
   if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))
     return false
   if (known?.session !== session || known.sequence !== sequence) {
-    const placing = { list: 'notes', sortKey: transaction.now + SESSION_MS, turn: 0 } as const
+    const placing = { list: 'notes', sortKey: transaction.now + SESSION_MS } as const
     transaction.setRow('session', sessionName(request), { session, sequence } satisfies Session, placing)
   }
   return true

@@ -2,6 +2,7 @@
 
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { isLive } from '../../queues/table/link-rows.ts'
 import type { Row } from '../../queues/table/status-table.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import { isCancelled } from '../../queues/tracked/status.ts'
@@ -9,7 +10,6 @@ import { withRunId } from '../job-store/changes/child-run-id.ts'
 import type { StoredLink, StoredReport } from '../job-store/changes/flow-rows.ts'
 import {
   dropLink,
-  isLive,
   isOrphaned,
   jobsOf,
   putLink,

@@ -1,16 +1,10 @@
 // Carries out what is to be done with all links of a parent. That may take many commits, so it is stored, and no request waits for it.
 
+import { isUnborn, linkIndexOf, linkRowsOf } from '../../queues/table/link-rows.ts'
 import type { Link } from '../../queues/tracked/family.ts'
 import { CHILD_STATES, familyAfter, retriedLink } from '../../queues/tracked/family.ts'
 import type { StoredLink, StoredOrder } from '../job-store/changes/flow-rows.ts'
-import {
-  dropLink,
-  isUnborn,
-  linkRowsOf,
-  orderName,
-  sendLink,
-  withoutJobs,
-} from '../job-store/changes/flow-rows.ts'
+import { dropLink, orderName, sendLink, withoutJobs } from '../job-store/changes/flow-rows.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -50,10 +44,10 @@ async function goOn(
   const found = order.type === 'retry' ? await transaction.status(order.parentId) : undefined
   const parent = found?.children?.number === order.family ? found : undefined
   let family = parent?.children
-  let from = rows.length < LINKS_AT_ONCE ? null : Math.floor(rows.at(-1)!.turn) + 1
+  let from = rows.length < LINKS_AT_ONCE ? null : linkIndexOf(rows.at(-1)!) + 1
   for (const [i, row] of rows.entries()) {
     if (i > 0 && transaction.isHalfFull) {
-      from = Math.floor(row.turn)
+      from = linkIndexOf(row)
       break
     }
     const link = await store.valueAt<StoredLink>(row, 'link')

@@ -1,10 +1,9 @@
 import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
-import type { StatusTable } from '../../queues/table/status-table.ts'
-import type { ChildState, Family } from '../../queues/tracked/family.ts'
+import { isUnborn, linkIndexAt, linkIndexOf, linkRowsOf } from '../../queues/table/link-rows.ts'
 import { CHILD_STATES, childCount } from '../../queues/tracked/family.ts'
 import { endRule } from '../../queues/tracked/status.ts'
 import type { StoredLink } from '../job-store/changes/flow-rows.ts'
-import { isUnborn, linkName, linkRowsOf, linkSortKey, resultOf } from '../job-store/changes/flow-rows.ts'
+import { linkName, resultOf } from '../job-store/changes/flow-rows.ts'
 import { childNameOf } from '../job-store/reads/views.ts'
 import type { Store } from '../job-store/store.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
@@ -25,7 +24,9 @@ export async function readChildren(
 
   const states = state === undefined ? CHILD_STATES : [state]
   const from =
-    state !== undefined && skip !== undefined ? indexAtRank(table, family, state, skip) : (after ?? -1) + 1
+    state !== undefined && skip !== undefined
+      ? (linkIndexAt(table, family.number, state, skip) ?? family.next)
+      : (after ?? -1) + 1
   const rows = linkRowsOf(table, family.number, states, from, limit + 1)
   const page: ChildrenPage = {
     children: [],
@@ -34,7 +35,7 @@ export async function readChildren(
   }
   let bytes = 0
   for (const [i, row] of rows.entries()) {
-    if (i === limit || bytes >= LISTED_BYTES) return { ...page, next: Math.floor(rows[i - 1]!.turn) }
+    if (i === limit || bytes >= LISTED_BYTES) return { ...page, next: linkIndexOf(rows[i - 1]!) }
     // Compaction may remove a record that has been replaced during this read.
     const link = await store.valueAt<StoredLink>(table.get(row.id), 'link')
     if (link === undefined || link.state === 'leaving' || isUnborn(table, link.family, link.index)) continue
@@ -53,11 +54,4 @@ export async function readChildren(
     bytes += (result?.length ?? 0) + (reason?.length ?? 0)
   }
   return page
-}
-
-function indexAtRank(table: StatusTable, { number, next }: Family, state: ChildState, rank: number): number {
-  const sortKey = linkSortKey(number, state)
-  const at = table.countUpTo('links', sortKey - 1) + rank
-  const [row] = table.slice('links', at, at + 1)
-  return row?.sortKey === sortKey ? Math.floor(row.turn) : next
 }

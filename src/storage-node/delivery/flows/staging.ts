@@ -2,6 +2,7 @@ import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { Soon } from '../../../shared/base/soon.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { placingOfUnborn, unbornOf, unbornRowsOf } from '../../queues/table/link-rows.ts'
 import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { endRule } from '../../queues/tracked/status.ts'
@@ -20,7 +21,6 @@ import {
   INLINE_LENGTH_MAX,
   jobPartName,
   linkName,
-  linkRowsOf,
   putLink,
   putPart,
 } from '../job-store/changes/flow-rows.ts'
@@ -102,12 +102,7 @@ export class Staging {
         end: before.next + links.length,
       }
       if ('list' in found) transaction.put({ ...found, children: staged.family })
-      const placing = {
-        list: 'unborn',
-        sortKey: before.number,
-        turn: staged.from,
-        keyHash: staged.end,
-      } as const
+      const placing = placingOfUnborn({ ...staged, family: before.number })
       transaction.setRow('unborn', `${before.number} ${staged.from}`, {}, placing)
       return { links, staged }
     })
@@ -146,11 +141,9 @@ export class Staging {
     const store = this.#store
     while (store.table.count('unborn') > 0)
       await store.write(async transaction => {
-        const { sortKey: family, turn: from, keyHash: end } = store.table.first('unborn')!
-        const rows = linkRowsOf(store.table, family, ['open'], from, DISCARDS_AT_ONCE).filter(
-          ({ turn }) => turn < end!,
-        )
-        if (rows.length === 0) transaction.deleteRow('unborn', `${family} ${from}`)
+        const unborn = unbornOf(store.table.first('unborn')!)
+        const rows = unbornRowsOf(store.table, unborn, DISCARDS_AT_ONCE)
+        if (rows.length === 0) transaction.deleteRow('unborn', `${unborn.family} ${unborn.from}`)
         for (const row of rows) {
           const link = await store.valueAt<StoredLink>(row, 'link')
           if (link !== undefined) dropLink(transaction, link)

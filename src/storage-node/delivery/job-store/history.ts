@@ -1,7 +1,7 @@
 // The finished jobs that a queue keeps, and how they go.
 
 import type { TrackedSummary } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
-import { isLetterDue } from '../../queues/table/row-marks.ts'
+import { isLetterDue } from '../../queues/table/turn.ts'
 import { childCount } from '../../queues/tracked/family.ts'
 import type { Keep } from '../../queues/tracked/status.ts'
 import { unlessNotReady } from '../schedule/not-ready.ts'

@@ -1,8 +1,9 @@
 // Brings the rows that older releases have stored up to date. A leader does that once.
 
 import { nextTurn } from '../../../shared/io/in-steps.ts'
-import { MARKS, marksIn } from '../../queues/table/row-marks.ts'
 import type { Row } from '../../queues/table/status-table.ts'
+import { placeOf } from '../../queues/table/status-table.ts'
+import { MARKS, marksOf } from '../../queues/table/turn.ts'
 import { keyHashOf } from './changes/steps.ts'
 import { keyIn } from './keys/key-rows.ts'
 import type { Store } from './store.ts'
@@ -32,9 +33,7 @@ export async function hashOldKeys(store: Store): Promise<void> {
     await store.caughtUp()
     await nextTurn(store.broker.clock)
   }
-  await store.write(transaction =>
-    transaction.addRow('keysKnown', '', {}, { list: 'counters', sortKey: 2, turn: 0 }),
-  )
+  await store.write(transaction => transaction.addRow('keysKnown', '', {}, { list: 'counters', sortKey: 2 }))
 }
 
 function hasOldRows({ table }: Store, list: 'failed' | 'delayed'): boolean {
@@ -44,7 +43,7 @@ function hasOldRows({ table }: Store, list: 'failed' | 'delayed'): boolean {
 }
 
 function isOldRow({ list, turn }: Row): boolean {
-  const marks = marksIn(turn)
+  const marks = marksOf(turn)
   return marks === 0 || (list === 'failed' && marks === (MARKS.known | MARKS.noDeadLetter))
 }
 
@@ -52,7 +51,7 @@ function isOldRow({ list, turn }: Row): boolean {
 export async function markOldRows(store: Store): Promise<void> {
   for (const list of ['failed', 'delayed'] as const)
     for (let last: Row | undefined; hasOldRows(store, list); ) {
-      const rows = store.table.following(list, last ?? null, AT_ONCE, false)
+      const rows = store.table.following(list, last ? placeOf(last) : null, AT_ONCE, false)
       last = rows.at(-1)
       if (last === undefined) break
       await store.writeEach(rows.filter(isOldRow), async (transaction, row) => {

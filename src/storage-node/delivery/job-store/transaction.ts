@@ -5,14 +5,14 @@ import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/r
 import type { FollowUp, LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
-import { MARK_SETS, MARKS, markedTurnOf } from '../../queues/table/row-marks.ts'
-import type { Row } from '../../queues/table/status-table.ts'
+import type { Placing, Row } from '../../queues/table/status-table.ts'
+import { MARKS, placingOfJob, turnOf } from '../../queues/table/turn.ts'
 import { type DirectState, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
 import type { Family } from '../../queues/tracked/family.ts'
-import { type JobList, type Status, sortKeyOf } from '../../queues/tracked/status.ts'
+import type { JobList, Status } from '../../queues/tracked/status.ts'
 import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
-import { type Kind, type Placing, rowRecord, rowTombstone } from '../schedule/tracked-keys.ts'
+import { type Kind, rowRecord, rowTombstone } from '../schedule/tracked-keys.ts'
 import { type TakenId, tombstonesFor } from './changes/plain-ids.ts'
 import { type Counters, runOf } from './counters.ts'
 import type { Trim } from './history.ts'
@@ -309,7 +309,7 @@ export class Transaction {
     this.addRow('note', name, note, {
       list,
       sortKey: note.sortKey ?? note.expiresAt ?? Number.POSITIVE_INFINITY,
-      turn: note.addedAt !== undefined && note.expiresAt !== null ? MARKS.reservesId / MARK_SETS : 0,
+      turn: turnOf(0, note.addedAt !== undefined && note.expiresAt !== null ? MARKS.reservesId : 0),
     })
   }
 
@@ -352,15 +352,7 @@ export class Transaction {
       const status = placedAt(changed, base)
       const json = JSON.stringify(status)
       remembered.push([base + records.length, status, json.length])
-      const turn = markedTurnOf(status, Boolean(status.fields?.[NEXT_RUN]))
-      records.push(
-        rowRecord('status', id, json, {
-          list: status.list,
-          sortKey: sortKeyOf(status),
-          turn,
-          keyHash: status.keyHash ?? 0,
-        }),
-      )
+      records.push(rowRecord('status', id, json, placingOfJob(status, Boolean(status.fields?.[NEXT_RUN]))))
     }
     if (events.length > 0) {
       const number = this.count('lastEvents')
@@ -372,7 +364,7 @@ export class Transaction {
         rowRecord('events', number % EVENT_RECORDS, json, {
           list: 'events',
           sortKey: number,
-          turn: now,
+          turn: turnOf(now),
         }),
       )
     }
@@ -381,7 +373,6 @@ export class Transaction {
         rowRecord('counters', '', JSON.stringify(this.counters), {
           list: 'counters',
           sortKey: 0,
-          turn: 0,
         }),
       )
     if (!store.schedule.append(records)) return false

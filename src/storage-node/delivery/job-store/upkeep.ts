@@ -2,7 +2,9 @@
 
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import { QUEUES_CAN_BE_DIRECT } from '../../../shared/metadata/features.ts'
+import type { Row } from '../../queues/table/status-table.ts'
 import { OLD_SNAPSHOT_WIDTH, SNAPSHOT_WIDTH } from '../../queues/table/status-table.ts'
+import { timeOf } from '../../queues/table/turn.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { Snapshot } from '../schedule/tracked-index.ts'
@@ -59,12 +61,10 @@ export class Upkeep {
 async function expire(store: Store): Promise<boolean> {
   const { table } = store
   const { now } = store.schedule
+  const isOld = ({ turn }: Row): boolean => timeOf(turn) < now - EVENTS_MS
   const rows = [
     ...EXPIRING.flatMap(list => table.slice(list, 0, Math.min(AT_ONCE, table.countUpTo(list, now)))),
-    // The turn of events is their time.
-    ...((table.first('events')?.turn ?? now) < now - EVENTS_MS
-      ? table.slice('events', 0, AT_ONCE).filter(({ turn }) => turn < now - EVENTS_MS)
-      : []),
+    ...(table.slice('events', 0, 1).some(isOld) ? table.slice('events', 0, AT_ONCE).filter(isOld) : []),
   ]
   await store.writeEach(rows, async (transaction, row) => {
     const key = store.table.isCurrent(row) ? (await store.recordAt(row.offset))?.key : undefined

@@ -152,7 +152,7 @@ export class RecordSender {
             if (isToSend(await transaction.status(one.status.id), one.status.run)) runs.push(one)
           if (runs.length === 0) return null
           const named: Batch = { partition, state, runs: runs.map(({ status }) => [status.id, status.run]) }
-          transaction.addRow('batch', partition, named, { list: 'batches', sortKey: partition, turn: 0 })
+          transaction.addRow('batch', partition, named, { list: 'batches', sortKey: partition })
           this.#pending.add(named)
           return named
         }),

@@ -1,6 +1,7 @@
 import { Heap } from '../../../shared/base/heap.ts'
 import { afterDelivery } from '../rate-limit.ts'
 import type { Row } from '../table/status-table.ts'
+import { sequenceOf } from '../table/turn.ts'
 import type { KeyLanes, Lane } from './key-lanes.ts'
 import type { LaneState, Standing } from './lane.ts'
 import { goesBefore, rateOf, stopOf } from './lane.ts'
@@ -43,7 +44,7 @@ export class Choice {
     const {
       keyHash,
       priority,
-      turn,
+      sequence,
       running,
       retrying,
       weight,
@@ -58,7 +59,7 @@ export class Choice {
     this.#drafts.add({
       keyHash,
       priority,
-      turn,
+      sequence,
       running,
       retrying,
       weight,
@@ -112,7 +113,7 @@ export class Choice {
       if (next.sortKey !== draft.priority) draft.used = this.#lanes.contests.get(next.sortKey)?.time ?? 0
       draft.row = next
       draft.priority = next.sortKey
-      draft.turn = next.turn
+      draft.sequence = sequenceOf(next.turn)
       this.#drafts.add(draft)
     }
     return { row, allowedAtUs: draft.allowedAtUs }

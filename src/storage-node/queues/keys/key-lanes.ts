@@ -1,8 +1,11 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { Heap } from '../../../shared/base/heap.ts'
 import { withinRate } from '../rate-limit.ts'
-import { MARKS, marksIn } from '../table/row-marks.ts'
+import { unpacked } from '../table/limit-rows.ts'
 import type { List, Place, Row, StatusTable, Watcher } from '../table/status-table.ts'
+import { placeOf } from '../table/status-table.ts'
+import type { Turn } from '../table/turn.ts'
+import { hasMark, MARKS, sequenceOf, timeOf, turnOf } from '../table/turn.ts'
 import { BARRIER_ROWS } from '../tracked/barriers.ts'
 import { KeyWait } from './key-wait.ts'
 import {
@@ -17,7 +20,6 @@ import {
   rateOf,
   shownStateOf,
   stopOf,
-  unpacked,
 } from './lane.ts'
 import { OpenLanes } from './open-lanes.ts'
 import {
@@ -48,8 +50,10 @@ export class Lane {
   retrying = 0
   scheduled = 0
   parents = 0
+  /** Of its next job. */
   priority = 0
-  turn = 0
+  sequence = 0
+  isNextTakenIn = false
   weight = 1
   used = 0
   countedAt = 0
@@ -118,7 +122,7 @@ export class KeyLanes implements Watcher {
   /** The turn of the first barrier, and the lanes that wait for it. A row that is written again leaves for a moment, so only {@link wake} lifts one. */
   #barrier: number
   #hasBarrierLeft = false
-  readonly #behindBarrier = new Heap<readonly [turn: number, keyHash: number]>([], (a, b) => a[0] < b[0])
+  readonly #behindBarrier = new Heap<readonly [sequence: number, keyHash: number]>([], (a, b) => a[0] < b[0])
   /** A row leaves one list before it enters the next, and its lane must keep its turn meanwhile. */
   #emptied: Lane | null = null
 
@@ -156,13 +160,13 @@ export class KeyLanes implements Watcher {
 
   #firstBarrier(): number {
     const { list, sortKey } = BARRIER_ROWS
-    const [row] = this.table.following(list, { sortKey, turn: 0 }, 1, false)
-    return row?.sortKey === sortKey ? row.turn : Number.POSITIVE_INFINITY
+    const [row] = this.table.following(list, { sortKey, sequence: 0 }, 1, false)
+    return row?.sortKey === sortKey ? sequenceOf(row.turn) : Number.POSITIVE_INFINITY
   }
 
   /** A job that was a record is behind those of its partition already. */
-  #isBehindBarrier({ keyHash, turn }: Lane): boolean {
-    return turn > this.#barrier && keyHash !== NO_KEY && (marksIn(turn) & MARKS.takenIn) === 0
+  #isBehindBarrier({ keyHash, sequence, isNextTakenIn }: Lane): boolean {
+    return sequence > this.#barrier && keyHash !== NO_KEY && !isNextTakenIn
   }
 
   #liftBarriers(): void {
@@ -202,7 +206,7 @@ export class KeyLanes implements Watcher {
   }
 
   /** Returns the same test for many jobs that could run. It holds only until the table changes. */
-  blockedTest(): (keyHash: number, sortKey: number, turn: number) => boolean {
+  blockedTest(): (keyHash: number, sortKey: number, turn: Turn) => boolean {
     const firsts = new Map<number, Place | null>()
     return (keyHash, sortKey, turn) => {
       if (!firsts.has(keyHash)) firsts.set(keyHash, this.#firstBlocked(keyHash))
@@ -213,12 +217,12 @@ export class KeyLanes implements Watcher {
   #firstBlocked(keyHash: number): Place | null {
     const lane = this.#all.get(keyHash)
     if (lane === undefined || lane.unblocked === lane.waiting) return null
-    return this.table.ofKey(keyHash, lane.unblocked)!
+    return placeOf(this.table.ofKey(keyHash, lane.unblocked)!)
   }
 
-  changed(list: List, keyHash: number, sortKey: number, turn: number, by: 1 | -1): void {
+  changed(list: List, keyHash: number, sortKey: number, turn: Turn, by: 1 | -1): void {
     if (list === BARRIER_ROWS.list && sortKey === BARRIER_ROWS.sortKey) {
-      this.#barrier = Math.min(this.#barrier, turn)
+      this.#barrier = Math.min(this.#barrier, sequenceOf(turn))
       this.#hasBarrierLeft ||= by < 0
     }
     const kind = COUNTED[list]
@@ -228,13 +232,13 @@ export class KeyLanes implements Watcher {
     this.#count(lane, -1)
     countUpTo(lane, now)
     if (kind === 'waiting') this.#waitingChanged(lane, list, sortKey, turn, by, now)
-    else if (kind === 'delayed') lane[marksIn(turn) & MARKS.retrying ? 'retrying' : 'scheduled'] += by
+    else if (kind === 'delayed') lane[hasMark(turn, MARKS.retrying) ? 'retrying' : 'scheduled'] += by
     else if (kind !== 'own') lane[kind] += by
     else if (list === 'keyHolds') {
       lane.heldUntil = by > 0 ? sortKey : 0
       if (sortKey <= now) this.#holdEndedAt = Math.max(this.#holdEndedAt, sortKey)
     } else if (list === 'keyRates') {
-      lane.storedAtUs = by > 0 ? turn : 0
+      lane.storedAtUs = by > 0 ? timeOf(turn) : 0
       lane.storedSince = Number.POSITIVE_INFINITY
     } else {
       lane.own = by > 0 ? unpacked(sortKey, turn) : null
@@ -245,7 +249,7 @@ export class KeyLanes implements Watcher {
 
   /** Counts a job that is removed, and whose worker may still run it. */
   runsOn(keyHash: number, by: 1 | -1): void {
-    this.changed('active', keyHash, 0, 0, by)
+    this.changed('active', keyHash, 0, turnOf(0), by)
   }
 
   /** Counts the running attempts of the first lanes, until the one that is really first is known. The others can wait for their turn. */
@@ -288,25 +292,23 @@ export class KeyLanes implements Watcher {
     this.#emptied = null
   }
 
-  #waitingChanged(lane: Lane, list: List, priority: number, turn: number, by: 1 | -1, now: number): void {
+  #waitingChanged(lane: Lane, list: List, priority: number, turn: Turn, by: 1 | -1, now: number): void {
     lane.waiting += by
     assert(lane.waiting >= 0, 'a job leaves only a lane that it has entered')
-    if (list === 'ready' && marksIn(turn) & MARKS.takenIn) lane.takenIn += by
+    if (list === 'ready' && hasMark(turn, MARKS.takenIn)) lane.takenIn += by
     lane.wait ??= new KeyWait(now)
+    const sequence = sequenceOf(turn)
     if (lane.waiting === 0) lane.wait = null
     else if (by < 0) {
-      if (priority !== lane.priority || turn !== lane.turn) return
-      lane.wait.firstJobLeft(priority, turn, now)
+      if (priority !== lane.priority || sequence !== lane.sequence) return
+      lane.wait.firstJobLeft(priority, sequence, now)
       const next = this.table.ofKey(lane.keyHash, 0)!
-      lane.priority = next.sortKey
-      lane.turn = next.turn
+      setNext(lane, next.sortKey, next.turn)
     } else if (
       lane.waiting === 1 ||
-      (priority === lane.priority ? turn < lane.turn : priority < lane.priority)
-    ) {
-      lane.priority = priority
-      lane.turn = turn
-    }
+      (priority === lane.priority ? sequence < lane.sequence : priority < lane.priority)
+    )
+      setNext(lane, priority, turn)
   }
 
   #count(
@@ -364,7 +366,7 @@ export class KeyLanes implements Watcher {
     )
     lane.stop = stop
     const isBehindBarrier = lane.waiting > 0 && this.#isBehindBarrier(lane)
-    if (isBehindBarrier && !lane.isBehindBarrier) this.#behindBarrier.add([lane.turn, lane.keyHash])
+    if (isBehindBarrier && !lane.isBehindBarrier) this.#behindBarrier.add([lane.sequence, lane.keyHash])
     lane.isBehindBarrier = isBehindBarrier
     lane.available = stop === null && !isBehindBarrier ? Math.min(lane.waiting, freeSlotsOf(rules, lane)) : 0
     const { unblocked, limitedBy } = shownStateOf(rules, lane, stop)
@@ -384,6 +386,15 @@ export class KeyLanes implements Watcher {
   }
 }
 
-function isFrom(first: Place | null, sortKey: number, turn: number): boolean {
-  return first !== null && (sortKey === first.sortKey ? turn >= first.turn : sortKey > first.sortKey)
+function isFrom(first: Place | null, sortKey: number, turn: Turn): boolean {
+  return (
+    first !== null &&
+    (sortKey === first.sortKey ? sequenceOf(turn) >= first.sequence : sortKey > first.sortKey)
+  )
+}
+
+function setNext(lane: Lane, priority: number, turn: Turn): void {
+  lane.priority = priority
+  lane.sequence = sequenceOf(turn)
+  lane.isNextTakenIn = hasMark(turn, MARKS.takenIn)
 }

@@ -16,7 +16,7 @@ export class KeyWait {
   #heldUntil = 0
   /** Of the newest job that has begun. */
   #lastPriority = 0
-  #lastTurn = 0
+  #lastSequence = 0
   #atLimitMs = 0
   #startsAtLimit = 0
 
@@ -46,12 +46,12 @@ export class KeyWait {
     this.wasHeld ||= until > now
   }
 
-  /** A job that comes again has its old turn, or a negative one. Several may come again and again, if they run at once. */
-  firstJobLeft(priority: number, turn: number, now: number): void {
+  /** A job that comes again has its old sequence number, or a negative one. Several may come again and again, if they run at once. */
+  firstJobLeft(priority: number, sequence: number, now: number): void {
     this.#startsAtLimit += 1
-    if (turn < 0 || (priority === this.#lastPriority && turn <= this.#lastTurn)) return
+    if (sequence < 0 || (priority === this.#lastPriority && sequence <= this.#lastSequence)) return
     this.#lastPriority = priority
-    this.#lastTurn = turn
+    this.#lastSequence = sequence
     this.movedAt = now
   }
 }

@@ -29,7 +29,7 @@ export const PAUSED = Number.POSITIVE_INFINITY
 export type Standing = Share & {
   /** Of its next job. */
   priority: number
-  turn: number
+  sequence: number
 }
 
 export type LaneState = {
@@ -48,7 +48,7 @@ export function goesBefore(a: Standing, b: Standing, isFair: boolean): boolean {
     const difference = scoreOf(a) - scoreOf(b)
     if (difference !== 0) return difference < 0
   }
-  return a.turn < b.turn
+  return a.sequence < b.sequence
 }
 
 export function rateOf(
@@ -109,25 +109,4 @@ export function isHeld(stop: KeyStop | null): boolean {
 /** Returns the most unfinished jobs that a key may have; 0: any number. */
 export function jobsMaxOf({ jobsPerKey }: Pick<KeyRules, 'jobsPerKey'>, own: OwnLimits | null): number {
   return own?.maxJobs ?? jobsPerKey
-}
-
-// The limits of a key are the two numbers of its row, so a new leader has them without reading a record for each key.
-
-const DIGIT = 1_024
-
-export function packed({ weight, maxRunning = -1, maxJobs = -1, intervalUs = -1 }: OwnLimits): {
-  sortKey: number
-  turn: number
-} {
-  return { sortKey: weight + DIGIT * (maxRunning + 1 + DIGIT * (maxJobs + 1)), turn: intervalUs + 1 }
-}
-
-export function unpacked(sortKey: number, turn: number): OwnLimits {
-  const given = (number: number): number | undefined => (number < 1 ? undefined : Math.floor(number) - 1)
-  return {
-    weight: sortKey % DIGIT,
-    maxRunning: given((sortKey / DIGIT) % DIGIT),
-    maxJobs: given(sortKey / DIGIT ** 2),
-    intervalUs: given(turn),
-  }
 }

@@ -1,7 +1,8 @@
 import { assert } from '../../../shared/base/assert.ts'
 import type { IdHash } from '../due-table.ts'
-import { MARK_SETS, MARKS, marksIn } from './row-marks.ts'
 import { SortedRows } from './sorted-rows.ts'
+import type { Turn } from './turn.ts'
+import { MARK_SETS, MARKS, marksOf, numberOf, sequenceOf, turnOf } from './turn.ts'
 
 /**
  * The lists of jobs: `ready` and `prioritized` ones are still to be sent to the queue, where they are `waiting` and `offered`, and
@@ -39,20 +40,26 @@ export type Row = {
   readonly offset: number
   readonly list: List
   readonly sortKey: number
-  readonly turn: number
+  readonly turn: Turn
   /** Of the key of a job. 0 or left out: it has none, or release 0.6 has stored it. */
   readonly keyHash?: number
 }
 
 /** The two parts of the delayed jobs, each in the order of that list. */
 export type DelayedPart = 'scheduled' | 'retrying'
-export type Place = Pick<Row, 'sortKey' | 'turn'>
+/** Where a row is to stand. */
+export type Placing = Pick<Row, 'list' | 'sortKey' | 'keyHash'> & { readonly turn?: Turn }
+export type Place = { readonly sortKey: number; readonly sequence: number }
 
-export type RowTest = (keyHash: number, sortKey: number, turn: number, offset: number) => boolean
+export function placeOf({ sortKey, turn }: Row): Place {
+  return { sortKey, sequence: sequenceOf(turn) }
+}
+
+export type RowTest = (keyHash: number, sortKey: number, turn: Turn, offset: number) => boolean
 
 /** It is told of each row that enters or leaves a list, once the table has that change. */
 export type Watcher = {
-  changed(list: List, keyHash: number, sortKey: number, turn: number, by: 1 | -1): void
+  changed(list: List, keyHash: number, sortKey: number, turn: Turn, by: 1 | -1): void
   /** The memory that it takes, as a number of rows. */
   readonly rows: number
 }
@@ -137,7 +144,7 @@ export class StatusTable {
     const numbers = this.#numbers
     const at = WIDTH * row
     const list = LISTS[this.#lists[row]!]!
-    this.#watcher!.changed(list, numbers[at + KEY_HASH]!, numbers[at + SORT_KEY]!, numbers[at + TURN]!, by)
+    this.#watcher!.changed(list, numbers[at + KEY_HASH]!, numbers[at + SORT_KEY]!, this.#turnOf(row), by)
   }
 
   /** Returns the job with this rank among those of a key that could run. The table must have a watcher. */
@@ -192,7 +199,7 @@ export class StatusTable {
       const sortKey = this.#numbers[WIDTH * row + SORT_KEY]!
       if (sortKey !== place.sortKey) return sortKey < place.sortKey
       // Marks may change while a row keeps its place.
-      return Math.floor(this.#numbers[WIDTH * row + TURN]!) < Math.floor(place.turn)
+      return sequenceOf(this.#turnOf(row)) < place.sequence
     })
   }
 
@@ -202,7 +209,7 @@ export class StatusTable {
     const rank =
       place === null
         ? Number(isReversed) * sorted.size
-        : this.countBefore(list, { sortKey: place.sortKey, turn: place.turn + Number(!isReversed) })
+        : this.countBefore(list, { sortKey: place.sortKey, sequence: place.sequence + Number(!isReversed) })
     const rows = isReversed ? sorted.slice(rank - limit, rank).reverse() : sorted.slice(rank, rank + limit)
     return rows.map(row => this.#rowAt(row))
   }
@@ -218,8 +225,8 @@ export class StatusTable {
     return this.count(list) === 0 ? undefined : this.slice(list, 0, 1)[0]
   }
 
-  set({ id, offset, list, sortKey, turn, keyHash = 0 }: Row): void {
-    this.#set(id[0], id[1], offset, sortKey, turn, LISTS.indexOf(list), keyHash)
+  set(id: IdHash, offset: number, { list, sortKey, turn = turnOf(0), keyHash = 0 }: Placing): void {
+    this.#set(id[0], id[1], offset, sortKey, numberOf(turn), LISTS.indexOf(list), keyHash)
   }
 
   #set(
@@ -240,7 +247,7 @@ export class StatusTable {
     this.#numbers[WIDTH * row + KEY_HASH] = keyHash
     this.#lists[row] = list
     this.#sorted[list]!.add(row)
-    const marks = marksIn(turn)
+    const marks = marksOf(this.#turnOf(row))
     this.#marked[MARK_SETS * list + marks]! += 1
     if (list === DELAYED) this.#delayedParts[Number((marks & MARKS.retrying) > 0)]!.add(row)
     if (this.#byKey === null) return
@@ -251,7 +258,7 @@ export class StatusTable {
   #unlist(row: number): void {
     const list = this.#lists[row]!
     this.#sorted[list]!.delete(row)
-    const marks = marksIn(this.#numbers[WIDTH * row + TURN]!)
+    const marks = marksOf(this.#turnOf(row))
     this.#marked[MARK_SETS * list + marks]! -= 1
     if (list === DELAYED) this.#delayedParts[Number((marks & MARKS.retrying) > 0)]!.delete(row)
     if (this.#byKey === null) return
@@ -323,12 +330,7 @@ export class StatusTable {
       if (length >= 2 * max) return false
       const at = WIDTH * row
       if (
-        !isWanted(
-          numbers[at + KEY_HASH]!,
-          numbers[at + SORT_KEY]!,
-          numbers[at + TURN]!,
-          numbers[at + OFFSET]!,
-        )
+        !isWanted(numbers[at + KEY_HASH]!, numbers[at + SORT_KEY]!, this.#turnOf(row), numbers[at + OFFSET]!)
       )
         return true
       if (length === ids.length) {
@@ -359,12 +361,7 @@ export class StatusTable {
     const numbers = this.#numbers
     this.#listOf(list).walk(row => {
       const at = WIDTH * row
-      return visit(
-        numbers[at + KEY_HASH]!,
-        numbers[at + SORT_KEY]!,
-        numbers[at + TURN]!,
-        numbers[at + OFFSET]!,
-      )
+      return visit(numbers[at + KEY_HASH]!, numbers[at + SORT_KEY]!, this.#turnOf(row), numbers[at + OFFSET]!)
     })
   }
 
@@ -396,6 +393,10 @@ export class StatusTable {
         )
   }
 
+  #turnOf(row: number): Turn {
+    return turnOf(this.#numbers[WIDTH * row + TURN]!)
+  }
+
   #rowAt(row: number): Row {
     const numbers = this.#numbers
     const at = WIDTH * row
@@ -404,7 +405,7 @@ export class StatusTable {
       offset: numbers[at + OFFSET]!,
       list: LISTS[this.#lists[row]!]!,
       sortKey: numbers[at + SORT_KEY]!,
-      turn: numbers[at + TURN]!,
+      turn: this.#turnOf(row),
       keyHash: numbers[at + KEY_HASH]!,
     }
   }

@@ -4,9 +4,10 @@ import { Chance } from '../../../../harness/chance.ts'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { Choice } from '../../../../src/storage-node/queues/keys/choice.ts'
 import { KeyLanes } from '../../../../src/storage-node/queues/keys/key-lanes.ts'
-import { PAUSED, packed, unpacked } from '../../../../src/storage-node/queues/keys/lane.ts'
-import { MARK_SETS, MARKS } from '../../../../src/storage-node/queues/table/row-marks.ts'
+import { PAUSED } from '../../../../src/storage-node/queues/keys/lane.ts'
+import { packed, unpacked } from '../../../../src/storage-node/queues/table/limit-rows.ts'
 import { type List, StatusTable } from '../../../../src/storage-node/queues/table/status-table.ts'
+import { MARKS, turnOf } from '../../../../src/storage-node/queues/table/turn.ts'
 
 const FAIR = { 'dmq.share.fair': 'true' }
 
@@ -38,9 +39,9 @@ function newQueue(config: Record<string, string>) {
     put(job: Job, list: List = job.priority > 0 ? 'prioritized' : 'ready'): Job {
       Object.assign(job, { list, turn: ++offset })
       jobs.set(job.id, job)
-      const turn = job.turn + (list === 'delayed' && job.isRetry ? MARKS.retrying / MARK_SETS : 0)
+      const turn = turnOf(job.turn, list === 'delayed' && job.isRetry ? MARKS.retrying : 0)
       const sortKey = list === 'prioritized' ? job.priority : 0
-      table.set({ id: [job.id, 0], offset, list, sortKey, turn, keyHash: job.key })
+      table.set([job.id, 0], offset, { list, sortKey, turn, keyHash: job.key })
       return job
     },
     add: (key: number, priority = 0, list?: List) =>
@@ -53,7 +54,7 @@ function newQueue(config: Record<string, string>) {
     ofKey(list: 'keyHolds' | 'keyRates' | 'keySettings', key: number, placing: object | null) {
       const id = [1e9 * list.length + key + (list === 'keyRates' ? 5e8 : 0), 1] as const
       if (placing === null) table.delete([...id])
-      else table.set({ id: [...id], offset: ++offset, list, sortKey: 0, turn: 0, keyHash: key, ...placing })
+      else table.set([...id], ++offset, { list, sortKey: 0, keyHash: key, ...placing })
     },
     take(count: number): Job[] {
       queue.lanes.wake()
@@ -432,7 +433,7 @@ test('a key does not move while the same jobs come again and again, but when one
   const stillMs = () => queue.clock.now - queue.lanes.get(1)!.wait!.movedAt
   for (let round = 1; round <= 3; round++) {
     for (const { id } of queue.take(3))
-      queue.table.set({ id: [id, 0], offset: id, list: 'ready', sortKey: 0, turn: id, keyHash: 1 })
+      queue.table.set([id, 0], id, { list: 'ready', sortKey: 0, turn: turnOf(id), keyHash: 1 })
     queue.clock.now += 1_000
   }
   assert.equal(stillMs(), 3_000)

@@ -6,8 +6,8 @@ import {
   isKnownRun,
   runOf,
 } from '../../../../src/storage-node/delivery/job-store/counters.ts'
-import { MARK_SETS, MARKS } from '../../../../src/storage-node/queues/table/row-marks.ts'
-import { type Row, StatusTable } from '../../../../src/storage-node/queues/table/status-table.ts'
+import { placeOf, type Row, StatusTable } from '../../../../src/storage-node/queues/table/status-table.ts'
+import { MARKS, sequenceOf, turnOf } from '../../../../src/storage-node/queues/table/turn.ts'
 
 test('the table of statuses has what a sorted list has, while it grows and shrinks, and after a snapshot', () => {
   const chance = new Chance(1)
@@ -27,9 +27,9 @@ test('the table of statuses has what a sorted list has, while it grows and shrin
         keyHash: number % 3,
         list: chance.pick(lists),
         sortKey: chance.between(0, 20),
-        turn: chance.between(-5, 5),
+        turn: turnOf(chance.between(-5, 5)),
       })
-      table.set(model.get(number)!)
+      table.set(id, offset, model.get(number)!)
     }
     assert.deepEqual([table.get(id), table.size], [model.get(number), model.size])
     if (offset % 1_000 !== 0) continue
@@ -37,7 +37,9 @@ test('the table of statuses has what a sorted list has, while it grows and shrin
     for (const list of lists) {
       const rows = [...model.values()]
         .filter(row => row.list === list)
-        .sort((a, b) => a.sortKey - b.sortKey || a.turn - b.turn || a.offset - b.offset)
+        .sort(
+          (a, b) => a.sortKey - b.sortKey || sequenceOf(a.turn) - sequenceOf(b.turn) || a.offset - b.offset,
+        )
       const from = chance.between(0, rows.length)
       assert.deepEqual(
         [table.count(list), table.slice(list, from, from + 300), table.countUpTo(list, 7)],
@@ -68,12 +70,12 @@ test('rows are counted and paged by their marks, also after a snapshot, and a ch
     keyHash: 0,
     list: 'delayed',
     sortKey: 7,
-    turn: turn + marks / MARK_SETS,
+    turn: turnOf(turn, marks),
   })
   const { known, retrying, nextRun } = MARKS
   const first = new StatusTable()
   for (const row of [rowOf(-2, known | retrying), rowOf(1, 0), rowOf(2, known | nextRun), rowOf(3, known)])
-    first.set(row)
+    first.set(row.id, row.offset, row)
   const table = new StatusTable()
   table.load(first.snapshot())
   const figures = () => [
@@ -83,11 +85,10 @@ test('rows are counted and paged by their marks, also after a snapshot, and a ch
     table.countMarked('delayed', nextRun),
   ]
   assert.deepEqual(figures(), [3, 1, 3, 1])
-  table.set(rowOf(1, known | retrying))
+  const retried = rowOf(1, known | retrying)
+  table.set(retried.id, retried.offset, retried)
   table.delete(rowOf(2, 0).id)
   assert.deepEqual(figures(), [1, 2, 3, 0])
-  assert.deepEqual(table.following('delayed', rowOf(1, 0), 5, false), [rowOf(3, known)])
-  assert.deepEqual(table.following('retrying', rowOf(1, known | retrying), 5, true), [
-    rowOf(-2, known | retrying),
-  ])
+  assert.deepEqual(table.following('delayed', placeOf(rowOf(1, 0)), 5, false), [rowOf(3, known)])
+  assert.deepEqual(table.following('retrying', placeOf(retried), 5, true), [rowOf(-2, known | retrying)])
 })

@@ -8,6 +8,7 @@ import type {
   ChangeResult,
   Descendant,
 } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import { isUnborn, unbornRowsOf } from '../../../queues/table/link-rows.ts'
 import { branchBelow, childCount, type Family, newFamily } from '../../../queues/tracked/family.ts'
 import { mayWaitForCapacity, rowsBelow } from '../../../queues/tracked/flow-rows-needed.ts'
 import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
@@ -21,16 +22,7 @@ import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'
 import { withRunId } from './child-run-id.ts'
 import type { StoredLink } from './flow-rows.ts'
-import {
-  dropLink,
-  giveOrder,
-  isUnborn,
-  linkName,
-  linkRowsOf,
-  queueHashOf,
-  report,
-  sendLink,
-} from './flow-rows.ts'
+import { dropLink, giveOrder, linkName, queueHashOf, report, sendLink } from './flow-rows.ts'
 import type { MarkerVerdicts } from './plain-ids.ts'
 import { byClusterClock, carryOut, isRefusal, leaveLetter, refusal } from './steps.ts'
 import { isAwaited } from './tell-parent.ts'
@@ -246,9 +238,7 @@ export async function withDescendants(
 /** Returns the number of the links. It reads a list of the table. */
 function adopt(transaction: Transaction, { family, from, end }: Staged, queues: readonly string[]): number {
   const names = new Map(queues.map(queue => [queueHashOf(queue), queue]))
-  const rows = linkRowsOf(transaction.store.table, family.number, ['open'], from, end - from).filter(
-    ({ turn }) => turn < end,
-  )
+  const rows = unbornRowsOf(transaction.store.table, { family: family.number, from, end })
   for (const { id, keyHash } of rows)
     transaction.outgoing.push({ about: 'links', queue: names.get(keyHash!)!, high: id[0], isNew: true })
   transaction.deleteRow('unborn', `${family.number} ${from}`)

@@ -25,7 +25,6 @@ export function keepDroppedLock(transaction: Transaction, { claim, keyHash = 0, 
   transaction.addRow('droppedLock', dropped.lock, dropped, {
     list: 'notes',
     sortKey: dropped.until,
-    turn: 0,
     keyHash: MARK,
   })
 }

@@ -2,9 +2,9 @@
 
 import type { Soon } from '../../../../shared/base/soon.ts'
 import type { Descendant } from '../../../../shared/protocol/rest/tracked-schemas.ts'
-import type { Row, StatusTable } from '../../../queues/table/status-table.ts'
-import type { ChildOrder, ChildState, Link, Parent, Probe, Report } from '../../../queues/tracked/family.ts'
-import { CHILD_STATES } from '../../../queues/tracked/family.ts'
+import { placingOfLink } from '../../../queues/table/link-rows.ts'
+import { turnOf } from '../../../queues/table/turn.ts'
+import type { ChildOrder, Link, Parent, Probe, Report } from '../../../queues/tracked/family.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { hashOf, hasKind, rowRecord, rowTombstone } from '../../schedule/tracked-keys.ts'
 import type { Store } from '../store.ts'
@@ -12,10 +12,6 @@ import type { Transaction } from '../transaction.ts'
 
 /** A longer text has rows of its own, or it would be written again with each change of its link. */
 export const INLINE_LENGTH_MAX = 16 * 1024
-export const LINK_STATES = [...CHILD_STATES, 'leaving'] as const
-const SORT_KEYS = 8
-/** The fraction of the turn of a link that has an order. */
-const HAS_ORDER = 0.5
 
 type WithResult = { readonly result?: string | undefined; readonly isResultApart?: true | undefined }
 
@@ -51,33 +47,13 @@ export function linkName({ family, queue, id }: Pick<Link, 'family' | 'queue' | 
   return `${family} ${queue} ${id}`
 }
 
-/** So the links of one parent and state lie together, in the order of their indexes. */
-export function linkSortKey(family: number, state: Link['state']): number {
-  return SORT_KEYS * family + LINK_STATES.indexOf(state)
-}
-
-export function familyOf({ sortKey }: Row): number {
-  return Math.floor(sortKey / SORT_KEYS)
-}
-
-/** True if its child is to hear of it from each leader. */
-export function isLive({ sortKey, turn }: Row): boolean {
-  const state = LINK_STATES[sortKey % SORT_KEYS]
-  return state === 'open' || state === 'leaving' || turn % 1 === HAS_ORDER
-}
-
 /** The row of a link or a report has the hash of the other queue, so those for one queue are found without a read. */
 export function queueHashOf(queue: string): number {
   return hashOf('session', queue)[0] || 1
 }
 
 export function putLink(transaction: Transaction, link: StoredLink): void {
-  transaction.setRow('link', linkName(link), link, {
-    list: 'links',
-    sortKey: linkSortKey(link.family, link.state),
-    turn: link.index + (link.order === undefined ? 0 : HAS_ORDER),
-    keyHash: queueHashOf(link.queue),
-  })
+  transaction.setRow('link', linkName(link), link, placingOfLink(link, queueHashOf(link.queue)))
 }
 
 /** Stores a link of which its child has to hear. */
@@ -114,51 +90,10 @@ export async function jobsOf(store: Store, link: StoredLink): Promise<readonly D
   return parts.includes(undefined) ? undefined : JSON.parse(parts.join(''))
 }
 
-/** Returns up to `limit` links of a parent in these states, from an index on and in the order of their indexes. */
-export function linkRowsOf(
-  table: StatusTable,
-  family: number,
-  states: readonly Link['state'][],
-  from: number,
-  limit: number,
-): Row[] {
-  const rows = states.flatMap(state => {
-    const sortKey = linkSortKey(family, state)
-    const first = table.countBefore('links', { sortKey, turn: from })
-    return table.slice('links', first, Math.min(first + limit, table.countUpTo('links', sortKey)))
-  })
-  return rows.sort((a, b) => a.turn - b.turn).slice(0, limit)
-}
-
-/** Counts the links of a parent by their states. */
-export function countLinks(table: StatusTable, family: number): Record<ChildState, number> {
-  const count = (state: ChildState): number =>
-    linkRowsOf(table, family, [state], 0, Number.POSITIVE_INFINITY).filter(
-      ({ turn }) => !isUnborn(table, family, turn),
-    ).length
-  return {
-    open: count('open'),
-    completed: count('completed'),
-    ignored: count('ignored'),
-    failed: count('failed'),
-  }
-}
-
-/** True if the link is stored ahead of the commit that gives it to its parent. Such a row has a family and a range of indexes. */
-export function isUnborn(table: StatusTable, family: number, index: number): boolean {
-  const count = table.count('unborn')
-  return (
-    count > 0 &&
-    table
-      .slice('unborn', 0, count)
-      .some(({ sortKey, turn, keyHash }) => sortKey === family && index >= turn && index < keyHash!)
-  )
-}
-
 // Results, and other large texts.
 
 export function putPart(transaction: Transaction, name: string, text: string): void {
-  transaction.add(rowRecord('part', name, text, { list: 'parts', sortKey: 0, turn: 0 }))
+  transaction.add(rowRecord('part', name, text, { list: 'parts', sortKey: 0 }))
 }
 
 async function partNamed(store: Store, name: string): Promise<string | undefined> {
@@ -217,7 +152,6 @@ export function putReport(transaction: Transaction, stored: StoredReport): void 
   transaction.setRow('report', name, stored, {
     list: 'reports',
     sortKey: 0,
-    turn: 0,
     keyHash: queueHashOf(queue),
   })
   transaction.outgoing.push({ about: 'reports', queue, high: hashOf('report', name)[0], isNew: false })
@@ -254,7 +188,7 @@ export function giveOrder(
   transaction.setRow('order', orderName(order), order, {
     list: 'orders',
     sortKey: 0,
-    turn: transaction.count('lastTurn'),
+    turn: turnOf(transaction.count('lastTurn')),
   })
   if (type !== 'release') transaction.families.push(children!)
 }

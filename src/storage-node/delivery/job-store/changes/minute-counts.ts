@@ -25,7 +25,7 @@ export async function countInMinute(
     const points = [...ended, ...earlier].slice(0, pointsMax)
     while (JSON.stringify(points).length > transaction.store.batchBytesMax / 4)
       points.length = Math.floor(0.9 * points.length)
-    transaction.setRow('minutes', list, points, { list: 'counters', sortKey: 2, turn: 0 })
+    transaction.setRow('minutes', list, points, { list: 'counters', sortKey: 2 })
   }
   transaction.counters = {
     ...transaction.counters,

@@ -9,6 +9,7 @@ import type {
   ChangeResult,
   ChangesBody,
 } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import { requestOf, turnOf } from '../../../queues/table/turn.ts'
 import { stateOf } from '../../../queues/tracked/status.ts'
 import type { CapacityCheck } from '../capacity.ts'
 import { capacityCheck } from '../capacity.ts'
@@ -78,9 +79,10 @@ export async function applyRequest(
   const { store, clients, followUps, leftLetters, isEmpty: isFirst } = transaction
   const { changes, client, ifNotes, ifJobs } = request.body
   if (client !== undefined && clients.includes(client.id)) return ALONE
-  // The turn of its row is the number of its last request, so only a repeat reads that.
+  // Its row has the number of its last request, so only a repeat reads the response to that.
   const row = client && store.rowOf('client', client.id)
-  const last = row && row.turn >= client.request ? await store.valueAt<StoredRequest>(row) : undefined
+  const last =
+    row && requestOf(row.turn) >= client.request ? await store.valueAt<StoredRequest>(row) : undefined
   if (last !== undefined) return repeatOf(last, client!.request)
   for (const { name, value } of ifNotes ?? [])
     if (((await transaction.note(name))?.value ?? null) !== value) return NOT_MADE
@@ -110,7 +112,11 @@ export async function applyRequest(
   }
   if (client === undefined || transaction.isEmpty) return changed
   const stored: StoredRequest = { request: client.request, ...changed }
-  const placing = { list: 'notes', sortKey: transaction.now + CLIENT_MS, turn: client.request } as const
+  const placing = {
+    list: 'notes',
+    sortKey: transaction.now + CLIENT_MS,
+    turn: turnOf(client.request),
+  } as const
   transaction.addRow('client', client.id, stored, placing)
   clients.push(client.id)
   return changed

@@ -30,7 +30,6 @@ export function withResultApart(transaction: Transaction, step: Step): Stored {
       : rowRecord('eventResult', status.turn, status.result!, {
           list: 'notes',
           sortKey: transaction.now + EVENTS_MS,
-          turn: 0,
         }),
   )
   return {

@@ -3,12 +3,12 @@
 import { DEAD_FLOWS_ARE_SET_ASIDE } from '../../../../shared/metadata/features.ts'
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import { countLinks } from '../../../queues/table/link-rows.ts'
 import { isDirect, type Position } from '../../../queues/tracked/attempt.ts'
 import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
 import { type Finished, idBeside, isFinished, type Status } from '../../../queues/tracked/status.ts'
 import { keyOf } from '../../schedule/tracked-keys.ts'
 import type { Transaction } from '../transaction.ts'
-import { countLinks } from './flow-rows.ts'
 import { carryOut, forget, refusal, strandLetter, unknownJob } from './steps.ts'
 
 /** Leaves room for a position and a turn within the longest id. */

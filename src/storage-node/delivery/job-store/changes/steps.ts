@@ -14,11 +14,17 @@ import { bytesOf } from '../../../../shared/protocol/rest/record-line.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
-import { hasDeadLetter } from '../../../queues/table/row-marks.ts'
 import { isDirect } from '../../../queues/tracked/attempt.ts'
 import type { Deletion } from '../../../queues/tracked/life.ts'
 import { advance, type Command } from '../../../queues/tracked/life.ts'
-import { type Finished, isFinished, isInFlow, type Status, stateOf } from '../../../queues/tracked/status.ts'
+import {
+  type Finished,
+  hasDeadLetter,
+  isFinished,
+  isInFlow,
+  type Status,
+  stateOf,
+} from '../../../queues/tracked/status.ts'
 import type { Step } from '../../../queues/tracked/step.ts'
 import { idHash } from '../../schedule/id-hash.ts'
 import { keyOf, tombstone } from '../../schedule/tracked-keys.ts'

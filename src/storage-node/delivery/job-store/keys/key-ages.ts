@@ -6,6 +6,7 @@ import type { KeyCounts } from '../../../../shared/protocol/rest/queue-view-sche
 import type { KeyLanes, Lane } from '../../../queues/keys/key-lanes.ts'
 import { isHeld } from '../../../queues/keys/lane.ts'
 import type { Row, StatusTable } from '../../../queues/table/status-table.ts'
+import { isOlder, sequenceOf } from '../../../queues/table/turn.ts'
 import type { Store } from '../store.ts'
 
 /** The oldest job is looked for in so many keys, and in each among so many priorities, the least urgent first. */
@@ -18,9 +19,8 @@ export async function ageOf(store: Store, row: Row | undefined): Promise<number>
     : Math.max(0, Math.round(store.schedule.now - (status.availableAt ?? status.addedAt)))
 }
 
-/** A job that goes first in its list has the negative of its number. */
-export function isOlder(a: Pick<Row, 'turn'>, b: Pick<Row, 'turn'>): boolean {
-  return Math.abs(a.turn) < Math.abs(b.turn)
+export function hasOlderJob(a: Pick<Lane, 'sequence'>, b: Pick<Lane, 'sequence'>): boolean {
+  return isOlder(a.sequence, b.sequence)
 }
 
 export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCounts> {
@@ -40,10 +40,10 @@ export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCou
       heldKeys += 1
       // An import that goes on from hold to hold has old jobs, and is not forgotten.
       if (lane.limitedBy === 'hold') heldSince = Math.min(heldSince, lane.wait!.movedAt)
-      else if (lane.limitedBy === 'paused' && isOlder(lane, paused ?? NEWEST)) paused = lane
+      else if (lane.limitedBy === 'paused' && hasOlderJob(lane, paused ?? NEWEST)) paused = lane
       continue
     }
-    if (isOlder(lane, busy ?? NEWEST)) busy = lane
+    if (hasOlderJob(lane, busy ?? NEWEST)) busy = lane
     if (lane.unblocked === 0) movedAt = Math.min(movedAt, lane.wait!.movedAt)
   }
   const [oldestBlockedMs, pausedMs] = await Promise.all([
@@ -62,7 +62,7 @@ export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCou
   }
 }
 
-const NEWEST = { turn: Number.POSITIVE_INFINITY }
+const NEWEST = { sequence: Number.POSITIVE_INFINITY }
 
 /** Returns for how long a job has waited for a worker. The time for which a limit has held its key does not count. */
 export async function oldestAvailableMsOf(
@@ -77,7 +77,7 @@ export async function oldestAvailableMsOf(
   const lostMsOf = ({ wait }: Lane): number => wait!.lostMsAt(now)
   const candidates = [
     ...firstOf(lanes.all, LOOKED_AT.keys, (a, b) => lostMsOf(a) > lostMsOf(b), isOpen).first,
-    ...firstOf(lanes.all, 1, isOlder, lane => isOpen(lane) && !lane.wait!.wasHeld).first,
+    ...firstOf(lanes.all, 1, hasOlderJob, lane => isOpen(lane) && !lane.wait!.wasHeld).first,
   ]
   const ages = candidates.map(async lane => {
     const most = lane.wait!.wasHeld ? Math.round(lostMsOf(lane)) : Number.POSITIVE_INFINITY
@@ -91,9 +91,9 @@ function oldestIn(table: StatusTable, { keyHash, waiting }: Lane): Row {
   let oldest = at(0)
   for (let end = waiting, looks = 0; end > 0 && looks < LOOKED_AT.priorities; looks++) {
     const { sortKey } = at(end - 1)
-    const zero = lowerBound(end, rank => at(rank).sortKey < sortKey || at(rank).turn < 0)
+    const zero = lowerBound(end, rank => at(rank).sortKey < sortKey || sequenceOf(at(rank).turn) < 0)
     for (const rank of [Math.max(0, zero - 1), Math.min(zero, end - 1)])
-      if (isOlder(at(rank), oldest)) oldest = at(rank)
+      if (isOlder(sequenceOf(at(rank).turn), sequenceOf(oldest.turn))) oldest = at(rank)
     end = lowerBound(end, rank => at(rank).sortKey < sortKey)
   }
   return oldest

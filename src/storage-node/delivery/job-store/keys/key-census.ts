@@ -3,8 +3,8 @@
 import { nextTurn } from '../../../../shared/io/in-steps.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import type { Lane } from '../../../queues/keys/key-lanes.ts'
-import { MARKS, marksIn } from '../../../queues/table/row-marks.ts'
 import type { StatusTable } from '../../../queues/table/status-table.ts'
+import { hasMark, MARKS } from '../../../queues/table/turn.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { keyHashOf } from '../changes/steps.ts'
 import type { Store } from '../store.ts'
@@ -32,7 +32,7 @@ export function censusOf(
     table.each(list, (keyHash, _sortKey, turn, offset) => {
       if (wanted?.has(keyHash) === false) return true
       const own = census.get(keyHash) ?? census.set(keyHash, { ...UNCOUNTED }).get(keyHash)!
-      const hasFailed = list === 'failed' && (marksIn(turn) & MARKS.cancelled) === 0
+      const hasFailed = list === 'failed' && !hasMark(turn, MARKS.cancelled)
       own.dead += Number(list === 'failed')
       own.failed += Number(hasFailed)
       own.completed += Number(list === 'completed')

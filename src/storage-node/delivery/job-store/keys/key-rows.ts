@@ -6,7 +6,9 @@ import { headerIn, SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/sc
 import type { KeySettings, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
 import { bytesOf, contentOf } from '../../../../shared/protocol/rest/record-line.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
-import { PAUSED, packed } from '../../../queues/keys/lane.ts'
+import { PAUSED } from '../../../queues/keys/lane.ts'
+import { packed } from '../../../queues/table/limit-rows.ts'
+import { turnOf } from '../../../queues/table/turn.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
 import { capacityCheck } from '../capacity.ts'
@@ -24,7 +26,12 @@ export function keyIn(data: KeyAndValue | null): Content {
 /** Its row expires when the rate has forgotten all starts. */
 export function putRate(transaction: Transaction, keyHash: number, allowedAtUs: number): void {
   const sortKey = Math.ceil(allowedAtUs / 1_000)
-  transaction.addRow('keyRate', keyHash, {}, { list: 'keyRates', sortKey, turn: allowedAtUs, keyHash })
+  transaction.addRow(
+    'keyRate',
+    keyHash,
+    {},
+    { list: 'keyRates', sortKey, turn: turnOf(allowedAtUs), keyHash },
+  )
 }
 
 /** A longer hold stays, and so does a pause. */
@@ -49,7 +56,6 @@ function putHold(transaction: Transaction, keyHash: number, hold: StoredHold): v
   transaction.setRow('keyHold', keyHash, hold, {
     list: 'keyHolds',
     sortKey: hold.until ?? PAUSED,
-    turn: 0,
     keyHash,
   })
 }

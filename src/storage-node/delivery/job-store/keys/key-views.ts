@@ -9,7 +9,7 @@ import { endOf, jobsMaxOf, type KeyRules, NO_KEY, stopOf } from '../../../queues
 import { REASON_LENGTH_MAX } from '../../../queues/share-partition.ts'
 import { isCancelled } from '../../../queues/tracked/status.ts'
 import type { Store } from '../store.ts'
-import { ageOf, isOlder } from './key-ages.ts'
+import { ageOf, hasOlderJob } from './key-ages.ts'
 import {
   type Census,
   type Counted,
@@ -36,11 +36,11 @@ function ordersOf(
   const failuresOf = (lane: Lane): number => lane.retrying + counted(lane).failed
   const isLarger = (a: Lane, b: Lane): boolean => {
     const more = a.unfinished - b.unfinished || counted(a).dead - counted(b).dead
-    return more === 0 ? isOlder(a, b) : more > 0
+    return more === 0 ? hasOlderJob(a, b) : more > 0
   }
   return {
     largest: { has: lane => lane.unfinished + counted(lane).dead > 0, goesFirst: isLarger },
-    oldest: { has: lane => lane.waiting > 0, goesFirst: isOlder },
+    oldest: { has: lane => lane.waiting > 0, goesFirst: hasOlderJob },
     failures: { has: lane => failuresOf(lane) > 0, goesFirst: (a, b) => failuresOf(a) > failuresOf(b) },
     full: { has: lane => isFull(rules, lane), goesFirst: isLarger },
     settings: { has: lane => lane.own !== null || lane.heldUntil > now, goesFirst: isLarger },

@@ -4,12 +4,13 @@ import type * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { ListedStatus } from '../../../../shared/protocol/peers/tracked-messages.ts'
 import type { ShownRecord } from '../../../../shared/protocol/rest/letter-schemas.ts'
 import type { StatusCounts } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
-import { isLetterDue, MARKS, marksIn } from '../../../queues/table/row-marks.ts'
 import type { Place, Row, StatusTable } from '../../../queues/table/status-table.ts'
+import { placeOf } from '../../../queues/table/status-table.ts'
+import { hasMark, isLetterDue, isOlder, MARKS, marksOf, sequenceOf } from '../../../queues/table/turn.ts'
 import { isJobList, type JobList, originOf, type Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
 import { keyHashOf } from '../changes/steps.ts'
-import { ageOf, isOlder, keyCountsOf, oldestAvailableMsOf } from '../keys/key-ages.ts'
+import { ageOf, keyCountsOf, oldestAvailableMsOf } from '../keys/key-ages.ts'
 import type { Store } from '../store.ts'
 import { viewWithResult } from './views.ts'
 
@@ -69,9 +70,9 @@ function longestWaiting(table: StatusTable): Row | undefined {
     for (let end = table.count(list), looks = 0; end > 0 && looks < PRIORITIES_MAX; looks++) {
       const { sortKey } = table.slice(list, end - 1, end)[0]!
       // Jobs that go first have negative numbers, so the oldest stands next to zero.
-      const zero = table.countBefore(list, { sortKey, turn: 0 })
+      const zero = table.countBefore(list, { sortKey, sequence: 0 })
       for (const row of table.slice(list, Math.max(0, zero - 1), Math.min(end, zero + 1)))
-        if (oldest === undefined || isOlder(row, oldest)) oldest = row
+        if (oldest === undefined || isOlder(sequenceOf(row.turn), sequenceOf(oldest.turn))) oldest = row
       end = table.countUpTo(list, sortKey - 1)
     }
   return oldest
@@ -139,7 +140,7 @@ function countExpiredLetters(table: StatusTable, lettersSince: number): number {
   let letters = 0
   for (let from = 0; from < count; from += ROWS_MAX)
     for (const { turn } of table.slice('failed', from, Math.min(count, from + ROWS_MAX)))
-      letters += Number((marksIn(turn) & MARKS.noDeadLetter) === 0)
+      letters += Number(!hasMark(turn, MARKS.noDeadLetter))
   return letters
 }
 
@@ -167,7 +168,8 @@ function* rowsIn(
     keyHash = keyHashOf(key),
   }: Extract<Asked['which'], { phase: unknown }>,
 ): Generator<Candidate> {
-  const [first = 0, sortKey, turn] = after?.split(' ').map(Number) ?? []
+  // The cursor of a node of release 0.7 has a fraction.
+  const [first = 0, sortKey, sequence] = after?.split(' ').map(Number) ?? []
   const isReversed = phase === 'completed' || phase === 'dead'
   // The dead-letter queue lists the others.
   const marks = phase === 'dead' && store.rules.letterTopic !== null ? MARKS.noDeadLetter : 0
@@ -175,30 +177,31 @@ function* rowsIn(
     marks > 0 &&
     store.table.countMarked('failed', marks) + store.table.countMarked('failed', MARKS.letterDue) === 0
   if (hasOnlyLetters && lettersSince === undefined) return
-  const start = hasOnlyLetters ? { sortKey: lettersSince! - 1, turn: Number.MAX_SAFE_INTEGER } : null
+  const start = hasOnlyLetters ? { sortKey: lettersSince! - 1, sequence: Number.MAX_SAFE_INTEGER } : null
   const { lanes } = store.keys
   lanes?.wake()
   const isListed = (row: Row): boolean => {
     // A row without a hash may be of release 0.6, and have the key.
     if (keyHash !== undefined && row.keyHash !== keyHash && row.keyHash !== 0) return false
     // The topic lists the other running jobs.
-    if (phase === 'running') return (marksIn(row.turn) & MARKS.direct) > 0
+    if (phase === 'running') return hasMark(row.turn, MARKS.direct)
     if (row.list === 'ready' || row.list === 'prioritized')
       return (store.keys.lanes?.isBlocked(row) ?? false) === (phase === 'blocked')
-    return (marksIn(row.turn) & marks) === marks || isLetterDue(row) || row.sortKey <= (lettersSince ?? 0) - 1
+    return (marksOf(row.turn) & marks) === marks || isLetterDue(row) || row.sortKey <= (lettersSince ?? 0) - 1
   }
   const hasNoneOfKeys = phase === 'blocked' && (lanes === null || lanes.sums.unblocked === lanes.sums.waiting)
   for (const [i, list] of LISTS_OF[phase].slice(0, hasNoneOfKeys ? 1 : undefined).entries()) {
-    let place: Place | null = i === first && turn !== undefined ? { sortKey: sortKey!, turn } : start
+    let place: Place | null =
+      i === first && sequence !== undefined ? { sortKey: sortKey!, sequence: Math.floor(sequence) } : start
     for (let hasMore = i >= first; hasMore; ) {
       const rows = store.table.following(list, place, limit, isReversed)
       for (const row of rows)
         yield {
           row: isListed(row) ? row : undefined,
-          cursor: `${i} ${row.sortKey} ${row.turn}`,
+          cursor: `${i} ${row.sortKey} ${sequenceOf(row.turn)}`,
         }
-      place = rows.at(-1) ?? null
       hasMore = rows.length === limit
+      if (hasMore) place = placeOf(rows.at(-1)!)
     }
   }
 }
