@@ -41,7 +41,7 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   mutation(
     'a repeated add brings back a child that has reported',
     'delivery/flows/child-side.ts',
-    "const reported = await transaction.row<StoredReport>('report', reportName({ parent, id }))",
+    "const reported = transaction.row<StoredReport>('report', reportName({ parent, id }))",
     'const reported = undefined as StoredReport | undefined',
   ),
   mutation(

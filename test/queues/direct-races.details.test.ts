@@ -70,10 +70,10 @@ describe('races in a direct queue', () => {
     const { direct, store } = queue.tracked()
     assert.equal((await scene.receive('suspects', { max: 1_000 })).length, 1)
 
-    const write = store.write.bind(store)
+    const write = store.writeMany.bind(store)
     let writes = 0
     // A loop without a turn would hang this test too.
-    t.mock.method(store, 'write', (...args: Parameters<typeof write>) =>
+    t.mock.method(store, 'writeMany', (...args: Parameters<typeof write>) =>
       ++writes > 50 ? Promise.reject(new NotLeaderOrNotReady()) : write(...args),
     )
     const leaving = new AbortController()

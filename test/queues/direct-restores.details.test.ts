@@ -64,7 +64,7 @@ describe('a direct queue whose schedule is restored', () => {
         await store().write(transaction =>
           row === undefined
             ? transaction.deleteRow('intake', '')
-            : transaction.addRow('intake', '', { ...row, ...changed }, { list: 'counters', sortKey: 1 }),
+            : transaction.setRow('intake', '', { ...row, ...changed }, { list: 'counters', sortKey: 1 }),
         )
         await store().caughtUp()
         await scene.bounce(1, [name, `${name}.scheduled`])

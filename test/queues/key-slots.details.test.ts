@@ -134,7 +134,7 @@ describe('the slots of a direct queue', () => {
     )
     t.mock.method(schedule, 'recordAt', (offset: number) => read(offset).finally(() => (isCached = true)))
     const rows = store.table.slice('ready', 1, 10)
-    await store.write(transaction => {
+    await store.writeMany(transaction => {
       isCached = false
       return new KeyAssignment(transaction, store.keys.required).jobsFor(1, NO_SUSPECTS)
     })

@@ -149,9 +149,8 @@ describe('the keys of a direct queue', () => {
   test('jobs whose statuses lack the hashes of their keys, as in release 0.6, keep their limit', async () => {
     const queue = await newQueue('old')
     await queue.send('aab')
-    await queue.tracked().store.write(async transaction => {
-      for (const id of ['a0', 'a1', 'b2'])
-        transaction.put({ ...(await transaction.status(id))!, keyHash: undefined })
+    await queue.tracked().store.write(transaction => {
+      for (const id of ['a0', 'a1', 'b2']) transaction.put({ ...transaction.status(id)!, keyHash: undefined })
     })
     await shared.scene.configure('old', { 'dmq.share.max.running.per.key': '1' })
     assert.equal(keysOf(await queue.receive()), 'ab')
@@ -160,9 +159,8 @@ describe('the keys of a direct queue', () => {
   test('jobs whose statuses lack the hashes of their keys keep the pause of their key', async () => {
     const queue = await newQueue('oldPaused')
     await queue.send('ab')
-    await queue.tracked().store.write(async transaction => {
-      for (const id of ['a0', 'b1'])
-        transaction.put({ ...(await transaction.status(id))!, keyHash: undefined })
+    await queue.tracked().store.write(transaction => {
+      for (const id of ['a0', 'b1']) transaction.put({ ...transaction.status(id)!, keyHash: undefined })
     })
     await queue.set('a', { isPaused: true })
     assert.equal(keysOf(await queue.receive()), 'b')
@@ -258,7 +256,7 @@ describe('the keys of a direct queue', () => {
     ]
     assert.deepEqual(await shown(), [true, 'rate', 'hold'])
     // Nothing is written, so no row expires and no transaction wakes a key.
-    t.mock.method(store, 'write', () => Promise.reject(new NotLeaderOrNotReady()))
+    t.mock.method(store, 'writeMany', () => Promise.reject(new NotLeaderOrNotReady()))
     const later = store.schedule.now + 3 * HOUR_MS
     t.mock.getter(store.schedule, 'now', () => later)
     assert.deepEqual(await shown(), [undefined, null, null])

@@ -35,7 +35,7 @@ describe('a batch of tracked jobs', () => {
     await until('no batch is on its way', async () => store.table.count('batches') === 0)
     const batch = { partition: 0, state: null, runs: [] }
 
-    await store.write(transaction => transaction.addRow('batch', 0, batch, { list: 'batches', sortKey: 0 }))
+    await store.write(transaction => transaction.setRow('batch', 0, batch, { list: 'batches', sortKey: 0 }))
     await store.caughtUp()
     assert.equal(store.table.count('batches'), 1)
     await scene.bounce(1, ['stored', 'stored.scheduled'])

@@ -6,7 +6,7 @@ import { CODECS, recompressed } from '../../src/shared/protocol/kafka/compressio
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { PIECES, piecesBytes } from '../../src/shared/protocol/rest/copy-schemas.ts'
 import { linkName, queueHashOf } from '../../src/storage-node/delivery/job-store/changes/flow-rows.ts'
-import { type Kind, rowRecord } from '../../src/storage-node/delivery/schedule/tracked-keys.ts'
+import { type Kind, rowNameOf, rowRecord } from '../../src/storage-node/delivery/schedule/tracked-keys.ts'
 import { placingOfLink } from '../../src/storage-node/queues/table/link-rows.ts'
 import { failureOf, Scene } from '../queue-client/scene.ts'
 
@@ -109,8 +109,7 @@ describe('rights on flows', () => {
       jobs: [{ ...child, value: '0' }],
     })
     const record = rowRecord(
-      kind,
-      linkName(link),
+      rowNameOf(kind, linkName(link)),
       json,
       placingOfLink(JSON.parse(json), queueHashOf(child.queue)),
     )

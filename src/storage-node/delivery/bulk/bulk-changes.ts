@@ -10,7 +10,7 @@ import { RemovedRecords } from '../job-store/changes/removed-records.ts'
 import { carryOut, leaveLetter } from '../job-store/changes/steps.ts'
 import { type JobTest, jobTestOf, searchedIn } from '../job-store/job-filter.ts'
 import type { Store } from '../job-store/store.ts'
-import type { StoredNote, Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction, StoredNote, Transaction } from '../job-store/transaction.ts'
 import { hasKind } from '../schedule/tracked-keys.ts'
 import { noteRelatives } from './relatives.ts'
 import { isLettered, phaseOfStatus, verdictOn, wasThereAt } from './rules.ts'
@@ -79,7 +79,7 @@ export class BulkChanges {
       for (let goesOn = step.boundary !== undefined; goesOn; ) {
         // The other queues of the node have their turn during the commit.
         await store.committed(() =>
-          this.#betweenLetters(() => store.write(transaction => this.#takeSome(transaction, run))),
+          this.#betweenLetters(() => store.writeMany(transaction => this.#takeSome(transaction, run))),
         )
         const leftovers = stepped.followUps.length + stepped.leftLetters.length
         goesOn = walk.next < stopAt.job && clock.monotonic() < stopAt.ms && leftovers < STEP.leftovers
@@ -126,24 +126,26 @@ export class BulkChanges {
     return { selection, size: selection.size, next: 0, spared: 0, tally: {}, relatives: [] }
   }
 
-  async #takeSome(transaction: Transaction, run: Run): Promise<void> {
+  async #takeSome(transaction: OpenTransaction, run: Run): Promise<void> {
     const { walk, stepped } = run
     const name = `dmq bulk ${run.id}`
-    const tally = run.isDryRun ? walk.tally : laterOf(run.tally, await transaction.note(name))
+    const tally = run.isDryRun
+      ? walk.tally
+      : laterOf(run.tally, await transaction.run(reading => reading.note(name)))
     const end = Math.min(walk.size, walk.next + JOBS_AT_ONCE)
     for (; walk.next < end && !transaction.isHalfFull; walk.next++) {
       const selected = walk.selection.at(walk.next)
-      let taken: Phase | null = null
-      const fits = await transaction.ifItFits(async () => {
-        if (selected.part.list === 'notes') await freeId(transaction, selected, run)
-        else taken = await take(transaction, selected, run)
-      })
-      if (!fits && !transaction.isEmpty) break
-      if (fits && taken !== null) tally[taken as Phase] = (tally[taken as Phase] ?? 0) + 1
+      const savepoint = transaction.savepoint()
+      const taken = await transaction.run(own =>
+        (selected.part.list === 'notes' ? freeId : take)(own, selected, run),
+      )
+      if (!transaction.keepIfItFits(savepoint)) {
+        if (!transaction.isEmpty) break
+      } else if (taken) tally[taken] = (tally[taken] ?? 0) + 1
     }
     stepped.tally = tally
-    stepped.followUps.push(...transaction.followUps.splice(0))
-    stepped.leftLetters.push(...transaction.leftLetters.splice(0))
+    stepped.followUps.push(...transaction.effects.take('followUp', 0))
+    stepped.leftLetters.push(...transaction.effects.take('leftLetter', 0))
     if (transaction.isEmpty) return
     transaction.setNote(name, {
       name,
@@ -159,59 +161,56 @@ function laterOf(given: Tally, stored: StoredNote | undefined): Tally {
   return { ...given, ...(stored && JSON.parse(stored.value)) }
 }
 
-/** Resolves with the phase in which the job is to be counted. Null: it is not. */
-async function take(transaction: Transaction, { id, part }: Selected, run: Run): Promise<Phase | null> {
+/** Returns the phase in which the job is to be counted. Null: it is not. */
+function take(transaction: Transaction, { id, part }: Selected, run: Run): Phase | null {
   const { store } = transaction
   const { wanted, boundary, test, walk } = run
-  const status = await transaction.statusAt(store.table.get(id))
+  const status = transaction.statusAt(store.table.get(id))
   if (status === undefined) return null
   const phase = phaseOfStatus(status, transaction.now, part.waitsForKey === true)
   const verdict = verdictOn(status, phase, wanted, {
     boundary,
     hasLetterTopic: store.rules.letterTopic !== null,
   })
-  if (verdict === 'left' || !(await matches(transaction, status, test))) return null
+  if (verdict === 'left' || !matches(transaction, status, test)) return null
   if (verdict === 'spared') {
     walk.spared += 1
     return null
   }
+
+  const isChanged = run.isDryRun || change(transaction, status, wanted)
   if (wanted.action !== 'retry') noteRelatives(walk.relatives, status)
-  const isChanged = run.isDryRun || (await change(transaction, status, wanted))
   return isChanged && verdict === 'taken' ? phase : null
 }
 
-async function matches(transaction: Transaction, status: Status, test: JobTest | null): Promise<boolean> {
+function matches(transaction: Transaction, status: Status, test: JobTest | null): boolean {
   if (test === null || (test.isOnlyKey && status.keyHash === test.keyHash)) return true
-  return test(searchedIn(status, await transaction.record(status.dataAt)))
+  return test(searchedIn(status, transaction.record(status.dataAt)))
 }
 
-async function change(transaction: Transaction, status: Status, wanted: Wanted): Promise<boolean> {
-  const { length } = transaction.leftLetters
+function change(transaction: Transaction, status: Status, wanted: Wanted): boolean {
+  const { length } = transaction.effects
   let isChanged = true
   if (wanted.action === 'retry') {
     const resets = status.list === 'failed' ? ['attempts' as const] : []
-    isChanged = (await move(transaction, status, { id: status.id, resets })).error === undefined
+    isChanged = move(transaction, status, { id: status.id, resets }).error === undefined
   } else {
     leaveLetter(transaction, status)
     const isPurge = wanted.action === 'purge' && wanted.filter === undefined
-    await carryOut(transaction, status, { type: 'remove', isSilent: isPurge, as: 'lost' })
+    carryOut(transaction, status, { type: 'remove', isSilent: isPurge, as: 'lost' })
   }
   // The caller would search the whole dead-letter queue for a letter that is not there.
-  if (!isLettered(status, wanted)) transaction.leftLetters.length = length
+  if (!isLettered(status, wanted)) transaction.effects.take('leftLetter', length)
   return isChanged
 }
 
 /** A job that was sent since the purge began keeps its id. */
-async function freeId(
-  transaction: Transaction,
-  { id }: Selected,
-  { boundary, isDryRun }: Run,
-): Promise<void> {
+function freeId(transaction: Transaction, { id }: Selected, { boundary, isDryRun }: Run): undefined {
   const row = isDryRun ? undefined : transaction.store.table.get(id)
-  const record = row && (await transaction.record(row.offset))
+  const record = row && transaction.record(row.offset)
   if (record?.value == null || !hasKind(record, 'note')) return
   const note: StoredNote = JSON.parse(record.value.toString())
   if (note.addedAt === undefined || note.expiresAt === null) return
-  const holder = await transaction.status(note.value)
+  const holder = transaction.status(note.value)
   if (holder === undefined || wasThereAt(holder, boundary.offset)) transaction.setNote(note.name, null)
 }

@@ -7,6 +7,7 @@ import type { Take, Taken } from '../../../shared/protocol/rest/tracked-schemas.
 import type { JobTimes } from '../../queues/job-times.ts'
 import type { KeyLanes } from '../../queues/keys/key-lanes.ts'
 import { type HeldSuspects, roomFor, together } from '../../queues/suspects.ts'
+import type { DirectState } from '../../queues/tracked/direct-limits.ts'
 import {
   type Allowance,
   afterBegin,
@@ -25,7 +26,7 @@ import { areKeysKnown } from '../job-store/older-rows.ts'
 import { promote } from '../job-store/promotion.ts'
 import { viewOf } from '../job-store/reads/views.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
 import { hashOf } from '../schedule/tracked-keys.ts'
 import { receiptText, trackedReceipt } from '../workers/receipt.ts'
 import type { HeldLocks } from './held-locks.ts'
@@ -104,13 +105,13 @@ export class Assigner {
   }
 
   /** `more`: how many more jobs run than the table says. */
-  allowance(state: Transaction['direct'], more = 0): Allowance {
+  allowance(state: DirectState, more = 0): Allowance {
     const { store, locks } = this.#parts
     const running = store.table.count('active') + more + locks.droppedCount
     return allowanceAt(store.rules, state, running, store.schedule.now)
   }
 
-  handOut(transaction: Transaction): Soon<void> {
+  handOut(transaction: OpenTransaction): Soon<void> {
     if (!this.hasRequests) return
     const { store } = this.#parts
     if (!store.rules.isDirect || store.target === undefined) return this.dismissAll(() => true, true)
@@ -124,13 +125,13 @@ export class Assigner {
     if (this.#fresh.size > 0 || this.#hasRunnable(transaction)) return this.#assign(transaction, lanes)
   }
 
-  #hasRunnable({ store, latest }: Transaction): boolean {
+  #hasRunnable({ store, latest }: OpenTransaction): boolean {
     if (countRunnable(store.table) > 0) return true
     for (const status of latest.values()) if (status !== null && isRunnable(status)) return true
     return false
   }
 
-  async #assign(transaction: Transaction, lanes: KeyLanes | null): Promise<void> {
+  async #assign(transaction: OpenTransaction, lanes: KeyLanes | null): Promise<void> {
     const { locks, again } = this.#parts
     if (!locks.isLoaded) await locks.load()
     for (const asker of this.#fresh) {
@@ -148,7 +149,7 @@ export class Assigner {
 
   /** Resolves with false if the next transaction has to go on. */
   async #assignNext(
-    transaction: Transaction,
+    transaction: OpenTransaction,
     fresh: readonly TakeRequest[],
     lanes: KeyLanes | null,
   ): Promise<boolean> {
@@ -187,7 +188,7 @@ export class Assigner {
 
   /** Resolves with false if the next transaction has to go on: its choice would count on a job that no worker has got. */
   async #assignByKey(
-    transaction: Transaction,
+    transaction: OpenTransaction,
     lanes: KeyLanes,
     askers: readonly TakeRequest[],
     wanted: readonly number[],
@@ -210,7 +211,7 @@ export class Assigner {
     return true
   }
 
-  #suspectsOf(transaction: Transaction, worker: string): HeldSuspects {
+  #suspectsOf(transaction: OpenTransaction, worker: string): HeldSuspects {
     const { store, locks } = this.#parts
     let suspects = locks.suspectsOf(worker)
     for (const status of transaction.latest.values())
@@ -223,7 +224,7 @@ export class Assigner {
 
   /** Locks up to `count` of these jobs for a taker, and takes them out of the set. */
   async #give(
-    transaction: Transaction,
+    transaction: OpenTransaction,
     asker: TakeRequest,
     jobs: Set<Status>,
     count: number,
@@ -231,43 +232,64 @@ export class Assigner {
   ): Promise<void> {
     const { store } = this.#parts
     const { take, taken } = asker
-    const isWindowed = take.window !== undefined && hasWindow(store, take.window)
     let suspects = this.#suspectsOf(transaction, take.worker)
     let bytes = 0
     for (const status of jobs) {
       if (taken.jobs.length === count || bytes >= RESPONSE_BYTES || transaction.isNearlyFull) break
       const limit = suspectLimitOf(status, store.rules)
       if (limit !== null && roomFor(limit, suspects) === 0) continue
-      // Only workers of BullMQ always name a window.
-      if (isFailedByChild(status, take.window !== undefined)) {
-        jobs.delete(status)
-        await carryOut(transaction, status, { type: 'abort' })
-        this.#parts.again(0)
-        continue
-      }
-      const reading = transaction.record(status.dataAt)
-      const data = reading instanceof Promise ? await reading : reading
-      if (data === null || (status.dueAt ?? 0) > transaction.now) {
-        jobs.delete(status)
-        await setAside(transaction, status, data)
-        this.#parts.again(0)
-        continue
-      }
-      // From here on nobody can dismiss it, or its locks would have no owner.
-      if (taken.jobs.length === 0 && !this.#serve(transaction, asker)) return
-      const { heldMs, windowEnd } = isWindowed ? await enterWindow(transaction, take.window!) : NO_ENTRY
-      if (heldMs !== undefined) {
-        taken.heldMs = heldMs
-        return
-      }
+
+      const offering = transaction.run(own => this.#offer(own, asker, status))
+      const offered = offering instanceof Promise ? await offering : offering
+      if (offered === 'refused') return
       jobs.delete(status)
+      if (offered === 'cannotRun') {
+        this.#parts.again(0)
+        continue
+      }
       if (isInQueue(status) && status.run === status.origin)
         await this.#parts.intake.passOver(transaction, status)
-      taken.jobs.push(this.#jobOf(await this.#lock(transaction, status, take, windowEnd), data))
       assignment?.began(status)
       if (limit !== null) suspects = together(suspects, { count: 1, limit })
-      bytes += data.value?.length ?? 0
+      bytes += offered.value?.length ?? 0
     }
+  }
+
+  /** Locks a job for a request, and returns its data. `refused`: the request takes no more jobs. */
+  #offer(
+    transaction: Transaction,
+    asker: TakeRequest,
+    status: Status,
+  ): KeyAndValue | 'cannotRun' | 'refused' {
+    const { store, now } = transaction
+    const { take, taken } = asker
+    // Only workers of BullMQ always name a window.
+    if (isFailedByChild(status, take.window !== undefined)) {
+      carryOut(transaction, status, { type: 'abort' })
+      return 'cannotRun'
+    }
+    const data = transaction.record(status.dataAt)
+    if (data === null || (status.dueAt ?? 0) > now) {
+      setAside(transaction, status, data)
+      return 'cannotRun'
+    }
+    const isFirst = taken.jobs.length === 0
+    if (isFirst && !this.#waiting.has(asker) && !this.#fresh.has(asker)) return 'refused'
+    const isWindowed = take.window !== undefined && hasWindow(store, take.window)
+    const { heldMs, windowEnd } = isWindowed ? enterWindow(transaction, take.window!) : NO_ENTRY
+    const locked = heldMs === undefined ? this.#lock(transaction, status, take, windowEnd) : null
+
+    // From here on nobody can dismiss the request, or its locks would have no owner.
+    if (isFirst) this.#serve(transaction, asker)
+    if (locked === null) {
+      taken.heldMs = heldMs!
+      return 'refused'
+    }
+    const times = this.#parts.times()
+    times.directOutcomes.delivered += 1
+    if (status.claim === undefined) times.countWait(status.availableAt ?? status.addedAt, now)
+    taken.jobs.push(this.#jobOf(locked, data))
+    return data
   }
 
   #lock(
@@ -275,13 +297,9 @@ export class Assigner {
     status: Status,
     { worker, request, lockMs }: Take,
     windowEnd: number | undefined,
-  ): Soon<Status> {
-    const { store } = this.#parts
-    const { now } = transaction
-    const times = this.#parts.times()
+  ): Status {
+    const { store, now } = transaction
     transaction.direct = afterBegin(store.rules, transaction.direct, now)
-    times.directOutcomes.delivered += 1
-    if (status.claim === undefined) times.countWait(status.availableAt ?? status.addedAt, now)
     this.#lastLock = Math.max(this.#lastLock + 1, now * LOCKS_PER_MS)
     return carryOut(transaction, status, {
       type: 'lock',
@@ -296,19 +314,18 @@ export class Assigner {
 
   /** A request whose response was lost gets the same jobs, with locks that begin again. */
   async #repeat(
-    transaction: Transaction,
+    transaction: OpenTransaction,
     asker: TakeRequest,
     held: readonly { id: string; lock: number }[],
   ): Promise<void> {
     const jobs: [Status, KeyAndValue][] = []
-    for (const { id, lock } of held) {
-      const status = await transaction.status(id)
-      const data =
-        status?.list === 'active' && status.claim.lock === lock
-          ? await transaction.record(status.dataAt)
-          : null
-      if (data !== null) jobs.push([(await transaction.status(id))!, data])
-    }
+    for (const { id, lock } of held)
+      await transaction.run(reading => {
+        const status = reading.status(id)
+        const data =
+          status?.list === 'active' && status.claim.lock === lock ? reading.record(status.dataAt) : null
+        if (data !== null) jobs.push([status!, data])
+      })
     if (jobs.length === 0 || !this.#serve(transaction, asker, true)) return
     for (const [status, data] of jobs) {
       if (!transaction.isNearlyFull) renew(transaction, status, status.claim!)
@@ -317,9 +334,9 @@ export class Assigner {
   }
 
   /** Returns false if it was dismissed. */
-  #serve(transaction: Transaction, asker: TakeRequest, isRepeat = false): boolean {
+  #serve(transaction: OpenTransaction, asker: TakeRequest, isRepeat = false): boolean {
     if (!(this.#waiting.delete(asker) || this.#fresh.delete(asker))) return false
-    transaction.onEnd.push(isStored => {
+    transaction.whenEnded(isStored => {
       for (const { status } of isStored ? asker.taken.jobs : []) {
         const held = this.#parts.locks.get(status.id)
         // Nobody knows which of two calls has reached the worker, so neither may give the jobs back.
@@ -351,7 +368,7 @@ export class Assigner {
 }
 
 /** A hold ends at the same time as the delay of the job that has asked for it, which is to go first. */
-function isRetryOwed({ store, direct, now }: Transaction): boolean {
+function isRetryOwed({ store, direct, now }: OpenTransaction): boolean {
   const [retry] = store.table.following('retrying', null, 1, false)
   return (
     retry !== undefined && retry.sortKey <= Math.min(now, Math.max(direct.heldUntil, store.keys.lastHoldEnd))
@@ -359,11 +376,11 @@ function isRetryOwed({ store, direct, now }: Transaction): boolean {
 }
 
 /** Resolves with whether the transaction has changes that a choice of jobs must wait for. */
-async function promoteRetries(transaction: Transaction): Promise<boolean> {
+async function promoteRetries(transaction: OpenTransaction): Promise<boolean> {
   const { store, now } = transaction
   for (const row of store.table.following('retrying', null, JOBS_MAX, false)) {
     if (row.sortKey > now || transaction.isHalfFull) break
-    await promote(transaction, row)
+    await transaction.run(own => promote(own, row))
   }
   return !transaction.isEmpty
 }
@@ -371,16 +388,16 @@ async function promoteRetries(transaction: Transaction): Promise<boolean> {
 const NO_ENTRY = { heldMs: undefined, windowEnd: undefined }
 
 /** Returns how many more jobs run after a transaction than before it. A removed job runs on. */
-function moreRunning({ latest, store, directEnds }: Transaction): number {
-  let more = directEnds.reduce((sum, { outcome }) => sum + Number(outcome === 'dropped'), 0)
+function moreRunning({ latest, store, effects }: OpenTransaction): number {
+  let more = effects.of('directEnd').reduce((sum, { outcome }) => sum + Number(outcome === 'dropped'), 0)
   for (const [id, status] of latest)
     more += Number(status?.list === 'active') - Number(store.rowOf('status', id)?.list === 'active')
   return more
 }
 
 /** For a job that cannot run: its data is gone, or it is in a backoff that the topic has kept. */
-async function setAside(transaction: Transaction, status: Status, data: KeyAndValue | null): Promise<void> {
+function setAside(transaction: Transaction, status: Status, data: KeyAndValue | null): void {
   if (data !== null || !isUnsent(status))
-    await carryOut(transaction, status, { type: 'move', dueAt: data === null ? undefined : status.dueAt })
-  else await carryOut(transaction, status, { type: 'fail', reason: 'its data was deleted from the schedule' })
+    carryOut(transaction, status, { type: 'move', dueAt: data === null ? undefined : status.dueAt })
+  else carryOut(transaction, status, { type: 'fail', reason: 'its data was deleted from the schedule' })
 }

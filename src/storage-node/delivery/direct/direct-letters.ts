@@ -74,9 +74,9 @@ export class DirectLetters {
     }
     // In a transaction, so that the requests which have begun before come first.
     let dead = await store.committed(() =>
-      store.write(async transaction => {
+      store.writeMany(async () => {
         const all: (Status | undefined)[] = []
-        for (const row of this.due().slice(0, LETTERS_AT_ONCE)) all.push(await transaction.statusAt(row))
+        for (const row of this.due().slice(0, LETTERS_AT_ONCE)) all.push(await store.statusAt(row))
         return all.filter(status => status !== undefined)
       }),
     )
@@ -96,8 +96,8 @@ export class DirectLetters {
     else this.error = null
     if (this.error !== null) return RETRY_MS
 
-    await store.writeEach(dead, async (transaction, written) => {
-      const status = await stillFailed(transaction, written)
+    await store.writeEach(dead, (transaction, written) => {
+      const status = stillFailed(transaction, written)
       if (status === undefined) return
       if (status.formerId !== undefined && !status.keepsFlow) {
         strandLetter(transaction, status)
@@ -129,9 +129,9 @@ export class DirectLetters {
 }
 
 /** A new job may have taken its id while its dead letter was on its way. Under its new id it would get a second one. */
-async function stillFailed(transaction: Transaction, before: Status): Promise<Finished | undefined> {
+function stillFailed(transaction: Transaction, before: Status): Finished | undefined {
   for (const id of [before.id, ...idsForLetter(before)]) {
-    const status = await transaction.status(id)
+    const status = transaction.status(id)
     if (status?.list === 'failed' && status.turn === before.turn) return status
   }
   return undefined

@@ -3,10 +3,12 @@ import type { Soon } from '../../../shared/base/soon.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import type { Take, Taken } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
+import type { DirectState } from '../../queues/tracked/direct-limits.ts'
+import { NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
 import { end } from '../job-store/changes/end-attempt.ts'
 import { hashOldKeys } from '../job-store/older-rows.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction, Written } from '../job-store/transaction.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { DeadLetters } from '../shares/dead-letters.ts'
@@ -137,7 +139,7 @@ export class DirectQueue {
     const store = this.#store
     const { asker, served } = this.#newRequest(take, call, waits)
     const dismiss = (): void => this.#assigner.dismiss(asker)
-    await store.write(transaction => this.#add(transaction, asker), true)
+    await store.writeMany(transaction => this.#add(transaction, asker), true)
     const answer = (): Promise<Taken | 'isOver'> => served.then(taken => (asker.isOver ? 'isOver' : taken))
     if (!waits) return answer()
     const timer = store.broker.timeouts.timer(left!.aborted ? 0 : Math.min(waitMs, LOOK_MS), dismiss)
@@ -151,19 +153,19 @@ export class DirectQueue {
   }
 
   /** Has this transaction lock jobs, or the next one if it is full. The caller waits for their commit. */
-  takeWith(transaction: Transaction, take: Take, call: string): Promise<Taken> {
+  takeWith(transaction: OpenTransaction, take: Take, call: string): Promise<Taken> {
     const { asker, served } = this.#newRequest(take, call, false)
     void this.intake.want()
     this.#add(transaction, asker)
     return served
   }
 
-  #add(transaction: Transaction, asker: TakeRequest): void {
+  #add(transaction: OpenTransaction, asker: TakeRequest): void {
     // Its worker has given up on an earlier call of this request, which a proxy may still keep open.
     const { worker, request } = asker.take
     this.#assigner.endRequests(take => take.request === request && take.worker === worker)
     this.#assigner.add(asker)
-    transaction.onEnd.push(isStored => isStored || this.#assigner.dismiss(asker, false))
+    transaction.whenEnded(isStored => isStored || this.#assigner.dismiss(asker, false))
   }
 
   #newRequest(
@@ -227,17 +229,17 @@ export class DirectQueue {
 
   // What follows by itself.
 
-  handOut(transaction: Transaction): Soon<void> {
+  handOut(transaction: OpenTransaction): Soon<void> {
     return this.#assigner.handOut(transaction)
   }
 
   /** Called after each transaction. */
-  written(transaction: Transaction): void {
-    const { directEnds, now } = transaction
-    countOutcomes(this.#parts.times, transaction)
-    if (transaction.counters.direct === undefined && !this.#store.rules.isDirect) return
-    this.locks.written(transaction)
-    for (const { outcome, hasDied, before } of directEnds)
+  written(written: Written): void {
+    const { counters, effects, now } = written
+    countOutcomes(this.#parts.times, written)
+    if (counters.direct === undefined && !this.#store.rules.isDirect) return
+    this.locks.written(written)
+    for (const { outcome, hasDied, before } of effects.of('directEnd'))
       this.#store.keys.lanes?.ended(
         before.keyHash ?? 0,
         now - before.startedAt!,
@@ -246,10 +248,10 @@ export class DirectQueue {
     this.#expiry.written()
     this.letters.written()
     this.intake.written()
-    this.#wakeIfRunnable(transaction)
+    this.#wakeIfRunnable(counters.direct ?? NO_DIRECT_STATE, now)
   }
 
-  #wakeIfRunnable({ direct, now }: Transaction): void {
+  #wakeIfRunnable(direct: DirectState, now: number): void {
     if (!this.#remote.isAnyWaiting) return
     const { rules, table } = this.#store
     if (rules.isDirect && countRunnable(table) === 0) return
@@ -266,8 +268,8 @@ export class DirectQueue {
     if (!store.schedule.isOurs) return
     try {
       const isByKey = store.keys.lanes !== null
-      await store.write(transaction => {
-        transaction.onEnd.push(() => this.#wakeIfRunnable(transaction))
+      await store.writeMany(transaction => {
+        transaction.whenEnded(() => this.#wakeIfRunnable(transaction.direct, transaction.now))
         return isByKey ? this.#assigner.handOut(transaction) : undefined
       }, !isByKey)
     } catch (error) {

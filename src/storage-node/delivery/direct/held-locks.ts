@@ -10,7 +10,7 @@ import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
 import { isLockedDirectly, type Status } from '../../queues/tracked/status.ts'
 import { type DroppedLock, droppedRowsIn, forgetDroppedLock } from '../job-store/changes/dropped-locks.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { Transaction, Written } from '../job-store/transaction.ts'
 
 /** A new leader keeps each lock for this long at least, so that its worker can find that leader. */
 const TAKE_OVER_MS = 5_000
@@ -62,21 +62,21 @@ export class HeldLocks {
   }
 
   async loaded(): Promise<void> {
-    if (!this.isLoaded) await this.#store.write(() => (this.isLoaded ? undefined : this.load()))
+    if (!this.isLoaded) await this.#store.writeMany(() => (this.isLoaded ? undefined : this.load()))
   }
 
   /** Does something with each job whose lock is meant. */
   async change(
     isMeant: (held: HeldLock) => boolean,
-    act: (transaction: Transaction, status: Status) => unknown,
+    act: (transaction: Transaction, status: Status) => void,
   ): Promise<void> {
     if (!this.isLoaded) await this.loaded()
-    await this.#store.writeEach([...this.all.filter(isMeant)], async (transaction, held) => {
+    await this.#store.writeEach([...this.all.filter(isMeant)], (transaction, held) => {
       // A renewal or a repeat may have come meanwhile.
       if (!isMeant(held)) return
-      const status = await transaction.status(held.id)
+      const status = transaction.status(held.id)
       if (status !== undefined && isLockedDirectly(status) && status.claim!.lock === held.lock)
-        await act(transaction, status)
+        act(transaction, status)
       // Its record was deleted.
       else if (status === undefined) this.#forget(held)
     })
@@ -116,13 +116,13 @@ export class HeldLocks {
   }
 
   /** Called after each transaction. */
-  written({ latest, directEnds }: Transaction): void {
+  written({ statuses, effects }: Written): void {
     if (!this.isLoaded) return
-    for (const { outcome, before } of directEnds) {
+    for (const { outcome, before } of effects.of('directEnd')) {
       const held = outcome === 'dropped' ? this.#all.get(before.id) : undefined
       if (held !== undefined) this.#drop(held)
     }
-    for (const [id, status] of latest) this.#note(id, status, 0)
+    for (const [id, status] of statuses) this.#note(id, status, 0)
   }
 
   #drop(held: HeldLock): void {

@@ -1,6 +1,6 @@
 import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction } from '../job-store/transaction.ts'
 
 /** A record that has had its status, and is not known to be accepted. Its time tells it from another at its offset. */
 export type Entry = readonly [partition: number, offset: number, timestamp: number]
@@ -27,7 +27,7 @@ export class IntakeRow {
   #topicId: string
   #round: number
   /** What a transaction has added that is not appended yet. */
-  readonly #addedBy = new WeakMap<Transaction, Added>()
+  readonly #addedBy = new WeakMap<OpenTransaction, Added>()
 
   private constructor(stored: Stored | undefined) {
     this.wasStored = stored !== undefined
@@ -79,7 +79,7 @@ export class IntakeRow {
     for (const { partition, offset } of all) this.#entries.delete(nameOf(partition, offset))
   }
 
-  write(transaction: Transaction, { entries = [], ends = [], round = 0 }: Partial<Added> = {}): void {
+  write(transaction: OpenTransaction, { entries = [], ends = [], round = 0 }: Partial<Added> = {}): void {
     const before = this.#addedBy.get(transaction) ?? NOTHING
     const added = {
       entries: [...before.entries, ...entries],
@@ -93,8 +93,8 @@ export class IntakeRow {
       round: Math.max(this.#round, added.round),
       topicId: this.#topicId,
     }
-    transaction.addRow('intake', '', stored, ROW)
-    transaction.onEnd.push(isStored => {
+    transaction.setRow('intake', '', stored, ROW)
+    transaction.whenEnded(isStored => {
       if (!isStored) return
       for (const entry of entries) this.#entries.set(nameOf(entry[0], entry[1]), entry)
       raise(this.#ends, ends)

@@ -12,12 +12,13 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { TakenInBy } from '../../queues/consumer-ends.ts'
 import { MARKS } from '../../queues/table/turn.ts'
 import type { Active, Queued } from '../../queues/tracked/status.ts'
+import { withoutLimit } from '../job-store/capacity.ts'
 import type { AdoptionContext, NoOwner } from '../job-store/changes/adoption.ts'
 import { ownerOf, rejectionOf } from '../job-store/changes/adoption.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
 import { beginningAt, runHeaderAmong } from '../job-store/job-record.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
 import { Routine } from '../schedule/routine.ts'
 import { type Acknowledgement, askFinished, type JobPosition, type Leaders } from '../workers/leaders.ts'
 import type { Receiver } from '../workers/receiver.ts'
@@ -128,7 +129,7 @@ export class Intake {
   }
 
   /** For a job that is locked while the record which it was made of still waits. The removal of that record may get lost. */
-  async passOver(transaction: Transaction, { position, addedAt }: Queued | Active): Promise<void> {
+  async passOver(transaction: OpenTransaction, { position, addedAt }: Queued | Active): Promise<void> {
     const row = await this.#load()
     row.write(transaction, { entries: [[position.partition, position.offset, addedAt]] })
   }
@@ -265,7 +266,6 @@ export class Intake {
     this.#mayHoldRecords = true
     const row = await this.#load()
     const context = {
-      takeRow: () => true,
       wasTakenIn: await this.takenIn(),
       turnOf: await this.barriers.turns(),
     }
@@ -278,7 +278,7 @@ export class Intake {
     const round = row.round + Number(advances)
     await store.committed(async () => {
       while (left.length > 0)
-        await store.write(async transaction => {
+        await store.writeMany(async transaction => {
           const taken: Entry[] = []
           transaction.reserve(row.bytesWith(left.length))
           do {
@@ -288,10 +288,12 @@ export class Intake {
               left.length = 0
               break
             }
-            let begun: NoOwner = 'untracked'
-            const fits = await transaction.ifItFits(
-              async () => (begun = await takeIn(transaction, beginningOf(job), context)),
+            const savepoint = transaction.savepoint()
+            const taking = transaction.run(own =>
+              takeIn(own, beginningOf(job), { ...context, takeRow: () => withoutLimit(own)(1) === null }),
             )
+            const begun = taking instanceof Promise ? await taking : taking
+            const fits = transaction.keepIfItFits(savepoint)
             if (!fits && !transaction.isEmpty) break
             results.set(left.shift()!, fits ? begun : 'untracked')
             if (results.get(job) === 'accept') taken.push([job.partition, job.offset, job.timestamp])
@@ -312,14 +314,10 @@ export class Intake {
 }
 
 /** The job of the record waits in the schedule from now on, so the record is to be accepted. */
-async function takeIn(
-  transaction: Transaction,
-  record: Beginning,
-  context: AdoptionContext,
-): Promise<NoOwner> {
-  const owner = await ownerOf(transaction, record, context)
+function takeIn(transaction: Transaction, record: Beginning, context: AdoptionContext): NoOwner {
+  const owner = ownerOf(transaction, record, context)
   if (typeof owner === 'string') return owner
-  await carryOut(transaction, owner.status, { type: 'takeIn' })
+  carryOut(transaction, owner.status, { type: 'takeIn' })
   return 'accept'
 }
 

@@ -5,7 +5,7 @@ import type { Row } from '../../queues/table/status-table.ts'
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { putRate } from '../job-store/keys/key-rows.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction } from '../job-store/transaction.ts'
 
 const READ_AHEAD = 16
 
@@ -13,7 +13,7 @@ const READ_AHEAD = 16
 export class KeyAssignment {
   /** True: a lane has changed during a read, and the next transaction has to go on. */
   isOutdated = false
-  readonly #transaction: Transaction
+  readonly #transaction: OpenTransaction
   readonly #lanes: KeyLanes
   readonly #version: number
   readonly #choice: Choice
@@ -21,12 +21,12 @@ export class KeyAssignment {
   readonly #rates = new Map<string, number>()
   readonly #begun: number[] = []
 
-  constructor(transaction: Transaction, lanes: KeyLanes) {
+  constructor(transaction: OpenTransaction, lanes: KeyLanes) {
     this.#transaction = transaction
     this.#lanes = lanes
     this.#version = lanes.version
     this.#choice = new Choice(lanes, transaction.now)
-    transaction.onEnd.push(isStored => {
+    transaction.whenEnded(isStored => {
       for (const keyHash of isStored ? this.#begun : []) lanes.began(keyHash)
     })
   }

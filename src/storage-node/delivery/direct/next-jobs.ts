@@ -1,7 +1,7 @@
 import type { StatusTable } from '../../queues/table/status-table.ts'
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
 import { isRunnable, listsOf, type Status } from '../../queues/tracked/status.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction } from '../job-store/transaction.ts'
 
 /** Jobs without a priority go first. Those in the first list of each have a record, from before the queue became direct. */
 const RUNNABLE = [listsOf('waiting'), listsOf('prioritized')]
@@ -14,7 +14,7 @@ export function countRunnable(table: StatusTable): number {
  * Resolves with the jobs that run next, in their order, among them those that this transaction has added. Suspects do not count among
  * the `wanted`, since a worker may have no room for them.
  */
-export async function nextJobs(transaction: Transaction, wanted: number): Promise<Status[]> {
+export async function nextJobs(transaction: OpenTransaction, wanted: number): Promise<Status[]> {
   const { store, latest } = transaction
   const { table, rules } = store
   const isOrdinary = (status: Status): boolean => suspectLimitOf(status, rules) === null

@@ -6,7 +6,7 @@ import type { JobTimes } from '../../queues/job-times.ts'
 import { sequenceOf } from '../../queues/table/turn.ts'
 import { limitOf, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { Written } from '../job-store/transaction.ts'
 import { LETTERS_AT_ONCE } from '../shares/dead-letters.ts'
 import { WORKERS_MAX } from '../shares/idle-workers.ts'
 import type { DirectQueue } from './direct-queue.ts'
@@ -16,7 +16,9 @@ import { countRunnable } from './next-jobs.ts'
 const DYING_TOLD_MAX = 20 * LETTERS_AT_ONCE
 
 /** Counts the attempts that a transaction has ended, for the metrics. */
-export function countOutcomes(timesOf: () => JobTimes, { directEnds, postponed, now }: Transaction): void {
+export function countOutcomes(timesOf: () => JobTimes, { effects, now }: Written): void {
+  const directEnds = effects.of('directEnd')
+  const postponed = effects.of('postponed')
   if (directEnds.length + postponed.length === 0) return
   const times = timesOf()
   const { directOutcomes } = times

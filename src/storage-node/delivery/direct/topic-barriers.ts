@@ -181,6 +181,6 @@ export class TopicBarriers {
 }
 
 function put(transaction: Transaction, barrier: Barrier, stored: () => unknown): void {
-  transaction.addRow('intake', barrier.turn, barrier, { ...BARRIER_ROWS, turn: turnOf(barrier.turn) })
-  transaction.onEnd.push(isStored => isStored && stored())
+  transaction.setRow('intake', barrier.turn, barrier, { ...BARRIER_ROWS, turn: turnOf(barrier.turn) })
+  transaction.whenEnded(isStored => isStored && stored())
 }

@@ -27,15 +27,15 @@ export function isChildOf(
   return status?.parent?.token === token && status.parent.queue === queue
 }
 
-export async function takeChild(
+export function takeChild(
   transaction: Transaction,
   from: string,
   item: Add,
   context: ChangeContext,
-): Promise<FlowResult> {
+): FlowResult {
   const { id, jobs } = item
   const parent: Parent = { ...item.parent, queue: from }
-  const known = await transaction.status(id)
+  const known = transaction.status(id)
   if (isChildOf(known, from, parent.token)) return meetAgain(transaction, known, parent)
   const other: Status | undefined = known
   // A link of the parent that is gone may still be on its way, and must not take the child back.
@@ -43,7 +43,7 @@ export async function takeChild(
     return meetAgain(transaction, { ...other, parent }, parent, true)
 
   // A report counts as its job, which need not be kept.
-  const reported = await transaction.row<StoredReport>('report', reportName({ parent, id }))
+  const reported = transaction.row<StoredReport>('report', reportName({ parent, id }))
   if (reported !== undefined && reported.parent.round >= parent.round) return 'done'
   if (reported?.outcome === 'completed') {
     putReport(transaction, { ...reported, parent })
@@ -54,10 +54,9 @@ export async function takeChild(
   const [{ adopts, ...job }, ...descendants] = jobs as [Descendant, ...Descendant[]]
   if (other !== undefined && adopts !== undefined && mayAdopt(other, adopts.link))
     return adopt(transaction, { ...other, parent }, job.bullmqQueue, descendants, context)
-  const { error, duplicateOf } = await add(transaction, { ...job, descendants }, context, parent)
+  const { error, duplicateOf } = add(transaction, { ...job, descendants }, context, parent)
   if (error === undefined && duplicateOf === undefined) {
-    if (reported !== undefined && (await transaction.status(id))?.list !== 'failed')
-      dropReport(transaction, reported)
+    if (reported !== undefined && transaction.status(id)?.list !== 'failed') dropReport(transaction, reported)
     return 'done'
   }
   return error === undefined
@@ -66,29 +65,29 @@ export async function takeChild(
 }
 
 /** The job keeps its data and its state, and gets the children that it has been given now too. */
-async function adopt(
+function adopt(
   transaction: Transaction,
   job: Status & { readonly parent: Parent },
   bullmqQueue: string | undefined,
   descendants: Descendant[],
   context: ChangeContext,
-): Promise<FlowResult> {
+): FlowResult {
   const { id, parent } = job
   const attached =
     descendants.length === 0
       ? {}
-      : await attach(
+      : attach(
           transaction,
           job,
           { id, descendants, ...(bullmqQueue !== undefined && { bullmqQueue }) },
           context,
         )
   if (attached.error !== undefined) return resultFor(attached.error)
-  const status = { ...(await transaction.status(id))!, parent }
+  const status = { ...transaction.status(id)!, parent }
   transaction.put(status)
   transaction.emit({ event: 'duplicated', id })
   const probe = { queue: transaction.store.queue, id, token: parent.token, hops: 0 }
-  if (status.children !== undefined) await report(transaction, { id, parent, outcome: 'open', probe })
+  if (status.children !== undefined) report(transaction, { id, parent, outcome: 'open', probe })
   return meetAgain(transaction, status, parent)
 }
 
@@ -97,72 +96,69 @@ function resultFor({ code, message }: ChangeError): FlowResult {
 }
 
 /** Takes a probe that has come up this link. */
-export async function passUp(transaction: Transaction, link: Link, probe: Probe): Promise<'done'> {
-  const status = await transaction.status(link.parentId)
+export function passUp(transaction: Transaction, link: Link, probe: Probe): 'done' {
+  const status = transaction.status(link.parentId)
   if (status?.parent === undefined || status.children?.number !== link.family) return 'done'
   const { id, parent } = status
   if (probe.queue === transaction.store.queue && probe.id === id && probe.token === parent.token) {
     transaction.put({ ...status, parent: undefined })
-    await report(transaction, {
+    report(transaction, {
       id,
       parent,
       outcome: 'lost',
       reason: 'it is above its parent, and would wait for itself',
     })
   } else if (probe.hops < PROBE_HOPS_MAX)
-    await report(transaction, { id, parent, outcome: 'open', probe: { ...probe, hops: probe.hops + 1 } })
+    report(transaction, { id, parent, outcome: 'open', probe: { ...probe, hops: probe.hops + 1 } })
   return 'done'
 }
 
 /** For a child that is there. Its parent may be retrying it, or may have been restored to a time before its report. */
-async function meetAgain(
+function meetAgain(
   transaction: Transaction,
   before: Status & { readonly parent: Parent },
   parent: Parent,
   isRetry = parent.round > before.parent.round,
-): Promise<'done'> {
+): 'done' {
   const status = isRetry ? { ...before, parent } : before
   if (isRetry && (status.list === 'failed' || status.list === 'blocked') && !hasLostChildren(status)) {
     leaveLetter(transaction, status)
     const attempts = status.list === 'failed' ? 0 : status.attempts
-    await carryOut(transaction, { ...status, attempts }, { type: 'move', dueAt: undefined })
+    carryOut(transaction, { ...status, attempts }, { type: 'move', dueAt: undefined })
     return 'done'
   }
   if (isRetry) transaction.put(status)
-  if (isFinished(status)) await reportState(transaction, status, await resultOfJob(transaction, status))
+  if (isFinished(status)) reportState(transaction, status, resultOfJob(transaction, status))
   return 'done'
 }
 
-async function resultOfJob(
-  transaction: Transaction,
-  { result, resultAt }: Status,
-): Promise<string | undefined> {
-  return resultAt === undefined ? result : (await transaction.record(resultAt))?.value?.toString()
+function resultOfJob(transaction: Transaction, { result, resultAt }: Status): string | undefined {
+  return resultAt === undefined ? result : transaction.record(resultAt)?.value?.toString()
 }
 
-export async function takeOrder(
+export function takeOrder(
   transaction: Transaction,
   from: string,
   { type, id, token, round = 0, reach }: Order,
-): Promise<FlowResult> {
-  const known = await transaction.status(id)
+): FlowResult {
+  const known = transaction.status(id)
   if (!isChildOf(known, from, token)) {
     const name = reportName({ parent: { queue: from, token }, id })
-    return (await transaction.row('report', name)) === undefined ? 'missing' : 'done'
+    return transaction.row('report', name) === undefined ? 'missing' : 'done'
   }
   // A cancel may have replaced a retry that had not arrived. The add that follows the cancel would pass for that retry.
   const hasMissedRetry = type === 'cancel' && round > known.parent.round
   const status = hasMissedRetry ? { ...known, parent: { ...known.parent, round } } : known
   if (hasMissedRetry) transaction.put(status)
   if (type === 'cancel' && (status.children !== undefined || isFinished(status)))
-    await cancel(transaction, status, reach)
+    cancel(transaction, status, reach)
   else if (type === 'remove' || (!isFinished(status) && (type === 'cancel' || status.list !== 'active'))) {
     const hasOrder = status.children !== undefined
     if (hasOrder) giveOrder(transaction, status, type, reachFor(status, reach))
     leaveLetter(transaction, status)
     // A parent that is gone needs no report.
     const job = type === 'remove' ? { ...status, parent: undefined, children: undefined } : status
-    await carryOut(transaction, job, {
+    carryOut(transaction, job, {
       type: 'remove',
       isSilent: false,
       as: type === 'cancel' ? 'lost' : 'removed',

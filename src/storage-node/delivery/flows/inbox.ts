@@ -75,17 +75,17 @@ export class Inbox {
       const taken = new Map<FlowItem, FlowResult | null>()
       await store.writeEach(
         some,
-        async (transaction, item) => {
-          if (!(await enter(transaction, request))) return { result: null, letters: [] }
-          const before = transaction.leftLetters.length
+        (transaction, item) => {
+          if (!enter(transaction, request)) return { result: null, letters: [] }
+          const before = transaction.effects.length
           const isParent = item.type === 'add' && (item.jobs?.length ?? 0) > 1
           const context = {
             takeRows: capacityCheck(transaction, () => this.#roomFor(isParent)),
             staged,
             markerVerdicts: verdicts,
           }
-          const result = await this.#takeOne(transaction, from, item, context)
-          return { result, letters: transaction.leftLetters.splice(before) }
+          const result = this.#takeOne(transaction, from, item, context)
+          return { result, letters: transaction.effects.take('leftLetter', before) }
         },
         (item, { result, letters }) => {
           taken.set(item, result)
@@ -115,8 +115,8 @@ export class Inbox {
       await takeEach(small)
       small = []
       const above = (item as Item<'add'>).parent
-      const parent = async (transaction: Transaction): Promise<NewParent | undefined> =>
-        isChildOf(await transaction.status(item.id), from, above.token)
+      const parent = (transaction: Transaction): NewParent | undefined =>
+        isChildOf(transaction.status(item.id), from, above.token)
           ? undefined
           : {
               id: item.id,
@@ -142,26 +142,21 @@ export class Inbox {
     return Math.max(capacity() + store.spareRows, spareRowsOf(store, waiting))
   }
 
-  #takeOne(
-    transaction: Transaction,
-    from: string,
-    item: FlowItem,
-    context: ChangeContext,
-  ): Promise<FlowResult> {
+  #takeOne(transaction: Transaction, from: string, item: FlowItem, context: ChangeContext): FlowResult {
     if (item.type === 'report') return this.#takeReport(transaction, from, item)
     return item.type === 'add'
       ? takeChild(transaction, from, item, context)
       : takeOrder(transaction, from, item)
   }
 
-  async #takeReport(transaction: Transaction, queue: string, report: Item<'report'>): Promise<FlowResult> {
+  #takeReport(transaction: Transaction, queue: string, report: Item<'report'>): FlowResult {
     const { family, id, token, round } = report
-    const link = await transaction.row<StoredLink>('link', linkName({ family, queue, id }))
+    const link = transaction.row<StoredLink>('link', linkName({ family, queue, id }))
     if (link?.token !== token || isUnborn(transaction.store.table, family, link.index)) return 'done'
     if (report.probe !== undefined) return passUp(transaction, link, report.probe)
     // Its child forgets a report that is taken. An add that is still on its way would then bring it back.
     if (!this.#parts.isConfirmed(link, transaction)) return 'later'
-    if (round >= link.round) await settleLink(transaction, { ...link, round }, report)
+    if (round >= link.round) settleLink(transaction, { ...link, round }, report)
     return 'done'
   }
 }
@@ -175,10 +170,10 @@ function sessionName({ about, from }: Carried): string {
   return `${about} ${from}`
 }
 
-/** Resolves with false if a later request has come first. No request is sent twice, so one with the same number is this one. */
-async function enter(transaction: Transaction, request: Carried): Promise<boolean> {
+/** Returns false if a later request has come first. No request is sent twice, so one with the same number is this one. */
+function enter(transaction: Transaction, request: Carried): boolean {
   const { session, sequence, replaces } = request
-  const known = await transaction.row<Session>('session', sessionName(request))
+  const known = transaction.row<Session>('session', sessionName(request))
   if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))
     return false
   if (known?.session !== session || known.sequence !== sequence) {

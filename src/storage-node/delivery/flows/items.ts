@@ -2,8 +2,6 @@
 
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import { isLive } from '../../queues/table/link-rows.ts'
-import type { Row } from '../../queues/table/status-table.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import { isCancelled } from '../../queues/tracked/status.ts'
 import { withRunId } from '../job-store/changes/child-run-id.ts'
@@ -17,18 +15,17 @@ import {
   resultOf,
   sendLink,
 } from '../job-store/changes/flow-rows.ts'
+import type { Reader } from '../job-store/reader.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
 import { parentOf, settleLink } from './settle-link.ts'
 
-/** Undefined: its child has nothing to hear. */
-export async function itemOfLink(
-  store: Store,
-  row: Row,
+export function itemOfLink(
+  reader: Reader,
+  link: StoredLink,
   { withJobs }: { readonly withJobs: boolean },
-): Promise<FlowItem | undefined> {
-  const link = isLive(row) ? await store.valueAt<StoredLink>(row, 'link') : undefined
-  if (link === undefined) return undefined
+): FlowItem {
+  const { store } = reader
   const { id, token, order, reach, parentId, parentBullmqQueue, family, round, ifFailed, branch } = link
   if (order !== undefined) return { type: order, id, token, round, ...(reach && { reach: [...reach] }) }
   const parent = {
@@ -41,16 +38,16 @@ export async function itemOfLink(
     ...(parentBullmqQueue !== undefined && { bullmqQueue: parentBullmqQueue }),
     ...(branch !== undefined && { branch }),
   }
-  const stored = withJobs && !isRenamed(store, link) ? await jobsOf(store, link) : undefined
-  const jobs = stored?.with(0, await identified(store, link, stored[0]!))
+  const stored = withJobs && !isRenamed(store, link) ? jobsOf(reader, link) : undefined
+  const jobs = stored?.with(0, identified(reader, link, stored[0]!))
   const isOrphan = isOrphaned(store, link)
   return { type: 'add', id, parent, ...(jobs && { jobs }), ...(isOrphan && { isOrphan }) }
 }
 
 /** A link that release 0.7 has stored lacks the run id of its child. */
-async function identified(store: Store, link: StoredLink, child: Descendant): Promise<Descendant> {
+function identified(reader: Reader, link: StoredLink, child: Descendant): Descendant {
   if (child.past?.runId !== undefined) return child
-  const parent = await store.statusAt(store.rowOf('status', link.parentId))
+  const parent = reader.status(link.parentId)
   const above = parent?.children?.number === link.family ? runIdOfJob(parent) : link.token
   return withRunId(child, link.parentQueue, above)
 }
@@ -66,11 +63,12 @@ function whyMissing(store: Store, link: StoredLink): string {
     : 'its queue has it no longer'
 }
 
-export async function itemOfReport(store: Store, row: Row): Promise<FlowItem | undefined> {
-  const stored = await store.valueAt<StoredReport>(row, 'report')
-  if (stored === undefined) return undefined
+export function itemOfReport(
+  reader: Reader,
+  stored: StoredReport,
+): Extract<FlowItem, { readonly type: 'report' }> {
   const { id, parent, outcome, reason, takesParent, probe } = stored
-  const result = await resultOf(store, reportName(stored), stored)
+  const result = resultOf(reader, reportName(stored), stored)
   const report = {
     type: 'report',
     id,
@@ -92,21 +90,21 @@ export async function itemOfReport(store: Store, row: Row): Promise<FlowItem | u
 }
 
 /** `needsJobs`: the add is to be sent again, with its child. */
-export async function afterResponse(
+export function afterResponse(
   transaction: Transaction,
   link: StoredLink,
   item: FlowItem,
   result: FlowResult,
-): Promise<'needsJobs' | undefined> {
+): 'needsJobs' | undefined {
   const isMissing = result === 'missing' && link.state !== 'completed' && !link.isGone
   const { store } = transaction
-  if (isMissing && item.type === 'add' && (await mayAddAgain(transaction, link))) return 'needsJobs'
+  if (isMissing && item.type === 'add' && mayAddAgain(transaction, link)) return 'needsJobs'
   if (link.state === 'leaving') return void dropLink(transaction, link)
   const plain = { ...link, order: undefined, reach: undefined }
   if (typeof result === 'object' && 'refused' in result)
-    await settleLink(transaction, plain, { outcome: 'lost', reason: result.refused })
+    settleLink(transaction, plain, { outcome: 'lost', reason: result.refused })
   else if (isMissing && link.state === 'open')
-    await settleLink(
+    settleLink(
       transaction,
       plain,
       item.type === 'add'
@@ -118,9 +116,9 @@ export async function afterResponse(
   return undefined
 }
 
-async function mayAddAgain(transaction: Transaction, link: StoredLink): Promise<boolean> {
+function mayAddAgain(transaction: Transaction, link: StoredLink): boolean {
   const { store } = transaction
-  const parent = await parentOf(transaction, link)
+  const parent = parentOf(transaction, link)
   if (parent !== undefined && isCancelled(parent)) return false
-  return !isRenamed(store, link) && (await jobsOf(store, link)) !== undefined
+  return !isRenamed(store, link) && jobsOf(transaction, link) !== undefined
 }

@@ -7,7 +7,7 @@ import type { StoredLink, StoredOrder } from '../job-store/changes/flow-rows.ts'
 import { dropLink, orderName, sendLink, withoutJobs } from '../job-store/changes/flow-rows.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction } from '../job-store/transaction.ts'
 
 const LINKS_AT_ONCE = 500
 const ORDERS_AT_ONCE = 200
@@ -16,7 +16,7 @@ const ORDERS_AT_ONCE = 200
 export async function carryOutOrders(store: Store, isConfirmed: (link: Link) => boolean): Promise<void> {
   const { table } = store
   while (table.count('orders') > 0) {
-    await store.write(async transaction => {
+    await store.writeMany(async transaction => {
       const families = new Set<number>()
       for (const row of table.slice('orders', 0, ORDERS_AT_ONCE)) {
         const order = await store.valueAt<StoredOrder>(row, 'order')
@@ -35,13 +35,14 @@ export async function carryOutOrders(store: Store, isConfirmed: (link: Link) => 
 
 /** Resolves with the index at which it is to go on; null: it is done. */
 async function goOn(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   order: StoredOrder,
   isConfirmed: (link: Link) => boolean,
 ): Promise<number | null> {
   const { store } = transaction
   const rows = linkRowsOf(store.table, order.family, CHILD_STATES, order.from, LINKS_AT_ONCE)
-  const found = order.type === 'retry' ? await transaction.status(order.parentId) : undefined
+  const found =
+    order.type === 'retry' ? await transaction.run(reading => reading.status(order.parentId)) : undefined
   const parent = found?.children?.number === order.family ? found : undefined
   let family = parent?.children
   let from = rows.length < LINKS_AT_ONCE ? null : linkIndexOf(rows.at(-1)!) + 1
@@ -50,7 +51,8 @@ async function goOn(
       from = linkIndexOf(row)
       break
     }
-    const link = await store.valueAt<StoredLink>(row, 'link')
+    const reading = transaction.run(own => own.valueAt<StoredLink>(row, 'link'))
+    const link = reading instanceof Promise ? await reading : reading
     if (link === undefined || isUnborn(store.table, link.family, link.index)) continue
     if (order.type !== 'retry') passOn(transaction, order, link, isConfirmed(link))
     const retried = family && retriedLink(link)
@@ -59,13 +61,14 @@ async function goOn(
     family = familyAfter(family!, link, retried)
   }
   if (parent === undefined) return from
-  if (from === null) await carryOut(transaction, { ...parent, children: family }, { type: 'reopened' })
+  if (from === null)
+    await transaction.run(own => carryOut(own, { ...parent, children: family }, { type: 'reopened' }))
   else transaction.put({ ...parent, children: family })
   return from
 }
 
 function passOn(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   { type, reach }: StoredOrder,
   link: StoredLink,
   isConfirmed: boolean,

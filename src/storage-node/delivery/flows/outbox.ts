@@ -5,12 +5,15 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { isLive } from '../../queues/table/link-rows.ts'
+import type { Row } from '../../queues/table/status-table.ts'
 import type { StoredLink, StoredReport } from '../job-store/changes/flow-rows.ts'
 import { dropReport } from '../job-store/changes/flow-rows.ts'
 import { eraOf } from '../job-store/counters.ts'
+import type { Outgoing } from '../job-store/effects.ts'
+import type { Reader } from '../job-store/reader.ts'
 import { areStatusesCopied, statusesOf } from '../job-store/statuses-of.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Outgoing } from '../job-store/transaction.ts'
 import { Routine } from '../schedule/routine.ts'
 import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
 
@@ -172,8 +175,7 @@ export class Outbox {
     for (const [high, entry] of [...this.#due.entries().take(ITEMS_MAX)]) {
       if (bytes >= BYTES_USUAL) break
       const row = store.table.withHighHalf(high)
-      const item =
-        row && (await (this.#about === 'links' ? itemOfLink(store, row, entry) : itemOfReport(store, row)))
+      const item = row && (await store.read(reader => this.#itemAt(reader, row, entry)))
       // Its large texts are read apart, and may be those of a later version.
       if (store.table.withHighHalf(high)?.offset !== row?.offset) break
       if (item === undefined) {
@@ -188,6 +190,16 @@ export class Outbox {
     return all
   }
 
+  /** Undefined: the other queue has nothing to hear. */
+  #itemAt(reader: Reader, row: Row, entry: Entry): FlowItem | undefined {
+    if (this.#about === 'reports') {
+      const report = reader.valueAt<StoredReport>(row, 'report')
+      return report && itemOfReport(reader, report)
+    }
+    const link = isLive(row) ? reader.valueAt<StoredLink>(row, 'link') : undefined
+    return link && itemOfLink(reader, link, entry)
+  }
+
   async #settle(all: readonly Sent[], results: readonly FlowResult[]): Promise<void> {
     const store = this.#store
     const isLatest = ({ high, entry }: Sent): boolean => this.#due.get(high) === entry
@@ -200,16 +212,15 @@ export class Outbox {
       else answered.push([sent, result])
     }
     // It joins no other work, so the table has every change of its rows.
-    await store.writeEach(answered, async (transaction, [sent, result]) => {
+    await store.writeEach(answered, (transaction, [sent, result]) => {
       const row = store.table.withHighHalf(sent.high)
       // A later version has yet to be sent.
       if (row?.offset !== sent.offset) return
       const kind = this.#about === 'links' ? 'link' : 'report'
-      const stored = await store.valueAt<StoredLink | StoredReport>(row, kind)
+      const stored = transaction.valueAt<StoredLink | StoredReport>(row, kind)
       if (stored === undefined) return
       if ('outcome' in stored) dropReport(transaction, stored)
-      else if ((await afterResponse(transaction, stored, sent.item, result)) === 'needsJobs')
-        again.set(sent, true)
+      else if (afterResponse(transaction, stored, sent.item, result) === 'needsJobs') again.set(sent, true)
     })
     for (const sent of all)
       if (isLatest(sent) && again.has(sent)) this.add(sent.high, again.get(sent)!)

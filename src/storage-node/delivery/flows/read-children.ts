@@ -39,7 +39,7 @@ export async function readChildren(
     // Compaction may remove a record that has been replaced during this read.
     const link = await store.valueAt<StoredLink>(table.get(row.id), 'link')
     if (link === undefined || link.state === 'leaving' || isUnborn(table, link.family, link.index)) continue
-    const result = await resultOf(store, linkName(link), link)
+    const result = await store.read(reader => resultOf(reader, linkName(link), link))
     // Without its result it would tell of a handler that has returned nothing.
     if (link.isResultApart && result === undefined) throw new NotLeaderOrNotReady()
     const { ifFailed, reason = null } = link

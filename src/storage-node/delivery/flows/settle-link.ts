@@ -15,13 +15,13 @@ export type Word = Report & {
 }
 
 /** Undefined: it is gone, or another job has its id. */
-export async function parentOf(transaction: Transaction, link: StoredLink): Promise<Status | undefined> {
-  const found = await transaction.status(link.parentId)
+export function parentOf(transaction: Transaction, link: StoredLink): Status | undefined {
+  const found = transaction.status(link.parentId)
   return found?.children?.number === link.family ? found : undefined
 }
 
 /** The link must be confirmed. It is changed also if its parent is gone, or a later leader would add its child again. */
-export async function settleLink(transaction: Transaction, before: StoredLink, given: Word): Promise<void> {
+export function settleLink(transaction: Transaction, before: StoredLink, given: Word): void {
   const { store } = transaction
   // The limit may have been lowered since the child was added.
   const bytes =
@@ -35,7 +35,7 @@ export async function settleLink(transaction: Transaction, before: StoredLink, g
           reason: tooLargeFor(store.queue, 'the result for its parent', bytes, store.jobBytesMax),
         }
       : given
-  const parent = await parentOf(transaction, before)
+  const parent = parentOf(transaction, before)
   const after = linkAfter(before, word, parent !== undefined && isCancelled(parent))
   if (after === null) dropLink(transaction, before)
   else
@@ -47,6 +47,6 @@ export async function settleLink(transaction: Transaction, before: StoredLink, g
   if (parent === undefined) return
   const wasLast = after === null && before.state === 'open' && parent.children!.open === 1
   if (word.takesParent && wasLast && parent.list === 'blocked' && isOfBullmq(before))
-    await carryOut(transaction, parent, { type: 'remove', isSilent: true, as: 'cleaned' })
-  else await carryOut(transaction, parent, { type: 'linkChange', before, after })
+    carryOut(transaction, parent, { type: 'remove', isSilent: true, as: 'cleaned' })
+  else carryOut(transaction, parent, { type: 'linkChange', before, after })
 }

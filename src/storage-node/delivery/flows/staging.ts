@@ -1,5 +1,4 @@
 import { Semaphore } from '../../../shared/base/semaphore.ts'
-import type { Soon } from '../../../shared/base/soon.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { placingOfUnborn, unbornOf, unbornRowsOf } from '../../queues/table/link-rows.ts'
@@ -36,12 +35,12 @@ const LINK_BYTES = 600
 const PART_LENGTH_MAX = 128 * 1024
 const DISCARDS_AT_ONCE = 500
 
-/** `parent` resolves with undefined if nothing is to be stored. `spareRows`: by so many the links may pass the node's limit. */
+/** `parent` returns undefined if nothing is to be stored. `spareRows`: by so many the links may pass the node's limit. */
 export type Brood = {
   readonly descendants: readonly Descendant[]
   readonly bullmqQueue?: string | undefined
   readonly spareRows?: number
-  readonly parent: (transaction: Transaction) => Soon<NewParent | Status | undefined>
+  readonly parent: (transaction: Transaction) => NewParent | Status | undefined
 }
 
 /**
@@ -87,13 +86,13 @@ export class Staging {
     parent: parentOf,
   }: Brood): Promise<Staged | undefined> {
     const store = this.#store
-    const begun = await store.write(async transaction => {
-      const found = await parentOf(transaction)
+    const begun = await store.write(transaction => {
+      const found = parentOf(transaction)
       if (found === undefined || store.broker.writeFault !== null) return undefined
       // It counts as the change does. If that found room for links that are not staged, it would refuse them as too large.
       const rows = newRowsOf(store, 'list' in found ? found : null, descendants)
       if (rows > 0 && store.capacity() + spareRows < rows + rowsBelow(descendants)) return undefined
-      const parent = 'list' in found ? await asParent(transaction, found, bullmqQueue) : found
+      const parent = 'list' in found ? asParent(transaction, found, bullmqQueue) : found
       const before = familyFor(transaction, parent)
       const links = linksTo(transaction, parent, before, descendants)
       const staged = {
@@ -119,19 +118,19 @@ export class Staging {
   }
 
   /** The link comes first, since its parts are found by it. `known` gets it if its parent has that child already. */
-  #stepsFor(whole: StoredLink, known: Set<StoredLink>): ((transaction: Transaction) => Soon<void>)[] {
+  #stepsFor(whole: StoredLink, known: Set<StoredLink>): ((transaction: Transaction) => void)[] {
     const json = JSON.stringify(whole.jobs)
     const lengthMax = Math.floor(Math.min(PART_LENGTH_MAX, this.#store.batchBytesMax / 8))
     const parts = json.length <= Math.min(INLINE_LENGTH_MAX, lengthMax) ? [] : partsOf(json, lengthMax)
     const link = parts.length === 0 ? whole : { ...whole, jobs: undefined, jobParts: parts.length }
     return [
-      async transaction => {
-        if (await makeWayFor(transaction, link)) putLink(transaction, link)
+      transaction => {
+        if (makeWayFor(transaction, link)) putLink(transaction, link)
         else known.add(link)
       },
-      ...parts.map((part, i) => async (transaction: Transaction) => {
+      ...parts.map((part, i) => (transaction: Transaction) => {
         // A small change may have given the parent this child meanwhile.
-        const own = known.has(link) ? undefined : await transaction.row<StoredLink>('link', linkName(link))
+        const own = known.has(link) ? undefined : transaction.row<StoredLink>('link', linkName(link))
         if (own?.token === link.token) putPart(transaction, jobPartName(link, i), part)
       }),
     ]
@@ -140,7 +139,7 @@ export class Staging {
   async #discardAll(): Promise<void> {
     const store = this.#store
     while (store.table.count('unborn') > 0)
-      await store.write(async transaction => {
+      await store.writeMany(async transaction => {
         const unborn = unbornOf(store.table.first('unborn')!)
         const rows = unbornRowsOf(store.table, unborn, DISCARDS_AT_ONCE)
         if (rows.length === 0) transaction.deleteRow('unborn', `${unborn.family} ${unborn.from}`)
@@ -181,7 +180,7 @@ export function withStagedLinks<T>(
   if (at > 0 || (request.faults?.[0] ?? request.capacity?.faults[0]) !== undefined) return write(part)
   const { add, attach, end } = body.changes[0]!
   const { id = '', descendants } = (add ?? attach ?? end)!
-  const parent = async (transaction: Transaction): Promise<NewParent | Status | undefined> => {
+  const parent = (transaction: Transaction): NewParent | Status | undefined => {
     if (add !== undefined)
       return {
         id: id.toWellFormed(),
@@ -190,7 +189,7 @@ export function withStagedLinks<T>(
         bullmqQueue: add.bullmqQueue,
         children: undefined,
       }
-    const status = await transaction.status(id.toWellFormed())
+    const status = transaction.status(id.toWellFormed())
     const { lock } = (attach ?? end)!
     return status && (lock === undefined || endRule(status, { token: lock }) === 'end') ? status : undefined
   }

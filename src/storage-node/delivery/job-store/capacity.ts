@@ -4,14 +4,14 @@ import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas
 import { refusal } from './changes/steps.ts'
 import { HISTORY_MS_MIN } from './history.ts'
 import type { Store } from './store.ts'
-import type { Transaction } from './transaction.ts'
+import type { OpenTransaction } from './transaction.ts'
 
 /** Takes so many rows, or returns why they cannot be stored now. `rowsLater` must be free too, for the descendants of a job. */
 export type CapacityCheck = (rows: number, rowsLater?: number) => ChangeResult | null
 
 /** `capacityNow` is asked once, since it looks at all schedules of the node. */
 export function capacityCheck(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   capacityNow = transaction.store.capacity,
 ): CapacityCheck {
   const { store } = transaction
@@ -27,6 +27,14 @@ export function capacityCheck(
       'SCHEDULE_FULL',
       `the leader of the schedule of ${store.queue} has no room for ${rows + rowsLater > 1 ? `the ${rows + rowsLater} jobs and links of this flow` : 'another tracked job'}, and forgets no unfinished one. Let workers catch up, ${store.rules.isDirect ? '' : 'send jobs without tracking, '}or raise its --memory`,
     )
+  }
+}
+
+/** For rows that no limit may refuse, or whose capacity was checked before the transaction. */
+export function withoutLimit(transaction: OpenTransaction): CapacityCheck {
+  return rows => {
+    transaction.newRows += rows
+    return null
   }
 }
 

@@ -7,7 +7,7 @@ import type { Keep } from '../../queues/tracked/status.ts'
 import { unlessNotReady } from '../schedule/not-ready.ts'
 import { forget, strandLetter } from './changes/steps.ts'
 import type { Store } from './store.ts'
-import type { Transaction } from './transaction.ts'
+import type { Written } from './transaction.ts'
 
 /** A finished job is kept this long at least, so that its sender can read its result. Only a job itself can ask for less. */
 export const HISTORY_MS_MIN = 60_000
@@ -33,8 +33,8 @@ export class JobHistory {
   }
 
   /** Called after each transaction. */
-  written({ trims }: Transaction): void {
-    for (const one of trims) this.#asked.set(`${one.list} ${one.count} ${one.ms}`, one)
+  written({ effects }: Written): void {
+    for (const one of effects.of('trim')) this.#asked.set(`${one.list} ${one.count} ${one.ms}`, one)
   }
 
   get isTrimAsked(): boolean {
@@ -121,12 +121,12 @@ async function trim(
   await store.writeEach(
     // A dead letter that is still to be written has no other source.
     table.slice(list, from, from + Math.min(going, AT_ONCE)).filter(row => !isLetterDue(row)),
-    async (transaction, row) => {
+    (transaction, row) => {
       if (freed >= rowsMax) return 0
-      const status = store.table.isCurrent(row) ? await transaction.statusAt(row) : undefined
+      const status = store.table.isCurrent(row) ? transaction.statusAt(row) : undefined
       if (status === undefined) return 1
       strandLetter(transaction, status)
-      await forget(transaction, status, keptMs > 0 ? 'lost' : 'removed')
+      forget(transaction, status, keptMs > 0 ? 'lost' : 'removed')
       return 1 + (status.children ? childCount(status.children) : 0)
     },
     (_, rows) => {

@@ -25,15 +25,15 @@ export async function hashOldKeys(store: Store): Promise<void> {
     for (let from = 0; from < table.count(list); from += AT_ONCE)
       for (const { id, keyHash } of table.slice(list, from, from + AT_ONCE)) if (keyHash === 0) ids.push(id)
   for (let from = 0; from < ids.length; from += AT_ONCE) {
-    await store.writeEach(ids.slice(from, from + AT_ONCE), async (transaction, id) => {
-      const status = await transaction.statusAt(table.get(id))
-      const keyHash = status && keyHashOf(keyIn(await transaction.record(status.dataAt)))
+    await store.writeEach(ids.slice(from, from + AT_ONCE), (transaction, id) => {
+      const status = transaction.statusAt(table.get(id))
+      const keyHash = status && keyHashOf(keyIn(transaction.record(status.dataAt)))
       if (keyHash !== undefined) transaction.put({ ...status!, keyHash })
     })
     await store.caughtUp()
     await nextTurn(store.broker.clock)
   }
-  await store.write(transaction => transaction.addRow('keysKnown', '', {}, { list: 'counters', sortKey: 2 }))
+  await store.write(transaction => transaction.setRow('keysKnown', '', {}, { list: 'counters', sortKey: 2 }))
 }
 
 function hasOldRows({ table }: Store, list: 'failed' | 'delayed'): boolean {
@@ -54,8 +54,8 @@ export async function markOldRows(store: Store): Promise<void> {
       const rows = store.table.following(list, last ? placeOf(last) : null, AT_ONCE, false)
       last = rows.at(-1)
       if (last === undefined) break
-      await store.writeEach(rows.filter(isOldRow), async (transaction, row) => {
-        const status = store.table.isCurrent(row) ? await transaction.statusAt(row) : undefined
+      await store.writeEach(rows.filter(isOldRow), (transaction, row) => {
+        const status = store.table.isCurrent(row) ? transaction.statusAt(row) : undefined
         if (status !== undefined) transaction.put(status)
       })
       await store.caughtUp()

@@ -68,8 +68,8 @@ export class Promotion {
 }
 
 /** Does nothing if the job of this row has got another time, or is no longer delayed. */
-export async function promote(transaction: Transaction, { id }: Row): Promise<void> {
-  const status = await transaction.statusAt(transaction.store.table.get(id))
+export function promote(transaction: Transaction, { id }: Row): void {
+  const status = transaction.statusAt(transaction.store.table.get(id))
   if (status?.list === 'delayed' && status.dueAt <= transaction.now)
-    await carryOut(transaction, status, { type: 'promote' })
+    carryOut(transaction, status, { type: 'promote' })
 }

@@ -1,4 +1,4 @@
-import { after, type Soon } from '../../../shared/base/soon.ts'
+import type { Soon } from '../../../shared/base/soon.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -18,7 +18,10 @@ import { type Counters, countersOfNewLeader } from './counters.ts'
 import { jobBytesMaxOf, resultBytesMaxOf } from './job-size.ts'
 import { Keys } from './keys/keys.ts'
 import { isStillLeader } from './leadership.ts'
+import type { NoPromise, Operation } from './reader.ts'
+import { Reader } from './reader.ts'
 import type { RecentRecords } from './recent-records.ts'
+import type { OpenTransaction, Written } from './transaction.ts'
 import { Transaction } from './transaction.ts'
 
 /** Returned by work that has changed nothing, and needs a transaction of its own. */
@@ -35,12 +38,12 @@ export type StoreParts = {
   readonly passingRows: () => number
   readonly spareRows?: number | undefined
   /** The last step of each transaction. */
-  readonly beforeAppend: (transaction: Transaction) => Soon<void>
-  readonly written: (transaction: Transaction) => void
+  readonly beforeAppend: (transaction: OpenTransaction) => Soon<void>
+  readonly written: (written: Written) => void
 }
 
 type Work = {
-  readonly run: (transaction: Transaction) => Soon<unknown>
+  readonly run: (transaction: OpenTransaction) => Soon<unknown>
   readonly resolve: (result: never) => void
   readonly reject: (error: unknown) => void
   joins: boolean
@@ -70,6 +73,8 @@ export class Store {
   readonly passingRows: StoreParts['passingRows']
   /** The jobs for which others wait may pass the queue's limit by so many rows. */
   readonly spareRows: number
+  /** The end of the log when this leader began. */
+  readonly firstOffset: number
   readonly #parts: StoreParts
   readonly #owner: number
   readonly #waiting: Work[] = []
@@ -85,6 +90,7 @@ export class Store {
     this.capacity = parts.capacity
     this.passingRows = parts.passingRows
     this.spareRows = parts.spareRows ?? SPARE_ROWS
+    this.firstOffset = schedule.held.end
     this.#parts = parts
     this.#owner = parts.recent.newOwner()
   }
@@ -164,34 +170,46 @@ export class Store {
    * Undefined: its record was deleted, and now so is the row. One of another `kind` counts as deleted: the header or the snapshot of a
    * forged backup could pass any record off as the link of a flow.
    */
-  async valueAt<T>(row: Row | undefined, kind?: Kind): Promise<T | undefined> {
-    const record = row && (await this.recordAt(row.offset))
+  valueIn<T>(row: Row, record: ReadRecord | null, kind?: Kind): T | undefined {
     if (record?.value != null && (kind === undefined || hasKind(record, kind)))
       return JSON.parse(record.value.toString())
-    if (row !== undefined && this.table.isCurrent(row)) this.table.delete(row.id)
+    if (this.table.isCurrent(row)) this.table.delete(row.id)
     return undefined
   }
 
+  async valueAt<T>(row: Row | undefined, kind?: Kind): Promise<T | undefined> {
+    return row && this.valueIn<T>(row, await this.recordAt(row.offset), kind)
+  }
+
   statusAt(row: Row | undefined): Soon<Status | undefined> {
-    return (
-      row &&
-      ((this.#parts.recent.get(this.#owner, row.offset) as Status | undefined) ?? this.valueAt<Status>(row))
-    )
+    return row && (this.recentAt<Status>(row.offset) ?? this.valueAt<Status>(row))
   }
 
   /** Null: it was deleted. */
   dataAt(offset: number): Soon<KeyAndValue | null> {
-    const known = offset < this.schedule.held.start ? undefined : this.#parts.recent.get(this.#owner, offset)
-    return (known as KeyAndValue | undefined) ?? this.recordAt(offset)
+    return this.recentDataAt(offset) ?? this.recordAt(offset)
   }
 
-  remember(offset: number, value: Status | KeyAndValue, length: number): void {
+  /** Runs an operation that only reads, outside of any transaction. */
+  read<T>(operation: Operation<Reader, T>): Soon<T> {
+    return new Reader(this).run(operation)
+  }
+
+  recentAt<T>(offset: number): T | undefined {
+    return this.#parts.recent.get(this.#owner, offset) as T | undefined
+  }
+
+  recentDataAt(offset: number): KeyAndValue | undefined {
+    return offset < this.schedule.held.start ? undefined : this.recentAt(offset)
+  }
+
+  remember(offset: number, value: object, length: number): void {
     this.#parts.recent.set(this.#owner, offset, value, length)
   }
 
   /** Reads a job, and keeps it among the recent records. For jobs that are asked for again and again, and may each lie in another batch. */
   async keepAtHand(row: Row): Promise<void> {
-    const isKept = (offset: number): boolean => this.#parts.recent.get(this.#owner, offset) !== undefined
+    const isKept = (offset: number): boolean => this.recentAt(offset) !== undefined
     const status = await this.statusAt(row)
     if (status === undefined) return
     if (!isKept(row.offset)) this.remember(row.offset, status, JSON.stringify(status).length)
@@ -201,9 +219,7 @@ export class Store {
 
   /** True: this record needs no read of the log. */
   isAtHand(offset: number): boolean {
-    return (
-      this.#parts.recent.get(this.#owner, offset) !== undefined || this.schedule.recordAtOnce(offset) !== null
-    )
+    return this.recentAt(offset) !== undefined || this.schedule.recordAtOnce(offset) !== null
   }
 
   /** What is kept for no use would be copied by each collection of garbage. */
@@ -227,10 +243,15 @@ export class Store {
   }
 
   /**
-   * Runs `work`, and appends what it has changed as one batch. Nobody may hear of it before {@link committed}. `joins`: it reads no
+   * Runs an operation, and appends what it has changed as one batch. Nobody may hear of it before {@link committed}. `joins`: it reads no
    * list of the table, so it may share the transaction of the work before it.
    */
-  write<T>(run: (transaction: Transaction) => Soon<T | typeof ALONE>, joins = false): Promise<T> {
+  write<T>(operation: Operation<Transaction, T>, joins = false): Promise<T> {
+    return this.writeMany(transaction => transaction.run(operation), joins)
+  }
+
+  /** The same for work that runs several operations, and may wait between them. */
+  writeMany<T>(run: (transaction: OpenTransaction) => Soon<T | typeof ALONE>, joins = false): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ run, joins, resolve, reject, result: undefined })
       if (!this.#isWriting) void this.#writeAll()
@@ -268,35 +289,33 @@ export class Store {
       }
       const last = this.#parts.beforeAppend(transaction)
       if (last instanceof Promise) await last
-      const { isEmpty } = transaction
-      isStored = isEmpty || transaction.append()
-      if (!isStored) throw new NotLeaderOrNotReady()
-      if (isEmpty) return
-      this.#counters = transaction.counters
-      this.keys.expected.written(transaction)
-      this.#parts.written(transaction)
+      const written = transaction.isEmpty ? null : transaction.append()
+      isStored = true
+      if (written === null) return
+      this.#counters = written.counters
+      this.keys.expected.written(written)
+      this.#parts.written(written)
     } finally {
-      for (const tell of transaction.onEnd) tell(isStored)
+      transaction.end(isStored)
     }
   }
 
   /** Does something for each item, in as many transactions as that takes. `done` is left out for one that does not fit into any. */
   async writeEach<Item, Result>(
     items: readonly Item[],
-    work: (transaction: Transaction, item: Item) => Soon<Result>,
+    operation: (transaction: Transaction, item: Item) => NoPromise<Result>,
     done?: (item: Item, result: Result) => unknown,
     joins = false,
   ): Promise<void> {
     for (let next = 0, mayJoin = joins; next < items.length; mayJoin = false)
-      await this.write(async transaction => {
+      await this.writeMany(async open => {
         do {
           const item = items[next]!
-          let result!: Result
-          const fitting = transaction.ifItFits(() =>
-            after(work(transaction, item), value => (result = value)),
-          )
-          if (fitting instanceof Promise ? await fitting : fitting) done?.(item, result)
-          else if (!transaction.isEmpty) return
+          const savepoint = open.savepoint()
+          const running = open.run<Result>(transaction => operation(transaction, item))
+          const result = running instanceof Promise ? await running : running
+          if (open.keepIfItFits(savepoint)) done?.(item, result)
+          else if (!open.isEmpty) return
         } while (++next < items.length)
       }, mayJoin)
   }

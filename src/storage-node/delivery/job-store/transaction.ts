@@ -1,22 +1,31 @@
+import { assert } from '../../../shared/base/assert.ts'
 import { jsonBytesAtMost } from '../../../shared/base/json-size.ts'
-import { after, type Soon } from '../../../shared/base/soon.ts'
+import type { Soon } from '../../../shared/base/soon.ts'
 import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import type { FollowUp, LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
-import type { Placing, Row } from '../../queues/table/status-table.ts'
+import type { List, Placing, Row } from '../../queues/table/status-table.ts'
 import { MARKS, placingOfJob, turnOf } from '../../queues/table/turn.ts'
 import { type DirectState, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
-import type { Family } from '../../queues/tracked/family.ts'
-import type { JobList, Status } from '../../queues/tracked/status.ts'
+import type { Status } from '../../queues/tracked/status.ts'
 import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
-import { type Kind, rowRecord, rowTombstone } from '../schedule/tracked-keys.ts'
+import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
+import type { RowName } from '../schedule/tracked-keys.ts'
+import {
+  hashOfRow,
+  type Kind,
+  rowNameIn,
+  rowNameOf,
+  rowRecord,
+  rowTombstone,
+} from '../schedule/tracked-keys.ts'
 import { type TakenId, tombstonesFor } from './changes/plain-ids.ts'
 import { type Counters, runOf } from './counters.ts'
-import type { Trim } from './history.ts'
-import type { ExpectedChild } from './keys/expected-children.ts'
+import { Effects } from './effects.ts'
+import type { Operation } from './reader.ts'
+import { Reader } from './reader.ts'
 import type { Store } from './store.ts'
 
 /** The events of so many transactions are kept. Each takes the key of the one that many before it. */
@@ -40,22 +49,6 @@ export type StoredNote = {
   readonly addedAt?: number
 }
 
-/** `dropped`: the job was removed, and its worker may still run it. */
-export type DirectEnd = {
-  readonly outcome: 'accepted' | 'released' | 'rejected' | 'expired' | 'postponed' | 'dropped'
-  readonly hasDied: boolean
-  readonly before: Status
-}
-
-/** A link or a report of which another queue has to hear. `isNew`: its child has never been sent. */
-export type Outgoing = {
-  readonly about: 'links' | 'reports'
-  readonly queue: string
-  /** The first half of the id of its row. */
-  readonly high: number
-  readonly isNew: boolean
-}
-
 /** `base`: the offset of the batch. */
 type NewRecord = KeyAndValue | ((base: number) => KeyAndValue)
 
@@ -64,61 +57,79 @@ export function offsetAt(offset: number, base: number): number {
   return offset < 0 ? base - offset - 1 : offset
 }
 
-/** Changes of tracked jobs that are stored in one batch. It reads its own writes, but the lists of the table show none of them yet. */
-export class Transaction {
-  readonly store: Store
+/** `json`: its value as it is stored. Null: it is deleted. */
+type NewRow = { readonly value: object | string; readonly json: string; readonly placing: Placing } | null
+
+/** What a transaction has done up to one moment. */
+export type Savepoint = {
+  readonly records: number
+  readonly changes: number
+  readonly events: number
+  readonly effects: number
+  readonly takenIds: number
+  readonly listeners: number
+  readonly estimated: number
+  readonly measured: number
+  readonly bytes: number
+  readonly newRows: number
+  readonly counters: Counters
+  readonly isEmpty: boolean
+}
+
+/** A transaction between its operations. Only those can read, so no read is left without its retry. */
+export type OpenTransaction = Omit<
+  Transaction,
+  'run' | 'recordAt' | 'valueAt' | 'row' | 'text' | 'status' | 'statusAt' | 'record' | 'note'
+> & {
+  run<T>(operation: Operation<Transaction, T>): Soon<T>
+}
+
+/** A transaction that is appended. `statuses`: those that it has changed; null: removed. */
+export type Written = {
   readonly now: number
+  readonly counters: Counters
+  readonly statuses: ReadonlyMap<string, Status | null>
+  readonly effects: Effects
+  readonly hasEvents: boolean
+  readonly newRows: number
+}
+
+/** Changes of tracked jobs that are stored in one batch. It reads its own writes, but the lists of the table show none of them yet. */
+export class Transaction extends Reader {
+  readonly now: number
+  readonly effects = new Effects()
   counters: Counters
-  /** What the queue has to hear once this is committed. */
-  readonly followUps: FollowUp[] = []
-  readonly leftLetters: LeftLetter[] = []
-  /** Dead letters that the leader drops itself, since no request waits for that. */
-  readonly strandedLetters: LeftLetter[] = []
-  /** Runs that count no more, and may be on their way to the queue. */
-  readonly withdrawn: string[] = []
-  /** How many runs have begun, and which finished jobs are to go now. */
-  begins = 0
-  readonly trims: Trim[] = []
-  /** The direct locks that have ended, with how that was. */
-  readonly directEnds: DirectEnd[] = []
-  /** The jobs whose handlers have ended an attempt that does not count. */
-  readonly postponed: string[] = []
-  readonly outgoing: Outgoing[] = []
-  /** The families whose descendants are added or changed by it. */
-  readonly families: Family[] = []
-  readonly expectedChildren: ExpectedChild[] = []
-  /** How many rows it has been allowed to add. */
+  /** How many jobs and links it has taken capacity for. */
   newRows = 0
-  /** The clients whose requests it has. */
-  readonly clients: string[] = []
-  /** Called when it is appended, or has failed. */
-  readonly onEnd: ((isStored: boolean) => void)[] = []
-  readonly events: NewEvent[] = []
-  readonly #takenIds: TakenId[] = []
   readonly #before: Counters
+  /** The records that are found by their offsets, in their order. */
   readonly #records: NewRecord[] = []
-  /** In the order of the changes. Null: it is removed. */
-  readonly #statuses: (readonly [id: string, Status | null])[] = []
-  readonly #notes: (readonly [name: string, StoredNote | null])[] = []
-  /** The rows that {@link setRow} has written, by their kinds and names. */
-  readonly #rows: (readonly [name: string, value: object | null])[] = []
-  #latestRows: Map<string, object | null> | null = null
-  #latest = new Map<string, Status | null>()
-  /** It has an upper bound for each of the `#estimated`. Most transactions are far from full, and never need their exact sizes. */
+  /** Only the last version of a status or of another row is written. */
+  readonly #statuses = new Map<string, Status | null>()
+  readonly #rows = new Map<RowName, NewRow>()
+  /** Each change of those two, with the entry that it has replaced. */
+  readonly #changes: (readonly [Map<string, unknown>, key: string, before: unknown])[] = []
+  readonly #events: NewEvent[] = []
+  readonly #takenIds: TakenId[] = []
+  readonly #listeners: ((isStored: boolean) => void)[] = []
+  /** It has an upper bound for each of the `#estimated` from `#measured` on. Most transactions are far from full, and never need their exact sizes. */
   #bytes = BATCH_HEADER_BYTES + RESERVED_BYTES
   readonly #estimated: object[] = []
+  #measured = 0
   readonly #bytesMax: number
 
   constructor(store: Store, counters: Counters) {
-    this.store = store
+    super(store)
     this.now = store.schedule.now
     this.counters = this.#before = counters
     this.#bytesMax = store.batchBytesMax
   }
 
+  // Its size.
+
   get isEmpty(): boolean {
     return (
-      this.#records.length + this.#statuses.length + this.events.length === 0 &&
+      this.#records.length + this.#changes.length + this.#events.length === 0 &&
       this.counters === this.#before
     )
   }
@@ -135,8 +146,10 @@ export class Transaction {
 
   #exceeds(bytes: number): boolean {
     if (this.#bytes <= bytes) return false
-    for (const value of this.#estimated.splice(0))
+    for (; this.#measured < this.#estimated.length; this.#measured++) {
+      const value = this.#estimated[this.#measured]!
       this.#bytes += Buffer.byteLength(JSON.stringify(value)) - jsonBytesAtMost(value)
+    }
     return this.#bytes > bytes
   }
 
@@ -150,47 +163,67 @@ export class Transaction {
     this.#bytes += bytes
   }
 
-  /** Runs `work`, and takes back what it has done if the batch would be too large then. Resolves with whether it stays. */
-  ifItFits(work: () => Soon<unknown>): Soon<boolean> {
-    const lists = [
-      this.#records,
-      this.#statuses,
-      this.#notes,
-      this.#rows,
-      this.outgoing,
-      this.families,
-      this.expectedChildren,
-      this.#takenIds,
-      this.events,
-      this.followUps,
-      this.leftLetters,
-      this.strandedLetters,
-      this.withdrawn,
-      this.trims,
-      this.directEnds,
-      this.postponed,
-    ]
-    const lengths = lists.map(list => list.length)
-    const { counters, begins, isEmpty } = this
-    const bytes = this.#bytes
-    return after(work(), () => {
-      if (!this.#exceeds(isEmpty ? this.#bytesMax : Math.min(BYTES_USUAL, this.#bytesMax))) return true
-      for (const [i, list] of lists.entries()) list.length = lengths[i]!
-      this.#latest = new Map(this.#statuses)
-      this.#latestRows &&= new Map(this.#rows)
-      this.#bytes = bytes
-      this.counters = counters
-      this.begins = begins
-      return false
-    })
+  // Taking changes back.
+
+  savepoint(): Savepoint {
+    return {
+      records: this.#records.length,
+      changes: this.#changes.length,
+      events: this.#events.length,
+      effects: this.effects.length,
+      takenIds: this.#takenIds.length,
+      listeners: this.#listeners.length,
+      estimated: this.#estimated.length,
+      measured: this.#measured,
+      bytes: this.#bytes,
+      newRows: this.newRows,
+      counters: this.counters,
+      isEmpty: this.isEmpty,
+    }
   }
 
+  rollBack(to: Savepoint): void {
+    for (const [map, key, before] of this.#changes.splice(to.changes).reverse())
+      if (before === undefined) map.delete(key)
+      else map.set(key, before)
+    this.#records.length = to.records
+    this.#events.length = to.events
+    this.effects.truncate(to.effects)
+    this.#takenIds.length = to.takenIds
+    this.#listeners.length = to.listeners
+    this.#estimated.length = to.estimated
+    this.#measured = to.measured
+    this.#bytes = to.bytes
+    this.newRows = to.newRows
+    this.counters = to.counters
+  }
+
+  /** Takes back what was done since a savepoint, if the batch would be too large with that. Returns whether it stays. */
+  keepIfItFits(since: Savepoint): boolean {
+    if (!this.#exceeds(since.isEmpty ? this.#bytesMax : Math.min(BYTES_USUAL, this.#bytesMax))) return true
+    this.rollBack(since)
+    return false
+  }
+
+  protected override runOnce<T>(operation: Operation<this, T>): T {
+    const savepoint = this.savepoint()
+    try {
+      return operation(this)
+    } catch (error) {
+      this.rollBack(savepoint)
+      throw error
+    }
+  }
+
+  #change<Value>(map: Map<string, Value>, key: string, value: Value): void {
+    this.#changes.push([map, key, map.get(key)])
+    map.set(key, value)
+  }
+
+  // Counters.
+
   count(name: 'lastTurn' | 'lastId' | 'lastEvents' | 'completed' | 'failed'): number {
-    // It runs several times for each job, and a spread would take far longer.
-    const { lastTurn, lastId, lastEvents, completed, failed, eras, direct, minutes, kept } = this.counters
-    const counters = { lastTurn, lastId, lastEvents, completed, failed, eras, direct, minutes, kept }
-    this.counters = counters
-    return ++counters[name]
+    return ++this.#newCounters()[name]
   }
 
   get direct(): DirectState {
@@ -198,7 +231,14 @@ export class Transaction {
   }
 
   set direct(direct: DirectState) {
-    if (direct !== this.counters.direct) this.counters = { ...this.counters, direct }
+    if (direct !== this.counters.direct) this.#newCounters().direct = direct
+  }
+
+  /** A savepoint keeps the old ones. This runs several times for each job, and a spread would take far longer. */
+  #newCounters(): { -readonly [Name in keyof Counters]: Counters[Name] } {
+    const { lastTurn, lastId, lastEvents, completed, failed, eras, direct, minutes, kept } = this.counters
+    this.counters = { lastTurn, lastId, lastEvents, completed, failed, eras, direct, minutes, kept }
+    return this.counters
   }
 
   /** Returns the moment of one step, which uses up a sequence number. */
@@ -211,19 +251,18 @@ export class Transaction {
 
   /** Those that it has changed. Null: it is removed. */
   get latest(): ReadonlyMap<string, Status | null> {
-    return this.#latest
+    return this.#statuses
   }
 
-  status(id: string): Soon<Status | undefined> {
-    const own = this.#latest.get(id)
-    return own === undefined ? this.store.statusAt(this.store.rowOf('status', id)) : (own ?? undefined)
+  override status(id: string): Status | undefined {
+    const own = this.#statuses.get(id)
+    return own === undefined ? super.status(id) : (own ?? undefined)
   }
 
-  statusAt(row: Row | undefined): Soon<Status | undefined> {
-    return after(this.store.statusAt(row), stored => {
-      const own = stored && this.#latest.get(stored.id)
-      return own === undefined ? stored : (own ?? undefined)
-    })
+  statusAt(row: Row | undefined): Status | undefined {
+    const stored = this.valueAt<Status>(row)
+    const own = stored && this.#statuses.get(stored.id)
+    return own === undefined ? stored : (own ?? undefined)
   }
 
   put(status: Status): void {
@@ -236,8 +275,7 @@ export class Transaction {
   }
 
   #setStatus(id: string, status: Status | null): void {
-    this.#statuses.push([id, status])
-    this.#latest.set(id, status)
+    this.#change(this.#statuses, id, status)
     this.#bytes += ROW_OVERHEAD + 3 * id.length
   }
 
@@ -247,7 +285,7 @@ export class Transaction {
     this.#bytes += RECORD_OVERHEAD + 16 + 3 * taken.id.length
   }
 
-  // All else.
+  // Other records.
 
   /** Returns a stand-in for the offset of the record, which a status can keep. `bytes`: of a record that is made at the end. */
   add(record: NewRecord, bytes = typeof record === 'function' ? 0 : contentBytes(record)): number {
@@ -255,135 +293,151 @@ export class Transaction {
     return -this.#records.push(record)
   }
 
-  /** Reads the data of a job, which this transaction may have written. */
-  record(offset: number): Soon<KeyAndValue | null> {
-    return offset < 0 ? (this.#records[-offset - 1] as KeyAndValue) : this.store.dataAt(offset)
+  override record(offset: number): KeyAndValue | null {
+    return offset < 0 ? (this.#records[-offset - 1] as KeyAndValue) : super.record(offset)
   }
 
-  addRow(kind: Kind, name: string | number, value: object, placing: Placing): void {
-    this.add(rowRecord(kind, name, JSON.stringify(value), placing))
+  override row<T extends object>(kind: Kind, name: string | number): T | undefined {
+    const own = this.#rows.get(rowNameOf(kind, name))
+    return own === undefined ? super.row<T>(kind, name) : (own?.value as T | undefined)
   }
 
-  /** Reads a row, which this transaction may have written with {@link setRow}. */
-  async row<T extends object>(kind: Kind, name: string | number): Promise<T | undefined> {
-    const own = this.#latestRows?.get(`${kind} ${name}`)
-    return own === undefined
-      ? this.store.valueAt<T>(this.store.rowOf(kind, name), kind)
-      : ((own as T | null) ?? undefined)
+  override text(kind: Kind, name: string): string | undefined {
+    const own = this.#rows.get(rowNameOf(kind, name))
+    return own === undefined ? super.text(kind, name) : own?.json
   }
 
-  setRow(kind: Kind, name: string | number, value: object, placing: Placing): void {
-    this.#noteRow(`${kind} ${name}`, value)
-    this.addRow(kind, name, value, placing)
+  hasChanged(kind: Kind, name: string | number): boolean {
+    return this.#rows.has(rowNameOf(kind, name))
+  }
+
+  /** An object is stored as JSON, and a text as it is. */
+  setRow(kind: Kind, name: string | number, value: object | string, placing: Placing): void {
+    const json = typeof value === 'string' ? value : JSON.stringify(value)
+    this.#setRow(rowNameOf(kind, name), { value, json, placing })
   }
 
   deleteRow(kind: Kind, name: string | number): void {
-    this.#noteRow(`${kind} ${name}`, null)
-    this.add(rowTombstone(kind, name))
+    this.#setRow(rowNameOf(kind, name), null)
   }
 
-  #noteRow(name: string, value: object | null): void {
-    this.#rows.push([name, value])
-    this.#latestRows ??= new Map()
-    this.#latestRows.set(name, value)
+  /** For a row whose kind and name only its record tells. */
+  deleteRowOf({ key }: KeyAndValue): void {
+    this.#setRow(rowNameIn(key!), null)
   }
 
-  emit(event: NewEvent): void {
-    this.events.push(event)
-    this.#estimate(event)
-    this.#bytes += 1
+  #setRow(name: RowName, row: NewRow): void {
+    this.#change(this.#rows, name, row)
+    this.#bytes += ROW_OVERHEAD + Buffer.byteLength(name) + (row === null ? 0 : Buffer.byteLength(row.json))
   }
 
   /** Undefined too if it has expired. */
-  async note(name: string): Promise<StoredNote | undefined> {
-    const own = this.#notes.findLast(([one]) => one === name)
-    const note =
-      own === undefined ? await this.store.valueAt<StoredNote>(this.store.rowOf('note', name)) : own[1]
-    return note != null && (note.expiresAt ?? Number.POSITIVE_INFINITY) > this.now ? note : undefined
+  note(name: string): StoredNote | undefined {
+    const note = this.row<StoredNote>('note', name)
+    return note !== undefined && (note.expiresAt ?? Number.POSITIVE_INFINITY) > this.now ? note : undefined
   }
 
   setNote(name: string, note: StoredNote | null): void {
-    this.#notes.push([name, note])
-    if (note === null) return void this.add(rowTombstone('note', name))
-    const list = note.sortKey === null ? 'notes' : 'sortedNotes'
-    this.addRow('note', name, note, {
-      list,
+    if (note === null) return this.deleteRow('note', name)
+    this.setRow('note', name, note, {
+      list: note.sortKey === null ? 'notes' : 'sortedNotes',
       sortKey: note.sortKey ?? note.expiresAt ?? Number.POSITIVE_INFINITY,
       turn: turnOf(0, note.addedAt !== undefined && note.expiresAt !== null ? MARKS.reservesId : 0),
     })
   }
 
-  /** Emits an event if the last job that was left to run has finished. */
-  #emitIfDrained(): void {
-    if (this.counters.completed + this.counters.failed === this.#before.completed + this.#before.failed)
-      return
-    const lists: readonly string[] = [
-      'ready',
-      'waiting',
-      'prioritized',
-      'offered',
-      'active',
-    ] satisfies JobList[]
-    const { table } = this.store
-    let left = lists.reduce((sum, list) => sum + table.count(list as JobList), 0)
-    if (left > this.#latest.size) return
-    for (const [id, status] of this.#latest)
-      left +=
-        Number(lists.includes(status?.list ?? '')) -
-        Number(lists.includes(this.store.rowOf('status', id)?.list ?? ''))
-    if (left === 0) this.emit({ event: 'drained' })
+  /** Returns the index of the event among those of this transaction. */
+  emit(event: NewEvent): number {
+    this.#estimate(event)
+    this.#bytes += 1
+    return this.#events.push(event) - 1
   }
 
-  /** Returns false if this node leads no more. Throws `IdsChanged`. */
-  append(): boolean {
-    const { store, now, events } = this
-    this.#emitIfDrained()
+  // Its end.
+
+  /** `listener` is called when this is appended, or has failed. */
+  whenEnded(listener: (isStored: boolean) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  end(isStored: boolean): void {
+    for (const listener of this.#listeners) listener(isStored)
+  }
+
+  /** Throws `NotLeaderOrNotReady`, or `IdsChanged`. */
+  append(): Written {
+    const { store, now, effects, newRows } = this
+    const statuses = this.#statuses
+    const hasFinished =
+      this.counters.completed + this.counters.failed > this.#before.completed + this.#before.failed
+    if (hasFinished && isDrained(store, statuses)) this.emit({ event: 'drained' })
     const base = store.schedule.held.end
-    const records = this.#records.map(record => (typeof record === 'function' ? record(base) : record))
-    if (this.#takenIds.length > 0) records.push(...tombstonesFor(store.schedule, this.#takenIds))
-    const remembered: (readonly [number, Status, number])[] = []
-    for (const [id, changed] of this.#statuses) {
-      if (this.#latest.get(id) !== changed) continue
-      store.forgetAt(store.rowOf('status', id)?.offset)
-      if (changed === null) {
-        records.push(rowTombstone('status', id))
-        continue
-      }
-      const status = placedAt(changed, base)
-      const json = JSON.stringify(status)
-      remembered.push([base + records.length, status, json.length])
-      records.push(rowRecord('status', id, json, placingOfJob(status, Boolean(status.fields?.[NEXT_RUN]))))
-    }
+    const events = this.#events.map(one =>
+      one.resultAt === undefined ? one : { ...one, resultAt: offsetAt(one.resultAt, base) },
+    )
     if (events.length > 0) {
       const number = this.count('lastEvents')
-      const placed = events.map(one =>
-        one.resultAt === undefined ? one : { ...one, resultAt: offsetAt(one.resultAt, base) },
-      )
-      const json = JSON.stringify({ at: now, events: placed } satisfies StoredEvents)
-      records.push(
-        rowRecord('events', number % EVENT_RECORDS, json, {
-          list: 'events',
-          sortKey: number,
-          turn: turnOf(now),
-        }),
-      )
+      const stored: StoredEvents = { at: now, events }
+      this.setRow('events', number % EVENT_RECORDS, stored, {
+        list: 'events',
+        sortKey: number,
+        turn: turnOf(now),
+      })
     }
     if (this.counters !== this.#before)
-      records.push(
-        rowRecord('counters', '', JSON.stringify(this.counters), {
-          list: 'counters',
-          sortKey: 0,
-        }),
-      )
-    if (!store.schedule.append(records)) return false
-    for (const [offset, status, length] of remembered) {
-      store.remember(offset, status, length)
-      const data = status.dataAt >= base ? records[status.dataAt - base]! : null
-      if (status.list === 'active') store.forgetAt(status.dataAt)
-      else if (data !== null) store.remember(status.dataAt, data, contentBytes(data))
+      this.setRow('counters', '', this.counters, { list: 'counters', sortKey: 0 })
+
+    const records = this.#records.map(record => (typeof record === 'function' ? record(base) : record))
+    if (this.#takenIds.length > 0) records.push(...tombstonesFor(store.schedule, this.#takenIds))
+    const remembered: (readonly [offset: number, value: object, length: number])[] = []
+    const write = (name: RowName, row: NewRow, isReadSoon: boolean): void => {
+      if (row === null || isReadSoon) {
+        const stored = store.table.get(hashOfRow(name))
+        // A row that this transaction has both added and deleted leaves no record.
+        if (row === null && stored === undefined) return
+        store.forgetAt(stored?.offset)
+      }
+      if (row !== null && isReadSoon)
+        remembered.push([base + records.length, row.value as object, row.json.length])
+      records.push(row === null ? rowTombstone(name) : rowRecord(name, row.json, row.placing))
     }
-    return true
+    for (const [name, row] of this.#rows) write(name, row, row?.placing.list === 'links')
+    for (const [id, changed] of statuses) {
+      const status = changed && placedAt(changed, base)
+      const placing = status && placingOfJob(status, Boolean(status.fields?.[NEXT_RUN]))
+      write(
+        rowNameOf('status', id),
+        status && { value: status, json: JSON.stringify(status), placing: placing! },
+        true,
+      )
+      // No worker asks for the data of a job that runs.
+      if (status?.list === 'active') store.forgetAt(status.dataAt)
+      else if (status !== null && status.dataAt >= base) {
+        const data = records[status.dataAt - base]!
+        remembered.push([status.dataAt, data, contentBytes(data)])
+      }
+    }
+
+    if (records.length > 0 && !store.schedule.append(records)) throw new NotLeaderOrNotReady()
+    assert(
+      store.schedule.held.end === base + records.length,
+      'each record lies at the offset that its status names',
+    )
+    for (const [offset, value, length] of remembered) store.remember(offset, value, length)
+    return { now, counters: this.counters, statuses, effects, hasEvents: events.length > 0, newRows }
   }
+}
+
+const TO_RUN: readonly List[] = ['ready', 'waiting', 'prioritized', 'offered', 'active']
+
+/** True if no job is left to run with these changes. */
+function isDrained(store: Store, changed: ReadonlyMap<string, Status | null>): boolean {
+  const isToRun = (job: { readonly list: List } | null | undefined): number =>
+    Number(job != null && TO_RUN.includes(job.list))
+  let left = TO_RUN.reduce((sum, list) => sum + store.table.count(list), 0)
+  if (left > changed.size) return false
+  for (const [id, status] of changed) left += isToRun(status) - isToRun(store.rowOf('status', id))
+  return left === 0
 }
 
 function placedAt(status: Status, base: number): Status {

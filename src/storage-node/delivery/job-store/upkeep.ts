@@ -66,9 +66,9 @@ async function expire(store: Store): Promise<boolean> {
     ...EXPIRING.flatMap(list => table.slice(list, 0, Math.min(AT_ONCE, table.countUpTo(list, now)))),
     ...(table.slice('events', 0, 1).some(isOld) ? table.slice('events', 0, AT_ONCE).filter(isOld) : []),
   ]
-  await store.writeEach(rows, async (transaction, row) => {
-    const key = store.table.isCurrent(row) ? (await store.recordAt(row.offset))?.key : undefined
-    if (key != null) transaction.add(tombstone(Buffer.from(key)))
+  await store.writeEach(rows, (transaction, row) => {
+    const record = store.table.isCurrent(row) ? transaction.recordAt(row.offset) : null
+    if (record !== null) transaction.deleteRowOf(record)
   })
   return rows.length >= AT_ONCE
 }

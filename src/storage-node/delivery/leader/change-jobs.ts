@@ -11,7 +11,7 @@ import { IdsChanged } from '../job-store/changes/plain-ids.ts'
 import type { ChangeRequest } from '../job-store/changes/requests.ts'
 import { applyRequest, mayJoin, mayTouchFailed } from '../job-store/changes/requests.ts'
 import { ALONE } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction } from '../job-store/transaction.ts'
 import type { JobLeader } from './job-leader.ts'
 
 /** How often a request begins at once if plain jobs take its ids meanwhile. After that its sender repeats it. */
@@ -63,13 +63,14 @@ async function make(
   const { body } = request
   const takeAt = body.changes.findIndex(({ take }) => take !== undefined)
   let taking: Promise<Taken> | undefined
-  let families: Family[] | undefined
-  const work = async (transaction: Transaction, part: ChangeRequest): Promise<Changed | typeof ALONE> => {
-    const { length: outgoing } = transaction.outgoing
+  let families: readonly Family[] | undefined
+  const work = async (transaction: OpenTransaction, part: ChangeRequest): Promise<Changed | typeof ALONE> => {
+    const { effects } = transaction
+    const since = effects.length
     const changed = await applyRequest(transaction, part)
     if (changed === ALONE) return ALONE
-    if (transaction.outgoing.length > outgoing || transaction.families.length > 0)
-      families = transaction.families.splice(0)
+    const own = effects.of('family', since)
+    if (own.length + effects.of('outgoing', since).length > 0) families = own
     const result = changed.results[takeAt]
     if (result !== undefined && result.error === undefined && store.rules.isDirect)
       taking = direct.takeWith(transaction, body.changes[takeAt]!.take!, call)
@@ -77,7 +78,7 @@ async function make(
   }
   const write = (): Promise<Changed> =>
     withStagedLinks(flows.staging, request, part =>
-      store.write(transaction => work(transaction, part), mayJoin(part)),
+      store.writeMany(transaction => work(transaction, part), mayJoin(part)),
     )
 
   const changed = await (mayTouchFailed(body) ? direct.letters.between(write) : write())

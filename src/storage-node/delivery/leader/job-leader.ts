@@ -18,7 +18,7 @@ import { Promotion } from '../job-store/promotion.ts'
 import { JobSchedulers } from '../job-store/reads/job-schedulers.ts'
 import type { StoreParts } from '../job-store/store.ts'
 import { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { Written } from '../job-store/transaction.ts'
 import { Upkeep } from '../job-store/upkeep.ts'
 import { OnTopic } from '../on-topic/on-topic.ts'
 import type { Markers } from '../schedule/markers.ts'
@@ -65,7 +65,7 @@ export class JobLeader {
     const store = new Store(schedule, {
       ...parts,
       beforeAppend: transaction => this.direct.handOut(transaction),
-      written: transaction => this.#written(transaction),
+      written: written => this.#written(written),
     })
     this.store = store
     this.#parts = parts
@@ -136,24 +136,26 @@ export class JobLeader {
     return schedule.markers === 0 ? NO_VERDICTS : judgeMarkers(schedule, this.#parts.markers, changes)
   }
 
-  #written(transaction: Transaction): void {
+  #written(written: Written): void {
     const { store } = this
-    const { followUps, events, strandedLetters } = transaction
-    if (followUps.length + events.length + strandedLetters.length > 0)
+    const { effects, hasEvents } = written
+    const followUps = effects.of('followUp')
+    const strandedLetters = effects.of('strandedLetter')
+    if (hasEvents || followUps.length + strandedLetters.length > 0)
       store.schedule.held.whenCommitted(store.schedule.held.end, isCommitted =>
         // Not within the commit.
         queueMicrotask(() => {
           if (isCommitted && followUps.length > 0) this.#parts.followUp(store.queue, followUps)
           if (isCommitted && strandedLetters.length > 0)
             void this.#parts.dropLetters(store.queue, strandedLetters)
-          if (events.length > 0) this.#wakeReaders()
+          if (hasEvents) this.#wakeReaders()
         }),
       )
-    this.history.written(transaction)
-    this.direct.written(transaction)
-    this.flows.written(transaction)
+    this.history.written(written)
+    this.direct.written(written)
+    this.flows.written(written)
     this.promotion.written()
-    this.onTopic?.written(transaction)
+    this.onTopic?.written(written)
     this.#upkeep.written()
   }
 

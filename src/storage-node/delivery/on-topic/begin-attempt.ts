@@ -22,23 +22,19 @@ export type Beginner = AdoptionContext & {
 }
 
 /** Decides whether the worker gets the record. */
-export async function beginAttempt(
-  transaction: Transaction,
-  job: Beginning,
-  beginner: Beginner,
-): Promise<Begun> {
-  const owner = await ownerOf(transaction, job, beginner)
+export function beginAttempt(transaction: Transaction, job: Beginning, beginner: Beginner): Begun {
+  const owner = ownerOf(transaction, job, beginner)
   if (typeof owner === 'string') return owner
   const { status, rule, revision } = owner
   const { worker, window, times } = beginner
   const { partition, offset, stateEpoch, lock, deliveryCount } = job
   if (rule === 'outdated') return 'unknown'
   if (rule === 'begin' && isFailedByChild(status, window !== undefined)) {
-    await carryOut(transaction, status, { type: 'abort' })
+    carryOut(transaction, status, { type: 'abort' })
     return 'accept'
   }
   const { heldMs, windowEnd } =
-    rule === 'begin' && window !== undefined ? await enterWindow(transaction, window) : {}
+    rule === 'begin' && window !== undefined ? enterWindow(transaction, window) : {}
   if (heldMs !== undefined) {
     // Its data is written already, and would stay for ever without a status.
     if (owner.isAdopted)
@@ -47,7 +43,7 @@ export async function beginAttempt(
       )
     return { heldMs }
   }
-  const data = status.revision === revision ? null : await transaction.record(status.dataAt)
+  const data = status.revision === revision ? null : transaction.record(status.dataAt)
   let active = status
   if (rule === 'begin') {
     const claim = {
@@ -58,8 +54,8 @@ export async function beginAttempt(
       deliveryCount,
       ...(windowEnd !== undefined && { windowEnd }),
     }
-    active = await carryOut(transaction, status, { type: 'begin', claim, worker })
-    transaction.begins += 1
+    active = carryOut(transaction, status, { type: 'begin', claim, worker })
+    transaction.effects.add('begunOnTopic', status.id)
     // The leader of its partition has counted the wait of a record that was sent without a status.
     if (job.run !== null) times.countWait(waitingSince(status), transaction.now)
   }

@@ -1,6 +1,6 @@
 import { CANNOT_COMMIT } from '../job-store/promotion.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { Written } from '../job-store/transaction.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { PriorityWindow, QUIET_MS, RECALLS_BELOW } from './priority-window.ts'
@@ -33,9 +33,9 @@ export class Dispatcher {
   }
 
   /** Called after each transaction. */
-  written({ begins, withdrawn }: Transaction): void {
-    this.window.count(begins, this.#monotonic)
-    this.#sender.withdraw(withdrawn)
+  written({ effects }: Written): void {
+    this.window.count(effects.of('begunOnTopic').length, this.#monotonic)
+    this.#sender.withdraw(effects.of('withdrawnRun'))
     if (this.error === null && this.#hasWork) void this.routine.run()
     else this.routine.runWithin(this.#nextMs)
   }

@@ -1,6 +1,5 @@
 // Entry point of this room. Only the wiring of a leader imports it.
 
-import type { Soon } from '../../../shared/base/soon.ts'
 import { within } from '../../../shared/io/clock.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -12,7 +11,7 @@ import { capacityCheck } from '../job-store/capacity.ts'
 import type { AdoptionContext } from '../job-store/changes/adoption.ts'
 import type { RemovedRecords } from '../job-store/changes/removed-records.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { Written } from '../job-store/transaction.ts'
 import { Routine } from '../schedule/routine.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { beginAttempt } from './begin-attempt.ts'
@@ -66,8 +65,8 @@ export class OnTopic {
   }
 
   /** Called after each transaction. */
-  written(transaction: Transaction): void {
-    this.#dispatcher.written(transaction)
+  written(written: Written): void {
+    this.#dispatcher.written(written)
     this.#reconciling.runWithin(RECONCILE_MS.max)
   }
 
@@ -93,7 +92,7 @@ export class OnTopic {
     this.#noteDemand(Math.min(wanted, window?.max ?? wanted))
     await store.writeEach(
       [...jobs.keys()],
-      (transaction, i): Soon<Begun> => {
+      (transaction, i): Begun => {
         // The asking node has not heard yet that the queue is direct. It gives the record back, and the intake gets it.
         if (store.rules.isDirect) return 'unknown'
         return beginAttempt(transaction, jobs[i]!, {

@@ -51,9 +51,9 @@ export class Reconciler {
     let ended = 0
     await this.#store.writeEach(
       found,
-      async (transaction, job) => {
-        const isOurs = !this.#recalled.has(job.row.offset) && (await this.#isUnchanged(transaction, job))
-        if (isOurs) await carryOut(transaction, job.status, { type: 'reconcile', finding: job.finding })
+      (transaction, job) => {
+        const isOurs = !this.#recalled.has(job.row.offset) && this.#isUnchanged(transaction, job)
+        if (isOurs) carryOut(transaction, job.status, { type: 'reconcile', finding: job.finding })
         return isOurs
       },
       ({ finding }, isDone) => {
@@ -78,9 +78,8 @@ export class Reconciler {
     this.#recalled = new Set(rows.map(({ offset }) => offset))
     try {
       const out = (await this.#inspect(rows, true)).filter(({ fate }) => fate === 'waiting')
-      await this.#store.writeEach(out, async (transaction, job) => {
-        if (await this.#isUnchanged(transaction, job))
-          await carryOut(transaction, job.status, { type: 'recall' })
+      await this.#store.writeEach(out, (transaction, job) => {
+        if (this.#isUnchanged(transaction, job)) carryOut(transaction, job.status, { type: 'recall' })
       })
       return out.length === rows.length
     } finally {
@@ -89,8 +88,8 @@ export class Reconciler {
   }
 
   /** Whoever has changed the status since it was inspected knows better. */
-  async #isUnchanged(transaction: Transaction, { row }: Inspected): Promise<boolean> {
-    return this.#store.table.isCurrent(row) && (await transaction.statusAt(row)) !== undefined
+  #isUnchanged(transaction: Transaction, { row }: Inspected): boolean {
+    return this.#store.table.isCurrent(row) && transaction.statusAt(row) !== undefined
   }
 
   async #inspect(rows: readonly Row[], dropsWaiting: boolean): Promise<Inspected[]> {

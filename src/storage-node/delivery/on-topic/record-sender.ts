@@ -13,7 +13,7 @@ import { idHash } from '../schedule/id-hash.ts'
 import type { BatchState } from '../schedule/own-records.ts'
 import { PendingBatches } from '../schedule/pending-batches.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
-import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
+import { keyOf } from '../schedule/tracked-keys.ts'
 
 const ROUND = { runs: 1_000, bytes: 900_000 }
 /** Nobody can find such a batch, so its runs are sent again. */
@@ -147,12 +147,13 @@ export class RecordSender {
     const runs: Run[] = []
     const batch = await store.committed(
       () =>
-        store.write(async transaction => {
+        store.writeMany(async transaction => {
           for (const one of all)
-            if (isToSend(await transaction.status(one.status.id), one.status.run)) runs.push(one)
+            if (isToSend(await transaction.run(reading => reading.status(one.status.id)), one.status.run))
+              runs.push(one)
           if (runs.length === 0) return null
           const named: Batch = { partition, state, runs: runs.map(({ status }) => [status.id, status.run]) }
-          transaction.addRow('batch', partition, named, { list: 'batches', sortKey: partition })
+          transaction.setRow('batch', partition, named, { list: 'batches', sortKey: partition })
           this.#pending.add(named)
           return named
         }),
@@ -177,16 +178,18 @@ export class RecordSender {
     this.#runsMax =
       outcome.kind === 'refused' && outcome.reasons.size === 0 ? 1 : Math.min(ROUND.runs, 2 * this.#runsMax)
     // The batch is forgotten last, so a leader that lacks some of these statuses still knows it.
-    await store.writeEach([...runs.entries(), null], async (transaction, entry) => {
-      if (entry === null) return transaction.add(tombstone(keyOf('batch', partition)))
+    await store.writeEach([...runs.entries(), null], (transaction, entry) => {
+      if (entry === null) return transaction.deleteRow('batch', partition)
       const [i, [id, run]] = entry
-      const status = await transaction.status(id)
+      const status = transaction.status(id)
       const reason = outcome.kind === 'refused' ? outcome.reasons.get(i) : undefined
       const position =
         outcome.kind === 'delivered' ? { partition, offset: outcome.baseOffset + i } : undefined
       if (!isToSend(status, run))
         return (
-          position && this.#withdrawn.has(run) && transaction.followUps.push({ ...position, type: 'remove' })
+          position &&
+          this.#withdrawn.has(run) &&
+          transaction.effects.add('followUp', { ...position, type: 'remove' })
         )
       if (position !== undefined) return carryOut(transaction, status, { type: 'sent', position })
       return (
@@ -200,9 +203,9 @@ export class RecordSender {
   }
 
   #fail({ id, run }: Status, reason: string): Promise<void> {
-    return this.#store.write(async transaction => {
-      const status = await transaction.status(id)
-      if (isToSend(status, run)) await carryOut(transaction, status, { type: 'fail', reason })
+    return this.#store.write(transaction => {
+      const status = transaction.status(id)
+      if (isToSend(status, run)) carryOut(transaction, status, { type: 'fail', reason })
     })
   }
 }

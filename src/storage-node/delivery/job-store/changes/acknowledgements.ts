@@ -25,10 +25,10 @@ export async function endAll(
   const endEach = async (indexes: readonly number[], endingAt: (i: number) => Ending) => {
     await store.writeEach(
       indexes,
-      async (transaction, i) => {
-        const before = transaction.followUps.length
-        const result = await endOne(transaction, endDropped, endingAt(i))
-        return { result, followUps: isDirect(endings[i]) ? [] : transaction.followUps.splice(before) }
+      (transaction, i) => {
+        const before = transaction.effects.length
+        const result = endOne(transaction, endDropped, endingAt(i))
+        return { result, followUps: isDirect(endings[i]) ? [] : transaction.effects.take('followUp', before) }
       },
       (i, { result, followUps }) => {
         changed.results[i] = result
@@ -52,14 +52,14 @@ export async function endAll(
   return changed
 }
 
-async function endOne(
+function endOne(
   transaction: Transaction,
   endDropped: EndDropped,
   { hash, renews, partition, offset, end: given, resultError, holdsQueue }: Ending,
-): Promise<ChangeResult> {
+): ChangeResult {
   const attempt = { partition, offset, lock: given.lock ?? 0 }
-  const reading = transaction.statusAt(transaction.store.table.get([hash[0]!, hash[1]!]))
-  const status = reading instanceof Promise ? await reading : reading
+  const status = transaction.statusAt(transaction.store.table.get([hash[0]!, hash[1]!]))
+
   if (status !== undefined && renews) return renew(transaction, status, attempt)
   if (status !== undefined) {
     const asked = holdsQueue ? { ...given, holdsQueue } : given

@@ -91,12 +91,12 @@ export function newJobError(limits: QueueLimits, job: Descendant, now: number): 
 }
 
 /** `parent`: the job is a child, and its flow was judged when that was added. */
-export async function add(
+export function add(
   transaction: Transaction,
   job: ChangeOf<'add'>,
   context: ChangeContext,
   parent?: Parent,
-): Promise<ChangeResult> {
+): ChangeResult {
   const { takeRows, staged, markerVerdicts = NO_VERDICTS } = context
   const descendants = job.descendants?.length ? job.descendants : undefined
   const { reserves } = job
@@ -108,13 +108,12 @@ export async function add(
 
   const number = transaction.count('lastId')
   let id = job.id?.toWellFormed() ?? `${number}`
-  if (job.id === undefined)
-    while ((await transaction.status(id)) !== undefined) id = `${transaction.count('lastId')}`
-  const known = job.id === undefined ? undefined : await transaction.status(id)
+  if (job.id === undefined) while (transaction.status(id) !== undefined) id = `${transaction.count('lastId')}`
+  const known = job.id === undefined ? undefined : transaction.status(id)
   if (known !== undefined && !isReplaced(known, job)) return duplicate(transaction, id, job)
   const isUnique = reserves !== undefined && reserves !== 'no'
   const heeded = isUnique ? reservationOf(id) : job.unless?.note
-  const holder = heeded === undefined ? undefined : await transaction.note(heeded)
+  const holder = heeded === undefined ? undefined : transaction.note(heeded)
   if (isUnique ? isTaken(transaction, id, holder, markerVerdicts) : holder !== undefined)
     return duplicate(transaction, id, job, holder)
 
@@ -170,9 +169,9 @@ export async function add(
     (descendants ? descendantsError(transaction, null, descendants, context) : takeRows(1))
   if (refused !== null) return refused
 
-  if (known !== undefined) await replace(transaction, known)
+  if (known !== undefined) replace(transaction, known)
   if (reserves !== undefined) transaction.takeId({ id, isUnique, markerVerdicts })
-  if (reserves === 'no') await freeId(transaction, id)
+  if (reserves === 'no') freeId(transaction, id)
   if (unless !== undefined) {
     const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
     transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })
@@ -182,19 +181,19 @@ export async function add(
   const { key, bullmqQueue } = job
   const family =
     descendants &&
-    (await withDescendants(
+    withDescendants(
       transaction,
       { id, runId: runIdOfJob(status), key, bullmqQueue, branch: branchBelow(parent), children: undefined },
       descendants,
       staged,
-    ))
+    )
   if (family !== undefined)
     transaction.store.keys.expected.expect(transaction, key, family.number, descendants!)
   const children = family && { ...family, delayMs: when.delayMs, deliverAt: when.deliverAt }
   const stored = { ...status, dataAt: transaction.add(data), ...(children && { children }) }
   const reason = job.past?.failure
   const dueAt = dueAtOf(transaction, when)
-  await carryOut(
+  carryOut(
     transaction,
     stored,
     reason === undefined ? { type: 'add', dueAt, lifo: job.lifo } : { type: 'fail', reason },

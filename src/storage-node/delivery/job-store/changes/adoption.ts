@@ -51,17 +51,13 @@ export type Owner = {
 /** Why a record has no job to run, as the response of its leader says it. */
 export type NoOwner = Extract<Begun, string>
 
-export async function ownerOf(
-  transaction: Transaction,
-  job: Beginning,
-  context: AdoptionContext,
-): Promise<Owner | NoOwner> {
+export function ownerOf(transaction: Transaction, job: Beginning, context: AdoptionContext): Owner | NoOwner {
   if (context.wasTakenIn(job)) return 'accept'
   if (job.run === null && job.record?.headers.some(({ name }) => name === FLOW_HEADER))
     return retryInFlow(transaction, job)
   const header = job.run === null ? null : runHeaderIn(job.run)
   const run = runAt(job.run, job)
-  const known = await transaction.status(job.id)
+  const known = transaction.status(job.id)
   if (known?.run === run) return ownerWith(known, job, header?.revision ?? 0)
 
   const isSameJob = known !== undefined && known.addedAt === (header?.addedAt ?? job.record?.timestamp)
@@ -81,13 +77,13 @@ export async function ownerOf(
 }
 
 /** For the dead letter of a parent or a child that a client has written back. As a new job it would run without its flow. */
-async function retryInFlow(transaction: Transaction, { id, record }: Beginning): Promise<NoOwner> {
-  const status = await transaction.status(id)
+function retryInFlow(transaction: Transaction, { id, record }: Beginning): NoOwner {
+  const status = transaction.status(id)
   const runId = record!.headers.findLast(({ name }) => name === SCHEDULE_HEADERS.runId)?.value
   if (status === undefined || runIdOfJob(status) !== runId || !isInFlow(status)) return 'reject'
   if (status.list !== 'failed' || isCancelled(status)) return 'accept'
   strandLetter(transaction, status)
-  await carryOut(transaction, { ...status, attempts: 0 }, { type: 'move', dueAt: undefined })
+  carryOut(transaction, { ...status, attempts: 0 }, { type: 'move', dueAt: undefined })
   return 'accept'
 }
 
@@ -110,17 +106,17 @@ type UntrackedRecord = {
 }
 
 /** Gives a status to a record that has none. */
-async function adopt(
+function adopt(
   transaction: Transaction,
   job: Beginning,
   context: AdoptionContext,
   { run, header, known }: UntrackedRecord,
-): Promise<Owner | NoOwner> {
+): Owner | NoOwner {
   const { record } = job
   if (record === undefined) return 'needsRecord'
   // Another job has its id, and keeps it. Or it had when this record came first, and the status of then must not get a twin.
   const beside = idBeside(job.id, job)
-  if ((known !== undefined && !isFinished(known)) || (await transaction.status(beside))?.origin === run)
+  if ((known !== undefined && !isFinished(known)) || transaction.status(beside)?.origin === run)
     return ownerOf(transaction, { ...job, id: beside }, context)
   if (job.id.length > TRACKED_LIMITS.idLength || job.id === '' || !context.takeRow()) return 'untracked'
 
@@ -136,7 +132,7 @@ async function adopt(
   const { id, partition, offset } = job
   const searched = () => searchedIn({ id, name, position: { partition, offset } }, data)
   if (!job.isRedriven && context.removed?.has(partition, offset, searched)) return 'unknown'
-  if (known !== undefined) await replace(transaction, known)
+  if (known !== undefined) replace(transaction, known)
 
   const dueAt = Number(text(SCHEDULE_HEADERS.dueAt))
   // After a restore, the record may be all that is left of a tracked job.

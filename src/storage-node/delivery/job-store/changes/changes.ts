@@ -1,21 +1,14 @@
 // What clients can do with tracked jobs. Each change is judged before any of it is done.
 
+import type { Soon } from '../../../../shared/base/soon.ts'
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { childCount } from '../../../queues/tracked/family.ts'
 import { logAfter, shownLineCount } from '../../../queues/tracked/job-log.ts'
 import { hasLostChildren } from '../../../queues/tracked/parent-steps.ts'
-import {
-  endRule,
-  isCancelled,
-  isFinished,
-  isInBackoff,
-  isInFlow,
-  listsOf,
-  type Status,
-  stateOf,
-} from '../../../queues/tracked/status.ts'
-import { pageOf, type StoredLine } from '../reads/views.ts'
+import { endRule, isCancelled, isInFlow, type Status, stateOf } from '../../../queues/tracked/status.ts'
+import type { StoredLine } from '../reads/views.ts'
+import type { OpenTransaction } from '../transaction.ts'
 import { offsetAt, type Transaction } from '../transaction.ts'
 import { add, keyError, sizeError } from './add.ts'
 import type { ChangeContext } from './children.ts'
@@ -24,6 +17,7 @@ import { end } from './end-attempt.ts'
 import { giveOrder } from './flow-rows.ts'
 import { forgetMinutes } from './minute-counts.ts'
 import { note, publish, removeNotes } from './notes.ts'
+import { moveAll, removeAll } from './oldest-jobs.ts'
 import { freeIds } from './reservations.ts'
 import { takeBack } from './set-aside.ts'
 import {
@@ -42,41 +36,22 @@ import {
   wrongState,
 } from './steps.ts'
 
-/** One request looks at no more jobs to find those that it means. */
-const SCANNED_MAX = 10_000
+/** A change of many jobs or notes is an operation for each, and any other change is one. */
+export function apply(open: OpenTransaction, change: Change, context: ChangeContext): Soon<ChangeResult> {
+  if (change.moveAll) return moveAll(open, change.moveAll)
+  if (change.removeAll) return removeAll(open, change.removeAll)
+  if (change.removeNotes) return removeNotes(open, change.removeNotes)
+  if (change.freeIds) return freeIds(open, change.freeIds)
+  return open.run(transaction => applyOne(transaction, change, context))
+}
 
-/** The response is stored too, for a repeat of its request. */
-const FOLLOW_UP_BYTES = 80
-
-export async function apply(
-  transaction: Transaction,
-  change: Change,
-  context: ChangeContext,
-): Promise<ChangeResult> {
+function applyOne(transaction: Transaction, change: Change, context: ChangeContext): ChangeResult {
   const { takeRows, reach } = context
   if (change.add) return add(transaction, change.add, context)
   // Jobs are locked at the end of the transaction.
   if (change.take) return {}
-  if (change.moveAll)
-    return forOldest(
-      transaction,
-      change.moveAll,
-      async status =>
-        status.list !== 'active' &&
-        !isCancelled(status) &&
-        !(
-          await move(transaction, status, {
-            id: status.id,
-            skipsPriority: change.moveAll!.skipsPriority ?? false,
-            leavesChildren: change.moveAll!.leavesChildren ?? false,
-            ...(change.moveAll!.fields && { fields: change.moveAll!.fields }),
-          })
-        ).error,
-    )
-  if (change.removeAll) return removeAll(transaction, change.removeAll)
   if (change.note) return note(transaction, change.note, takeRows)
-  if (change.removeNotes) return removeNotes(transaction, change.removeNotes)
-  if (change.freeIds) return freeIds(transaction, change.freeIds)
+
   if (change.publish) return publish(transaction, change.publish, takeRows)
   if (change.count) {
     // BullMQ sets it back when it obliterates a queue.
@@ -96,7 +71,7 @@ export async function apply(
     change.attach ??
     change.detach ??
     change.cancel)!
-  const status = await transaction.status(id.toWellFormed())
+  const status = transaction.status(id.toWellFormed())
   if (status === undefined) return unknownJob(id)
   if (change.move && context.by === 'redrive' && isCancelled(status)) return { id, count: 0 }
   if (change.move) return move(transaction, status, change.move)
@@ -122,11 +97,11 @@ export async function apply(
   )
 }
 
-async function update(
+function update(
   transaction: Transaction,
   before: Status,
   { value, progress, fields }: ChangeOf<'update'>,
-): Promise<ChangeResult> {
+): ChangeResult {
   const { id } = before
   let status = withFields(before, fields)
   if (isRefusal(status)) return status
@@ -134,7 +109,7 @@ async function update(
   if (value !== undefined) {
     const data = {
       ...dataRecord(id, { value }),
-      headers: (await transaction.record(status.dataAt))?.headers ?? [],
+      headers: transaction.record(status.dataAt)?.headers ?? [],
     }
     const error = sizeError(transaction.store, data)
     if (error !== null) return error
@@ -145,11 +120,7 @@ async function update(
   return { id }
 }
 
-async function log(
-  transaction: Transaction,
-  status: Status,
-  { line, keep }: ChangeOf<'log'>,
-): Promise<ChangeResult> {
+function log(transaction: Transaction, status: Status, { line, keep }: ChangeOf<'log'>): ChangeResult {
   const { id, log: before = { first: 0, end: 0, length: 0, lastAt: 0 } } = status
   const span = logAfter(before, { lineLength: line?.length, keep }, TRACKED_LIMITS)
   const { first, end } = span
@@ -165,11 +136,7 @@ async function log(
   return { id, count: shownLineCount(span) }
 }
 
-export async function move(
-  transaction: Transaction,
-  before: Status,
-  given: ChangeOf<'move'>,
-): Promise<ChangeResult> {
+export function move(transaction: Transaction, before: Status, given: ChangeOf<'move'>): ChangeResult {
   const { id } = before
   if (given.from !== undefined && !given.from.includes(stateOf(before)))
     return wrongState(before, 'WRONG_JOB_STATE', `and not ${given.from.join(' or ')}`)
@@ -203,21 +170,21 @@ export async function move(
   }
   if (before.list === 'active')
     return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
-  const job = status.formerId !== undefined && isInFlow(status) ? await takeBack(transaction, status) : status
+  const job = status.formerId !== undefined && isInFlow(status) ? takeBack(transaction, status) : status
   if (isRefusal(job)) return job
   leaveLetter(transaction, before)
   const { lifo, leavesChildren } = given
   const dueAt = dueAtOf(transaction, given)
-  const moved = await carryOut(transaction, job, { type: 'move', dueAt, lifo, leavesChildren })
+  const moved = carryOut(transaction, job, { type: 'move', dueAt, lifo, leavesChildren })
   return { id, state: stateOf(moved) }
 }
 
-export async function remove(
+export function remove(
   transaction: Transaction,
   status: Status,
   { evenIfActive, isSilent, withDescendants: takesAll = false }: ChangeOf<'remove'>,
   { reach, by }: Pick<ChangeContext, 'reach' | 'by'> = {},
-): Promise<ChangeResult> {
+): ChangeResult {
   if (status.list === 'active' && evenIfActive !== true)
     return wrongState(status, 'WRONG_JOB_STATE', 'and its worker holds it')
   const hasOrder = takesAll && status.children !== undefined
@@ -226,7 +193,7 @@ export async function remove(
   if (hasOrder) giveOrder(transaction, status, 'remove', reachFor(status, reach))
   leaveLetter(transaction, status)
   const job = hasOrder ? { ...status, children: undefined } : status
-  await carryOut(transaction, job, {
+  carryOut(transaction, job, {
     type: 'remove',
     isSilent: isSilent === true,
     as: by === undefined ? 'removed' : 'lost',
@@ -234,64 +201,17 @@ export async function remove(
   return { id: status.id, state: stateOf(status) }
 }
 
-async function cancelBelow(
+function cancelBelow(
   transaction: Transaction,
   status: Status,
   { sparesRunning }: ChangeOf<'cancel'>,
   reach: ChangeContext['reach'],
-): Promise<ChangeResult> {
+): ChangeResult {
   const { id, children } = status
   if (children === undefined) return { id, count: 0 }
   const error = reachError(status.id, status.children?.queues, reach)
   if (error !== null) return error
   if (sparesRunning) giveOrder(transaction, status, 'removeWaiting', reachFor(status, reach))
-  else await cancel(transaction, status, reach)
+  else cancel(transaction, status, reach)
   return { id, count: childCount(children) }
-}
-
-function removeAll(transaction: Transaction, given: ChangeOf<'removeAll'>): Promise<ChangeResult> {
-  return forOldest(transaction, given, async status => {
-    if (
-      given.unlessField !== undefined &&
-      Object.hasOwn(status.fields ?? {}, given.unlessField) &&
-      status.fields![given.unlessField] !== ''
-    )
-      return false
-    leaveLetter(transaction, status)
-    await carryOut(transaction, status, { type: 'remove', isSilent: true, as: 'cleaned' })
-    return true
-  })
-}
-
-/** `count` in its result: the jobs of the state that it has not come to look at, and that may be meant too. */
-async function forOldest(
-  transaction: Transaction,
-  {
-    state,
-    before = Number.POSITIVE_INFINITY,
-    limit = TRACKED_LIMITS.page,
-    from = 0,
-    ...filter
-  }: ChangeOf<'moveAll'>,
-  act: (status: Status) => boolean | Promise<boolean>,
-): Promise<ChangeResult> {
-  const { table } = transaction.store
-  const lists = listsOf(state)
-  const isByEnd = state === 'completed' || state === 'failed'
-  const total = isByEnd
-    ? table.countUpTo(state, before)
-    : lists.reduce((sum, list) => sum + table.count(list), 0)
-  const ids: string[] = []
-  let seen = from
-  for (const row of pageOf(table, lists, { from, limit: Math.max(0, Math.min(SCANNED_MAX, total - from)) })) {
-    if (ids.length === limit || (seen > from && transaction.isHalfFull)) break
-    seen += 1
-    const status = await transaction.statusAt(row)
-    if (status === undefined || stateOf(status) !== state || (!isFinished(status) && status.addedAt > before))
-      continue
-    if (filter.isInBackoff === !isInBackoff(status, transaction.now) || !(await act(status))) continue
-    ids.push(status.id)
-    transaction.reserve(3 * status.id.length + FOLLOW_UP_BYTES)
-  }
-  return { ids, count: Math.max(0, total - seen), passed: seen - ids.length }
 }

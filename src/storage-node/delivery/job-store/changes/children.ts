@@ -8,7 +8,7 @@ import type {
   ChangeResult,
   Descendant,
 } from '../../../../shared/protocol/rest/tracked-schemas.ts'
-import { isUnborn, unbornRowsOf } from '../../../queues/table/link-rows.ts'
+import { isUnborn, linkIndexOf, unbornRowsOf } from '../../../queues/table/link-rows.ts'
 import { branchBelow, childCount, type Family, newFamily } from '../../../queues/tracked/family.ts'
 import { mayWaitForCapacity, rowsBelow } from '../../../queues/tracked/flow-rows-needed.ts'
 import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
@@ -60,13 +60,9 @@ export type NewParent = {
   readonly branch?: string | undefined
 }
 
-export async function asParent(
-  transaction: Transaction,
-  status: Status,
-  bullmqQueue?: string,
-): Promise<NewParent> {
+export function asParent(transaction: Transaction, status: Status, bullmqQueue?: string): NewParent {
   const { id, children, keyHash, dataAt } = status
-  const key = keyHash === undefined ? undefined : keyIn(await transaction.record(dataAt))
+  const key = keyHash === undefined ? undefined : keyIn(transaction.record(dataAt))
   const ofBullmq = children?.bullmqQueue ?? bullmqQueue
   // BullMQ has a rule of its own for a child that is there: it is adopted.
   const branch =
@@ -129,9 +125,18 @@ function subtreesOf(all: readonly Descendant[]): Descendant[][] {
   return subtrees
 }
 
-/** Resolves with false if the parent has this child already. */
-export async function makeWayFor(transaction: Transaction, link: StoredLink): Promise<boolean> {
-  const known = await transaction.row<StoredLink>('link', linkName(link))
+/** Returns false if the parent has this child already. */
+export function makeWayFor(transaction: Transaction, link: StoredLink): boolean {
+  const name = linkName(link)
+  const row = transaction.store.rowOf('link', name)
+  // A handler that runs again adds all its children again, and their links may each lie in another batch.
+  if (
+    row !== undefined &&
+    !transaction.hasChanged('link', name) &&
+    !isUnborn(transaction.store.table, link.family, linkIndexOf(row))
+  )
+    return false
+  const known = transaction.row<StoredLink>('link', name)
   if (known !== undefined && !isUnborn(transaction.store.table, known.family, known.index)) return false
   if (known !== undefined) dropLink(transaction, known)
   return true
@@ -172,14 +177,14 @@ export function descendantsError(
   return rows === 0 ? null : takeRows(rows, rowsBelow(all))
 }
 
-/** Resolves with a job that exists and has these descendants too, or with why it cannot have them. */
-export async function withMoreChildren(
+/** Returns a job that exists and has these descendants too, or with why it cannot have them. */
+export function withMoreChildren(
   transaction: Transaction,
   status: Status,
   { descendants, bullmqQueue }: Pick<ChangeOf<'attach'>, 'descendants' | 'bullmqQueue'>,
   context: ChangeContext,
-): Promise<Status | ChangeResult> {
-  const parent = await asParent(transaction, status, bullmqQueue)
+): Status | ChangeResult {
+  const parent = asParent(transaction, status, bullmqQueue)
   const error =
     childrenCapError(transaction, parent.key, descendants) ??
     descendantsError(transaction, parent, descendants, context)
@@ -187,7 +192,7 @@ export async function withMoreChildren(
   const runsAgain =
     error?.error?.code === 'SCHEDULE_FULL' && status.list === 'active' && bullmqQueue === undefined
   if (error !== null) return runsAgain ? waitForCapacity(transaction, status, descendants, error) : error
-  const children = await withDescendants(transaction, parent, descendants, context.staged)
+  const children = withDescendants(transaction, parent, descendants, context.staged)
   return { ...status, children, ...(children.open !== status.children?.open && { roomWaits: undefined }) }
 }
 
@@ -213,25 +218,25 @@ function waitForCapacity(
   )
 }
 
-/** Stores the links, and resolves with the family that the job has with them. {@link descendantsError} must have found nothing. */
-export async function withDescendants(
+/** Stores the links, and returns the family that the job has with them. {@link descendantsError} must have found nothing. */
+export function withDescendants(
   transaction: Transaction,
   parent: NewParent,
   all: readonly Descendant[],
   staged: Staged | undefined,
-): Promise<Family> {
+): Family {
   const before = parent.children ?? staged?.family ?? familyFor(transaction, parent)
   const queues = [...new Set([...before.queues, ...all.map(({ queue }) => queue)])]
   const links = staged === undefined ? linksTo(transaction, parent, before, all) : []
   let count = staged === undefined ? 0 : adopt(transaction, staged, queues)
   for (const link of links)
-    if (await makeWayFor(transaction, link)) {
+    if (makeWayFor(transaction, link)) {
       sendLink(transaction, link, true)
       count += 1
     }
   const levels = Math.max(before.levels, levelsOf(all))
   const family = { ...before, next: before.next + links.length, open: before.open + count, queues, levels }
-  transaction.families.push(family)
+  transaction.effects.add('family', family)
   return family
 }
 
@@ -240,28 +245,33 @@ function adopt(transaction: Transaction, { family, from, end }: Staged, queues: 
   const names = new Map(queues.map(queue => [queueHashOf(queue), queue]))
   const rows = unbornRowsOf(transaction.store.table, { family: family.number, from, end })
   for (const { id, keyHash } of rows)
-    transaction.outgoing.push({ about: 'links', queue: names.get(keyHash!)!, high: id[0], isNew: true })
+    transaction.effects.add('outgoing', {
+      about: 'links',
+      queue: names.get(keyHash!)!,
+      high: id[0],
+      isNew: true,
+    })
   transaction.deleteRow('unborn', `${family.number} ${from}`)
   return rows.length
 }
 
-export async function attach(
+export function attach(
   transaction: Transaction,
   status: Status,
   given: ChangeOf<'attach'>,
   context: ChangeContext,
-): Promise<ChangeResult> {
-  const job = await withMoreChildren(transaction, status, given, context)
+): ChangeResult {
+  const job = withMoreChildren(transaction, status, given, context)
   if (isRefusal(job)) return job
   transaction.put(job)
   return { id: status.id, count: job.children!.open - (status.children?.open ?? 0) }
 }
 
-export async function detach(transaction: Transaction, status: Status): Promise<ChangeResult> {
+export function detach(transaction: Transaction, status: Status): ChangeResult {
   const { id, parent } = status
   if (parent === undefined || !isAwaited(status)) return { id, count: 0 }
   transaction.put({ ...status, parent: undefined })
-  await report(transaction, { id, parent, outcome: 'detached' })
+  report(transaction, { id, parent, outcome: 'detached' })
   return { id, count: 1 }
 }
 
@@ -287,13 +297,9 @@ export function reachFor({ children }: Status, reach: ChangeContext['reach']): C
 }
 
 /** Cancels a job unless it has completed, and the rest of the flow below it. */
-export async function cancel(
-  transaction: Transaction,
-  status: Status,
-  reach: ChangeContext['reach'],
-): Promise<void> {
+export function cancel(transaction: Transaction, status: Status, reach: ChangeContext['reach']): void {
   if (status.children !== undefined) giveOrder(transaction, status, 'cancel', reachFor(status, reach))
   if (status.list === 'completed' || isCancelled(status)) return
   leaveLetter(transaction, status)
-  await carryOut(transaction, status, { type: 'cancel' })
+  carryOut(transaction, status, { type: 'cancel' })
 }

@@ -22,7 +22,7 @@ export function keepDroppedLock(transaction: Transaction, { claim, keyHash = 0, 
   const { schedule, rules, keys } = transaction.store
   if (!(rules.runningMax > 0 || keys.canStopJobs) || !schedule.supports(DROPPED_LOCKS_ARE_STORED)) return
   const dropped: DroppedLock = { lock: claim!.lock, keyHash, worker, until: claim!.until!, ms: claim!.ms! }
-  transaction.addRow('droppedLock', dropped.lock, dropped, {
+  transaction.setRow('droppedLock', dropped.lock, dropped, {
     list: 'notes',
     sortKey: dropped.until,
     keyHash: MARK,

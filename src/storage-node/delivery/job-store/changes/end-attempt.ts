@@ -11,7 +11,7 @@ import type { Status } from '../../../queues/tracked/status.ts'
 import { endRule, isFinished, listsOf, stateOf } from '../../../queues/tracked/status.ts'
 import { followUpOf } from '../../../queues/tracked/topic-steps.ts'
 import { holdKeyOf } from '../keys/key-rows.ts'
-import type { Transaction } from '../transaction.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
 import { type ChangeContext, withMoreChildren } from './children.ts'
 import type { StoredLink } from './flow-rows.ts'
 import { linkName } from './flow-rows.ts'
@@ -24,13 +24,13 @@ export type End = Omit<ChangeOf<'end'>, 'id' | 'lock'> &
   Pick<EndCommand, 'resultError' | 'goesFirst' | 'hasReceipt' | 'holdsQueue'>
 
 /** Ends an attempt, and notes what the queue has to hear. `name` left out: whichever attempt runs. */
-export async function end(
+export function end(
   transaction: Transaction,
   before: Status,
   name: AttemptName | undefined,
   given: End,
   context: ChangeContext = { takeRows: () => null },
-): Promise<ChangeResult> {
+): ChangeResult {
   const { id } = before
   const rule = endRule(before, name)
   // Its leader gives a direct lock back when its worker leaves. A later word of that worker is no repeat.
@@ -38,7 +38,7 @@ export async function end(
   if (rule === 'lockLost' || (wasGivenBack && given.outcome !== 'postponed'))
     return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
   if (rule === 'repeat') {
-    if (!isDirect(before.ended)) transaction.followUps.push(followUpOf(before))
+    if (!isDirect(before.ended)) transaction.effects.add('followUp', followUpOf(before))
     return { id, state: stateOf(before), at: before.ended!.at }
   }
   const { store } = transaction
@@ -52,13 +52,13 @@ export async function end(
     childrenError(before, given) ??
     withFields(before, given.fields)
   if (isRefusal(fielded)) return fielded
-  const job = given.outcome === 'waiting' ? await aboutToWait(transaction, fielded, given, context) : fielded
+  const job = given.outcome === 'waiting' ? aboutToWait(transaction, fielded, given, context) : fielded
   if (!('list' in job)) return job
   const windowEnd = given.wasUnseen && given.outcome === 'postponed' ? before.claim?.windowEnd : undefined
-  if (windowEnd !== undefined) await leaveWindow(transaction, windowEnd)
-  if (given.holdsKeyMs !== undefined) await holdKeyOf(transaction, before, given.holdsKeyMs)
+  if (windowEnd !== undefined) leaveWindow(transaction, windowEnd)
+  if (given.holdsKeyMs !== undefined) holdKeyOf(transaction, before, given.holdsKeyMs)
   const isOvertaken = isMoreUrgentWaiting(store.table, before)
-  const status = await carryOut(transaction, job, { ...given, type: 'end', isOvertaken })
+  const status = carryOut(transaction, job, { ...given, type: 'end', isOvertaken })
   // The hold of the queue has begun a moment earlier, and must not end before its own job is due.
   const { direct, now } = transaction
   if (
@@ -69,7 +69,7 @@ export async function end(
   )
     transaction.direct = { ...direct, heldUntil: status.dueAt }
   if (given.metrics !== undefined && isFinished(status))
-    await countInMinute(transaction, status.list, given.metrics)
+    countInMinute(transaction, status.list, given.metrics)
   return { id, state: stateOf(status), at: transaction.now }
 }
 
@@ -86,28 +86,27 @@ function childrenError(status: Status, { outcome, descendants, hasReceipt }: End
   return null
 }
 
-/** Resolves with the job and its new children, or with the result of a change after which its attempt goes on. */
-async function aboutToWait(
+/** Returns the job and its new children, or with the result of a change after which its attempt goes on. */
+function aboutToWait(
   transaction: Transaction,
   status: Status,
   { descendants = [], ifOpen }: End,
   context: ChangeContext,
-): Promise<Status | ChangeResult> {
+): Status | ChangeResult {
   const { id, children } = status
-  if (ifOpen !== undefined && !(await isOpen(transaction, children, ifOpen)))
-    return { id, state: stateOf(status) }
+  if (ifOpen !== undefined && !isOpen(transaction, children, ifOpen)) return { id, state: stateOf(status) }
   if (!isDirect(status.claim))
     return refusal('QUEUE_IS_NOT_DIRECT', needsDirect(transaction.store.queue, 'to wait for children needs'))
   return withMoreChildren(transaction, status, { descendants }, context)
 }
 
-async function isOpen(
+function isOpen(
   transaction: Transaction,
   children: Family | undefined,
   { queue = transaction.store.queue, id }: NonNullable<End['ifOpen']>,
-): Promise<boolean> {
+): boolean {
   if (children === undefined || id === undefined) return (children?.open ?? 0) > 0
-  const link = await transaction.row<StoredLink>('link', linkName({ family: children.number, queue, id }))
+  const link = transaction.row<StoredLink>('link', linkName({ family: children.number, queue, id }))
   return link?.state === 'open' && !isUnborn(transaction.store.table, link.family, link.index)
 }
 
@@ -119,7 +118,7 @@ function isMoreUrgentWaiting(table: StatusTable, { priority }: Status): boolean 
 }
 
 /** Lets a direct lock begin again. */
-export function renew(transaction: Transaction, status: Status, name: AttemptName): ChangeResult {
+export function renew(transaction: OpenTransaction, status: Status, name: AttemptName): ChangeResult {
   if (status.list !== 'active' || !isAttempt(name, status.claim))
     return wrongState(status, 'LOCK_LOST', 'and this attempt counts no more')
   transaction.put({ ...status, claim: { ...status.claim, until: transaction.now + status.claim.ms! } })

@@ -1,14 +1,14 @@
 // How the links, reports and orders of flows are stored in a schedule.
 
-import type { Soon } from '../../../../shared/base/soon.ts'
 import type { Descendant } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { placingOfLink } from '../../../queues/table/link-rows.ts'
 import { turnOf } from '../../../queues/table/turn.ts'
 import type { ChildOrder, Link, Parent, Probe, Report } from '../../../queues/tracked/family.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
-import { hashOf, hasKind, rowRecord, rowTombstone } from '../../schedule/tracked-keys.ts'
+import { hashOf } from '../../schedule/tracked-keys.ts'
+import type { Reader } from '../reader.ts'
 import type { Store } from '../store.ts'
-import type { Transaction } from '../transaction.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
 
 /** A longer text has rows of its own, or it would be written again with each change of its link. */
 export const INLINE_LENGTH_MAX = 16 * 1024
@@ -52,14 +52,14 @@ export function queueHashOf(queue: string): number {
   return hashOf('session', queue)[0] || 1
 }
 
-export function putLink(transaction: Transaction, link: StoredLink): void {
+export function putLink(transaction: OpenTransaction, link: StoredLink): void {
   transaction.setRow('link', linkName(link), link, placingOfLink(link, queueHashOf(link.queue)))
 }
 
 /** Stores a link of which its child has to hear. */
-export function sendLink(transaction: Transaction, link: StoredLink, isNew = false): void {
+export function sendLink(transaction: OpenTransaction, link: StoredLink, isNew = false): void {
   putLink(transaction, link)
-  transaction.outgoing.push({
+  transaction.effects.add('outgoing', {
     about: 'links',
     queue: link.queue,
     high: hashOf('link', linkName(link))[0],
@@ -67,14 +67,14 @@ export function sendLink(transaction: Transaction, link: StoredLink, isNew = fal
   })
 }
 
-export function dropLink(transaction: Transaction, link: StoredLink): void {
+export function dropLink(transaction: OpenTransaction, link: StoredLink): void {
   withoutJobs(transaction, link)
   withResult(transaction, linkName(link), link, undefined)
   transaction.deleteRow('link', linkName(link))
 }
 
-export function withoutJobs(transaction: Transaction, link: StoredLink): StoredLink {
-  for (let i = 0; i < (link.jobParts ?? 0); i++) transaction.add(rowTombstone('part', jobPartName(link, i)))
+export function withoutJobs(transaction: OpenTransaction, link: StoredLink): StoredLink {
+  for (let i = 0; i < (link.jobParts ?? 0); i++) transaction.deleteRow('part', jobPartName(link, i))
   return { ...link, jobs: undefined, jobParts: undefined }
 }
 
@@ -83,28 +83,22 @@ export function jobPartName(link: Link, part: number): string {
 }
 
 /** Undefined: it has them no longer. */
-export async function jobsOf(store: Store, link: StoredLink): Promise<readonly Descendant[] | undefined> {
+export function jobsOf(reader: Reader, link: StoredLink): readonly Descendant[] | undefined {
   if (link.jobParts === undefined) return link.jobs
   const parts: (string | undefined)[] = []
-  for (let i = 0; i < link.jobParts; i++) parts.push(await partNamed(store, jobPartName(link, i)))
+  for (let i = 0; i < link.jobParts; i++) parts.push(reader.text('part', jobPartName(link, i)))
   return parts.includes(undefined) ? undefined : JSON.parse(parts.join(''))
 }
 
 // Results, and other large texts.
 
-export function putPart(transaction: Transaction, name: string, text: string): void {
-  transaction.add(rowRecord('part', name, text, { list: 'parts', sortKey: 0 }))
-}
-
-async function partNamed(store: Store, name: string): Promise<string | undefined> {
-  const row = store.rowOf('part', name)
-  const record = row && (await store.recordAt(row.offset))
-  return record && hasKind(record, 'part') ? record.value?.toString() : undefined
+export function putPart(transaction: OpenTransaction, name: string, text: string): void {
+  transaction.setRow('part', name, text, { list: 'parts', sortKey: 0 })
 }
 
 /** Returns the fields with which a link or a report has this result, in the place of the one that it had. */
 export function withResult(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   name: string,
   before: WithResult | undefined,
   result: string | undefined,
@@ -113,16 +107,16 @@ export function withResult(
     putPart(transaction, `result ${name}`, result)
     return { result: undefined, isResultApart: true }
   }
-  if (before?.isResultApart) transaction.add(rowTombstone('part', `result ${name}`))
+  if (before?.isResultApart) transaction.deleteRow('part', `result ${name}`)
   return { result, isResultApart: undefined }
 }
 
 export function resultOf(
-  store: Store,
+  reader: Reader,
   name: string,
   { result, isResultApart }: WithResult,
-): Soon<string | undefined> {
-  return isResultApart ? partNamed(store, `result ${name}`) : result
+): string | undefined {
+  return isResultApart ? reader.text('part', `result ${name}`) : result
 }
 
 // Reports.
@@ -137,12 +131,12 @@ export function reportName({
 }
 
 /** It takes the place of a report of the same child that has not arrived yet. */
-export async function report(
+export function report(
   transaction: Transaction,
   { result, ...given }: Omit<StoredReport, 'isResultApart'>,
-): Promise<void> {
+): void {
   const name = reportName(given)
-  const before = await transaction.row<StoredReport>('report', name)
+  const before = transaction.row<StoredReport>('report', name)
   putReport(transaction, { ...given, ...withResult(transaction, name, before, result) })
 }
 
@@ -154,7 +148,12 @@ export function putReport(transaction: Transaction, stored: StoredReport): void 
     sortKey: 0,
     keyHash: queueHashOf(queue),
   })
-  transaction.outgoing.push({ about: 'reports', queue, high: hashOf('report', name)[0], isNew: false })
+  transaction.effects.add('outgoing', {
+    about: 'reports',
+    queue,
+    high: hashOf('report', name)[0],
+    isNew: false,
+  })
 }
 
 export function dropReport(transaction: Transaction, stored: StoredReport): void {
@@ -190,5 +189,5 @@ export function giveOrder(
     sortKey: 0,
     turn: turnOf(transaction.count('lastTurn')),
   })
-  if (type !== 'release') transaction.families.push(children!)
+  if (type !== 'release') transaction.effects.add('family', children!)
 }

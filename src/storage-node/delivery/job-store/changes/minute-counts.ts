@@ -8,11 +8,11 @@ import type { Transaction } from '../transaction.ts'
 
 type List = 'completed' | 'failed'
 
-export async function countInMinute(
+export function countInMinute(
   transaction: Transaction,
   list: List,
   { at, points: pointsMax }: NonNullable<ChangeOf<'end'>['metrics']>,
-): Promise<void> {
+): void {
   const before = transaction.counters.minutes?.[list]
   // Beside a large result there may be no room for the row, and a later job ends the minute.
   const { minutes, ended } = minutesAfter(
@@ -21,7 +21,7 @@ export async function countInMinute(
     pointsMax,
   )
   if (ended.length > 0) {
-    const earlier = (await transaction.row<number[]>('minutes', list)) ?? []
+    const earlier = transaction.row<number[]>('minutes', list) ?? []
     const points = [...ended, ...earlier].slice(0, pointsMax)
     while (JSON.stringify(points).length > transaction.store.batchBytesMax / 4)
       points.length = Math.floor(0.9 * points.length)

@@ -2,10 +2,10 @@
 
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
-import { isOfKind, tombstone } from '../../schedule/tracked-keys.ts'
+import { hasKind } from '../../schedule/tracked-keys.ts'
 import type { CapacityCheck } from '../capacity.ts'
 import { pageOf } from '../reads/views.ts'
-import type { Transaction } from '../transaction.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
 import { fieldsError } from './steps.ts'
 
 export function note(
@@ -28,12 +28,12 @@ export function publish(
 ): ChangeResult {
   const refused = fieldsError('event', fields) ?? takeRows(0)
   if (refused !== null) return refused
-  transaction.emit({ event, fields })
-  return { cursor: `${transaction.counters.lastEvents + 1}-${transaction.events.length - 1}` }
+  const index = transaction.emit({ event, fields })
+  return { cursor: `${transaction.counters.lastEvents + 1}-${index}` }
 }
 
 export async function removeNotes(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   { from = 0 }: ChangeOf<'removeNotes'>,
 ): Promise<ChangeResult> {
   const { store } = transaction
@@ -45,8 +45,8 @@ export async function removeNotes(
     if (seen > from && transaction.isHalfFull) break
     seen += 1
     // The last requests of clients lie in the same list.
-    const key = (await store.recordAt(row.offset))?.key
-    if (key != null && isOfKind(key, 'note')) transaction.add(tombstone(Buffer.from(key)))
+    const record = await store.recordAt(row.offset)
+    if (record !== null && hasKind(record, 'note')) transaction.deleteRowOf(record)
     else passed += 1
   }
   return { count: Math.max(0, total - seen), passed }

@@ -11,12 +11,12 @@ export function hasWindow(store: Store, given: RateWindow): boolean {
 }
 
 /** Counts a job that begins. */
-export async function enterWindow(transaction: Transaction, given: RateWindow): Promise<Entry> {
+export function enterWindow(transaction: Transaction, given: RateWindow): Entry {
   const { now, store } = transaction
-  const rule = store.rowOf('note', WINDOW_NOTES.rule) && (await transaction.note(WINDOW_NOTES.rule))
+  const rule = store.rowOf('note', WINDOW_NOTES.rule) && transaction.note(WINDOW_NOTES.rule)
   const { max, ms = 0 } = rule === undefined ? given : ruleIn(rule.value)
   if (max === undefined) return {}
-  const open = await transaction.note(WINDOW_NOTES.count)
+  const open = transaction.note(WINDOW_NOTES.count)
   const count = Number(open?.value) || 0
   const expiresAt = open?.expiresAt ?? now + ms
   if (count + 1 >= max) store.lastFullWindow = { max, ms, end: expiresAt }
@@ -27,12 +27,12 @@ export async function enterWindow(transaction: Transaction, given: RateWindow): 
 }
 
 /** Takes back the count of a job that no handler has got, if its window is still open. */
-export async function leaveWindow(transaction: Transaction, windowEnd: number): Promise<void> {
-  const open = await transaction.note(WINDOW_NOTES.count)
+export function leaveWindow(transaction: Transaction, windowEnd: number): void {
+  const open = transaction.note(WINDOW_NOTES.count)
   const count = Number(open?.value)
   if (open?.expiresAt !== windowEnd || !(count > 0) || isHold(open)) return
   transaction.setNote(open.name, { ...open, value: `${count - 1}` })
-  if ((await transaction.note(WINDOW_NOTES.full)) !== undefined) transaction.setNote(WINDOW_NOTES.full, null)
+  if (transaction.note(WINDOW_NOTES.full) !== undefined) transaction.setNote(WINDOW_NOTES.full, null)
 }
 
 /** A client holds the queue with a count that is above every limit. */

@@ -1,20 +1,19 @@
 // One request of changes within a transaction, which other requests may share.
 
 import { isDeepStrictEqual } from 'node:util'
-
+import type { Soon } from '../../../../shared/base/soon.ts'
+import { after } from '../../../../shared/base/soon.ts'
 import type { Changed } from '../../../../shared/protocol/peers/tracked-messages.ts'
 import type {
-  Change,
   ChangeError,
   ChangeResult,
   ChangesBody,
 } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { requestOf, turnOf } from '../../../queues/table/turn.ts'
 import { stateOf } from '../../../queues/tracked/status.ts'
-import type { CapacityCheck } from '../capacity.ts'
-import { capacityCheck } from '../capacity.ts'
+import { capacityCheck, withoutLimit } from '../capacity.ts'
 import { ALONE, type Store } from '../store.ts'
-import type { Transaction } from '../transaction.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
 import { apply } from './changes.ts'
 import type { ChangeContext } from './children.ts'
 import { NO_VERDICTS } from './plain-ids.ts'
@@ -26,7 +25,7 @@ const CLIENT_MS = 600_000
 const RESULT_BYTES = 200
 const SUCCESSOR_CHANGES = 4
 /** A job that is refused so will be sent again. Under order by key, no later job of its key may be stored before that. */
-const LACKS_ROOM: ReadonlySet<string | undefined> = new Set([
+const LACKS_CAPACITY: ReadonlySet<string | undefined> = new Set([
   'KEY_IS_FULL',
   'SCHEDULE_FULL',
   'KAFKA_STORAGE_ERROR',
@@ -46,7 +45,7 @@ export type HeldCapacity = {
 }
 
 /** `faults`: why the asked node has refused changes, by their indexes. `staged`: for the first change. */
-export type ChangeRequest = Omit<ChangeContext, 'takeRows' | 'keyError'> & {
+export type ChangeRequest = Omit<ChangeContext, 'takeRows' | 'keyError' | 'isSuccessor'> & {
   readonly capacity?: HeldCapacity | undefined
   readonly body: ChangesBody
   readonly faults?: Readonly<Record<string, ChangeError>> | undefined
@@ -73,42 +72,34 @@ export function mayTouchFailed({ changes }: ChangesBody): boolean {
 
 /** The caller sees to the follow-ups and the dead letters in its result. */
 export async function applyRequest(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   request: ChangeRequest,
 ): Promise<Changed | typeof ALONE> {
-  const { store, clients, followUps, leftLetters, isEmpty: isFirst } = transaction
+  const { store, effects } = transaction
   const { changes, client, ifNotes, ifJobs } = request.body
-  if (client !== undefined && clients.includes(client.id)) return ALONE
-  // Its row has the number of its last request, so only a repeat reads the response to that.
-  const row = client && store.rowOf('client', client.id)
-  const last =
-    row && requestOf(row.turn) >= client.request ? await store.valueAt<StoredRequest>(row) : undefined
-  if (last !== undefined) return repeatOf(last, client!.request)
-  for (const { name, value } of ifNotes ?? [])
-    if (((await transaction.note(name))?.value ?? null) !== value) return NOT_MADE
-  for (const { id, state } of ifJobs ?? []) {
-    const status = await transaction.status(id)
-    if ((status === undefined ? null : stateOf(status)) !== state) return NOT_MADE
-  }
+  if (client !== undefined && transaction.hasChanged('client', client.id)) return ALONE
+  const checking = transaction.run(reading => responseWithoutChanges(reading, request.body))
+  const known = checking instanceof Promise ? await checking : checking
+  if (known !== null) return known
 
-  // A running job that cannot add its successor would end a whole series, and room is only freed by jobs that go on.
+  // A running job that cannot add its successor would end a whole series, and only jobs that go on free capacity.
   const isSuccessor =
     ifJobs?.some(({ state }) => state === 'active') === true &&
     changes.length <= SUCCESSOR_CHANGES &&
     changes.filter(({ add }) => add).length === 1
-  const before = { followUps: followUps.length, leftLetters: leftLetters.length }
-  const applyAll = (ifNotes ?? ifJobs) === undefined ? applyEach : applyWhole
-  const results = await applyAll(
-    transaction,
-    isSuccessor ? { ...request, isSuccessor } : request,
-    isSuccessor ? () => null : capacityCheck(transaction),
-  )
-  if (results === null && !isFirst) return ALONE
-  const left = leftLetters.splice(before.leftLetters)
+  const { reach, by, markerVerdicts } = request
+  const takeRows = isSuccessor ? withoutLimit(transaction) : capacityCheck(transaction)
+  const context = { takeRows, reach, by, isSuccessor, markerVerdicts }
+  const start = transaction.savepoint()
+  const isWhole = (ifNotes ?? ifJobs) !== undefined
+  const results = await (isWhole ? applyWhole : applyEach)(transaction, request, context)
+  if (results === null && !start.isEmpty) return ALONE
+
+  const leftLetters = effects.take('leftLetter', start.effects)
   const changed = {
-    results: results ?? (applyAll === applyEach ? [tooLarge(store)] : changes.map(() => tooLarge(store))),
-    followUps: followUps.splice(before.followUps),
-    ...(left.length > 0 && { leftLetters: left }),
+    results: results ?? (isWhole ? changes.map(() => tooLarge(store)) : [tooLarge(store)]),
+    followUps: effects.take('followUp', start.effects),
+    ...(leftLetters.length > 0 && { leftLetters }),
   }
   if (client === undefined || transaction.isEmpty) return changed
   const stored: StoredRequest = { request: client.request, ...changed }
@@ -117,75 +108,97 @@ export async function applyRequest(
     sortKey: transaction.now + CLIENT_MS,
     turn: turnOf(client.request),
   } as const
-  transaction.addRow('client', client.id, stored, placing)
-  clients.push(client.id)
+  transaction.setRow('client', client.id, stored, placing)
   return changed
+}
+
+/** For the repeat of a request, and for one whose notes or jobs are not as it has read them. Null: its changes are to be made. */
+function responseWithoutChanges(
+  transaction: Transaction,
+  { client, ifNotes = [], ifJobs = [] }: ChangesBody,
+): Changed | null {
+  // The row has the number of the client's last request, so only a repeat reads the response to that.
+  const row = client && transaction.store.rowOf('client', client.id)
+  const last =
+    row && requestOf(row.turn) >= client.request ? transaction.valueAt<StoredRequest>(row) : undefined
+  if (last !== undefined) return repeatOf(last, client!.request)
+  for (const { name, value } of ifNotes)
+    if ((transaction.note(name)?.value ?? null) !== value) return NOT_MADE
+  for (const { id, state } of ifJobs) {
+    const status = transaction.status(id)
+    if ((status === undefined ? null : stateOf(status)) !== state) return NOT_MADE
+  }
+  return null
 }
 
 /** Makes as many changes as fit, and leaves a flow that has to be judged again to the next request. Null: not even the first fits. */
 async function applyEach(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   request: ChangeRequest,
-  takeRows: CapacityCheck,
+  context: ChangeContext,
 ): Promise<ChangeResult[] | null> {
   const results: ChangeResult[] = []
-  while (results.length < request.body.changes.length && !request.capacity?.isInDoubt(results))
-    if (!(await transaction.ifItFits(() => applyNext(transaction, request, takeRows, results))))
-      return results.length === 1 ? null : results.slice(0, -1)
+  while (results.length < request.body.changes.length && !request.capacity?.isInDoubt(results)) {
+    const savepoint = transaction.savepoint()
+    const applying = applyNext(transaction, request, context, results)
+    const result = applying instanceof Promise ? await applying : applying
+    if (!transaction.keepIfItFits(savepoint)) return results.length === 0 ? null : results
+    results.push(result)
+  }
   return results
 }
 
 /** Makes all changes or none. Null: they do not fit. */
 async function applyWhole(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   request: ChangeRequest,
-  takeRows: CapacityCheck,
+  context: ChangeContext,
 ): Promise<ChangeResult[] | null> {
   const { changes } = request.body
+  const savepoint = transaction.savepoint()
   const results: ChangeResult[] = []
-  const fits = await transaction.ifItFits(async () => {
-    while (results.length < changes.length && results.at(-1)?.error === undefined)
-      await applyNext(transaction, request, takeRows, results)
-    // So that all of it is taken back.
-    if (results.at(-1)!.error !== undefined) transaction.reserve(Number.POSITIVE_INFINITY)
-  })
-  if (fits) return results
-  return results.at(-1)!.error === undefined ? null : changes.map(() => results.at(-1)!)
+  while (results.length < changes.length) {
+    const result = await applyNext(transaction, request, context, results)
+    if (result.error !== undefined) {
+      transaction.rollBack(savepoint)
+      return changes.map(() => result)
+    }
+    results.push(result)
+  }
+  return transaction.keepIfItFits(savepoint) ? results : null
 }
 
-async function applyNext(
-  transaction: Transaction,
-  { body, faults, staged, reach, by, isSuccessor, capacity, markerVerdicts }: ChangeRequest,
-  takeRows: CapacityCheck,
-  results: ChangeResult[],
-): Promise<void> {
-  const followUps = transaction.followUps.length
-  const change: Change = body.changes[results.length]!
-  const refused = faults?.[results.length]
-  const keyError = capacity?.faults[results.length]
-  const context = {
-    takeRows,
-    reach,
-    by,
-    isSuccessor,
-    keyError,
-    markerVerdicts,
-    staged: results.length === 0 ? staged : undefined,
-  }
-  const key = transaction.store.rules.isOrdered ? change.add?.key : undefined
-  const error =
-    refused ??
+/** Makes the change that follows these results. */
+function applyNext(
+  transaction: OpenTransaction,
+  { body: { changes }, faults, staged, capacity }: ChangeRequest,
+  context: ChangeContext,
+  results: readonly ChangeResult[],
+): Soon<ChangeResult> {
+  const { effects, store } = transaction
+  const since = effects.length
+  const index = results.length
+  const change = changes[index]!
+  const key = store.rules.isOrdered ? change.add?.key : undefined
+  const refused =
+    faults?.[index] ??
     (key == null
       ? undefined
-      : results.find(({ endsKey }, i) => endsKey && isDeepStrictEqual(body.changes[i]!.add!.key, key))?.error)
-  const result: ChangeResult = error === undefined ? await apply(transaction, change, context) : { error }
-  if (key != null && error === undefined && LACKS_ROOM.has(result.error?.code)) result.endsKey = true
-  const texts =
-    (result.id?.length ?? 0) +
-    (result.error?.message.length ?? 0) +
-    (transaction.followUps[followUps]?.reason?.length ?? 0)
-  transaction.reserve(RESULT_BYTES + 6 * texts)
-  results.push(result)
+      : results.find(({ endsKey }, i) => endsKey && isDeepStrictEqual(changes[i]!.add!.key, key))?.error)
+  const own =
+    capacity === undefined && staged === undefined
+      ? context
+      : { ...context, keyError: capacity?.faults[index], staged: index === 0 ? staged : undefined }
+
+  return after(refused === undefined ? apply(transaction, change, own) : { error: refused }, result => {
+    if (key != null && refused === undefined && LACKS_CAPACITY.has(result.error?.code)) result.endsKey = true
+    const reason = effects.of('followUp', since)[0]?.reason
+    transaction.reserve(
+      RESULT_BYTES +
+        6 * ((result.id?.length ?? 0) + (result.error?.message.length ?? 0) + (reason?.length ?? 0)),
+    )
+    return result
+  })
 }
 
 export function tooLarge({ batchBytesMax }: Store): ChangeResult {

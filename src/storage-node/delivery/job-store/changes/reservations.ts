@@ -4,7 +4,7 @@ import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { reservationOf } from '../../schedule/id-holders.ts'
-import type { StoredNote, Transaction } from '../transaction.ts'
+import type { OpenTransaction, StoredNote, Transaction } from '../transaction.ts'
 
 /**
  * Reserves the id of a job that gets a run, and returns its status. The time begins with the first run that is due. Until then
@@ -21,9 +21,9 @@ export function reserve(transaction: Transaction, status: Status): Status {
     : { ...status, note: name }
 }
 
-export async function freeId(transaction: Transaction, id: string): Promise<void> {
+export function freeId(transaction: Transaction, id: string): void {
   const name = reservationOf(id)
-  if ((await transaction.note(name)) !== undefined) transaction.setNote(name, null)
+  if (transaction.note(name) !== undefined) transaction.setNote(name, null)
 }
 
 /**
@@ -31,7 +31,7 @@ export async function freeId(transaction: Transaction, id: string): Promise<void
  * between two requests.
  */
 export async function freeIds(
-  transaction: Transaction,
+  transaction: OpenTransaction,
   { before, from = 0 }: ChangeOf<'freeIds'>,
 ): Promise<ChangeResult> {
   const { store } = transaction

@@ -4,7 +4,7 @@ import { RESULTS_HAVE_RECORDS, supports } from '../../../../shared/metadata/feat
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import type { Step } from '../../../queues/tracked/step.ts'
-import { keyOf, rowRecord, tombstone } from '../../schedule/tracked-keys.ts'
+import { keyOf, rowNameOf, rowRecord, tombstone } from '../../schedule/tracked-keys.ts'
 import type { Store } from '../store.ts'
 import { EVENTS_MS, type NewEvent, type Transaction } from '../transaction.ts'
 
@@ -27,7 +27,7 @@ export function withResultApart(transaction: Transaction, step: Step): Stored {
   const resultAt = transaction.add(
     isKept
       ? { key: keyOf('result', status.id), value: Buffer.from(status.result!) }
-      : rowRecord('eventResult', status.turn, status.result!, {
+      : rowRecord(rowNameOf('eventResult', status.turn), status.result!, {
           list: 'notes',
           sortKey: transaction.now + EVENTS_MS,
         }),

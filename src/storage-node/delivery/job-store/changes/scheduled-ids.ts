@@ -28,10 +28,10 @@ export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): 
   const held = [...ids].filter(id => isDelayed(id) || isReserved(id))
   if (held.length === 0) return null
   const writing = store.committed(() =>
-    store.writeEach(held, async (transaction, id) => {
-      const status = isDelayed(id) ? await transaction.status(id) : undefined
-      if (status !== undefined && isOfSenders(status)) await remove(transaction, status, { id })
-      if (isReserved(id)) await freeId(transaction, id)
+    store.writeEach(held, (transaction, id) => {
+      const status = isDelayed(id) ? transaction.status(id) : undefined
+      if (status !== undefined && isOfSenders(status)) remove(transaction, status, { id })
+      if (isReserved(id)) freeId(transaction, id)
     }),
   )
   return unlessNotReady(
@@ -43,11 +43,11 @@ export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): 
 /** Gives a job that waits for its first run another time. `version`: an end offset of the schedule; -1: any. */
 export function reschedule(store: Store, id: string, dueAt: number, version: number): Promise<MoveResult> {
   const moving = store.committed(() =>
-    store.write(async (transaction): Promise<MoveResult> => {
-      const status = await transaction.status(id)
+    store.write((transaction): MoveResult => {
+      const status = transaction.status(id)
       if (status === undefined || !isOfSenders(status)) return 'missing'
       if (version >= 0 && store.rowOf('status', id)!.offset >= version) return 'changed'
-      await carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, { deliverAt: dueAt }) })
+      carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, { deliverAt: dueAt }) })
       return 'moved'
     }),
   )

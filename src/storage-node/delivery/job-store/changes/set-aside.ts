@@ -25,52 +25,47 @@ export function idsForLetter({ id, position, turn }: Status): [string, string] {
 }
 
 /** Frees the id of a job for a new one. A dead child need not stay, since its parent's link can add it again. */
-export async function replace(transaction: Transaction, known: Status): Promise<void> {
+export function replace(transaction: Transaction, known: Status): void {
   const isDeadRoot =
     known.list === 'failed' &&
     known.children !== undefined &&
     known.parent === undefined &&
     isDirect(known.position)
   const keepsFlow = isDeadRoot && transaction.store.schedule.supports(DEAD_FLOWS_ARE_SET_ASIDE)
-  const isAside =
-    (keepsFlow || known.isLetterDue) && (await setAside(transaction, known as Finished, keepsFlow))
+  const isAside = (keepsFlow || known.isLetterDue) && setAside(transaction, known as Finished, keepsFlow)
   if (!isAside) strandLetter(transaction, known)
   const rest = isAside && keepsFlow ? { ...known, children: undefined } : known
-  await carryOut(transaction, rest, { type: 'remove', isSilent: true, as: 'lost' })
+  carryOut(transaction, rest, { type: 'remove', isSilent: true, as: 'lost' })
 }
 
-async function setAside(transaction: Transaction, status: Finished, keepsFlow: boolean): Promise<boolean> {
+function setAside(transaction: Transaction, status: Finished, keepsFlow: boolean): boolean {
   const [first, other] = idsForLetter(status)
-  const copy = await copyOf(
-    transaction,
-    status,
-    (await transaction.status(first)) === undefined ? first : other,
-  )
+  const copy = copyOf(transaction, status, transaction.status(first) === undefined ? first : other)
   if (copy !== null) transaction.put({ ...copy, formerId: status.id, keepsFlow: keepsFlow || undefined })
   return copy !== null
 }
 
 /** Null: the job's data was deleted. */
-async function copyOf(transaction: Transaction, status: Finished, id: string): Promise<Finished | null> {
-  const data = await transaction.record(status.dataAt)
+function copyOf(transaction: Transaction, status: Finished, id: string): Finished | null {
+  const data = transaction.record(status.dataAt)
   if (data === null) return null
   const dataAt = transaction.add({ key: keyOf('data', id), value: data.value, headers: data.headers ?? [] })
   return { ...status, id, runId: runIdOfJob(status), dataAt, log: undefined }
 }
 
 /** Gives a flow that was set aside its id again, by which its links and its handler know it. The caller stores the result. */
-export async function takeBack(transaction: Transaction, aside: Finished): Promise<Status | ChangeResult> {
+export function takeBack(transaction: Transaction, aside: Finished): Status | ChangeResult {
   const id = aside.formerId!
-  const holder = await transaction.status(id)
+  const holder = transaction.status(id)
   if (holder !== undefined && !isFinished(holder))
     return refusal(
       'JOB_ID_TAKEN',
       `another job has taken the id ${JSON.stringify(id)}. Retry this one when that one is finished, or remove it`,
     )
-  if (!aside.keepsFlow || (await transaction.record(aside.dataAt)) === null) return unknownJob(id)
-  if (holder !== undefined) await replace(transaction, holder)
-  const copy = (await copyOf(transaction, aside, id))!
-  await forget(transaction, { ...aside, keepsFlow: undefined })
+  if (!aside.keepsFlow || transaction.record(aside.dataAt) === null) return unknownJob(id)
+  if (holder !== undefined) replace(transaction, holder)
+  const copy = copyOf(transaction, aside, id)!
+  forget(transaction, { ...aside, keepsFlow: undefined })
   // Its children have gone on, and their reports have found no parent to count them.
   const children = { ...aside.children!, ...countLinks(transaction.store.table, aside.children!.number) }
   return { ...copy, children, formerId: undefined, keepsFlow: undefined }

@@ -28,7 +28,8 @@ import {
 import type { Step } from '../../../queues/tracked/step.ts'
 import { idHash } from '../../schedule/id-hash.ts'
 import { keyOf, tombstone } from '../../schedule/tracked-keys.ts'
-import type { DirectEnd, Transaction } from '../transaction.ts'
+import type { DirectEnd } from '../effects.ts'
+import type { Transaction } from '../transaction.ts'
 import { keepDroppedLock } from './dropped-locks.ts'
 import { giveOrder } from './flow-rows.ts'
 import { reserve } from './reservations.ts'
@@ -100,29 +101,29 @@ export function notDirectError({ store }: Transaction, what: string): ChangeResu
   return store.rules.isDirect ? null : refusal('QUEUE_IS_NOT_DIRECT', needsDirect(store.queue, what))
 }
 
-/** Takes one step in the life of a job, and stores all that follows from it. Resolves with its next status. */
-export async function carryOut(transaction: Transaction, before: Status, command: Command): Promise<Status> {
+/** Takes one step in the life of a job, and stores all that follows from it. Returns its next status. */
+export function carryOut(transaction: Transaction, before: Status, command: Command): Status {
   const step = advance(before, command, transaction.nextMoment())
   const { status, events } = withResultApart(transaction, step)
   for (const event of events) transaction.emit(event)
   tellQueue(transaction, step)
   if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
-  if (status.postponed !== before.postponed) transaction.postponed.push(status.id)
+  if (status.postponed !== before.postponed) transaction.effects.add('postponed', status.id)
   if (command.type !== 'lock' && isDirect(before.claim)) noteDirectEnd(transaction, before, command, status)
   if (status.parent !== undefined && isFinished(status) !== isFinished(before))
-    await reportState(transaction, status, step.status.result)
+    reportState(transaction, status, step.status.result)
   if (command.type === 'move' && status.list === 'blocked') giveOrder(transaction, status, 'retry')
 
   if (!step.isKept)
-    await forget(
+    forget(
       transaction,
       status,
       command.type === 'remove' ? command.as : command.type === 'cancel' ? 'lost' : 'removed',
     )
   else if (isFinished(status)) {
-    if (status.note !== undefined) await dropNoteOf(transaction, status)
+    if (status.note !== undefined) dropNoteOf(transaction, status)
     transaction.put({ ...status, note: undefined })
-    if (step.keep !== undefined) transaction.trims.push({ ...step.keep, list: status.list })
+    if (step.keep !== undefined) transaction.effects.add('trim', { ...step.keep, list: status.list })
     if (command.type === 'end' && command.keep !== undefined) {
       const { counters, now } = transaction
       const kept = { ...counters.kept, [status.list]: { at: now, ms: command.keep.ms } }
@@ -138,7 +139,7 @@ function noteDirectEnd(transaction: Transaction, before: Status, command: Comman
   const hasDied = after.list === 'failed' && before.list !== 'failed'
   const outcome = directOutcomeOf(before, command, after)
   if (outcome === null) return
-  transaction.directEnds.push({ outcome, hasDied, before })
+  transaction.effects.add('directEnd', { outcome, hasDied, before })
   if (outcome === 'dropped') keepDroppedLock(transaction, before)
   if (outcome === 'postponed' || outcome === 'dropped') return
   const { allowedAtUs, heldUntil, finished, failed } = transaction.direct
@@ -169,8 +170,8 @@ export function keyHashOf(key: Content | undefined): number | undefined {
 }
 
 export function tellQueue(transaction: Transaction, { followUps, withdrawnRun }: Step): void {
-  transaction.followUps.push(...followUps)
-  if (withdrawnRun !== undefined) transaction.withdrawn.push(withdrawnRun)
+  for (const followUp of followUps) transaction.effects.add('followUp', followUp)
+  if (withdrawnRun !== undefined) transaction.effects.add('withdrawnRun', withdrawnRun)
 }
 
 function letterOf({ id, formerId = id, position, finishedAt }: Finished): LeftLetter {
@@ -180,7 +181,7 @@ function letterOf({ id, formerId = id, position, finishedAt }: Finished): LeftLe
 /** For a status that goes although nobody has removed its job. The dead letter of a flow would stay in the alert, and no redrive could run it. */
 export function strandLetter(transaction: Transaction, status: Status): void {
   if (status.list === 'failed' && isInFlow(status) && isDirect(status.position))
-    transaction.strandedLetters.push(letterOf(status))
+    transaction.effects.add('strandedLetter', letterOf(status))
 }
 
 /** Notes that the dead letter of a job is to go, if it has one, since a user retries or removes the job. */
@@ -188,27 +189,23 @@ export function leaveLetter(transaction: Transaction, status: Status): void {
   if (status.list !== 'failed' || !hasDeadLetter(status) || transaction.store.rules.letterTopic === null)
     return
   const left = letterOf(status)
-  transaction.leftLetters.push(left)
+  transaction.effects.add('leftLetter', left)
   // The response is stored, for a repeat of its request.
   transaction.reserve(Buffer.byteLength(JSON.stringify(left)) + 1)
 }
 
 /** Deletes all records of a job. */
-export async function forget(
-  transaction: Transaction,
-  status: Status,
-  why: Deletion = 'lost',
-): Promise<void> {
+export function forget(transaction: Transaction, status: Status, why: Deletion = 'lost'): void {
   transaction.delete(status.id)
   // One that stays only for its dead letter has left its flow already.
   const hasFlow = status.formerId === undefined || status.keepsFlow
-  if (hasFlow && status.parent !== undefined) await reportDeletion(transaction, status, why)
+  if (hasFlow && status.parent !== undefined) reportDeletion(transaction, status, why)
   if (hasFlow && status.children !== undefined) giveOrder(transaction, status, 'release')
   transaction.add(tombstone(keyOf('data', status.id)))
   dropResult(transaction, status)
   dropLogLines(transaction, status, status.log?.end ?? 0)
-  if (status.note !== undefined && (await dropNoteOf(transaction, status)) && !isFinished(status))
-    await dropSuccessor(transaction, status.note)
+  if (status.note !== undefined && dropNoteOf(transaction, status) && !isFinished(status))
+    dropSuccessor(transaction, status.note)
 }
 
 export function logLineKey(id: string, number: number): Buffer {
@@ -220,18 +217,18 @@ export function dropLogLines(transaction: Transaction, { id, log }: Status, befo
     transaction.add(tombstone(logLineKey(id, number)))
 }
 
-async function dropNoteOf(transaction: Transaction, { id, note: name }: Status): Promise<boolean> {
-  const note = await transaction.note(name!)
+function dropNoteOf(transaction: Transaction, { id, note: name }: Status): boolean {
+  const note = transaction.note(name!)
   const isOwn = note?.value === id && note.expiresAt === null
   if (isOwn) transaction.setNote(name!, null)
   return isOwn
 }
 
 /** Only the end of a job adds the one that waits behind it. After a removal it would run behind a newer job. */
-async function dropSuccessor(transaction: Transaction, key: string): Promise<void> {
+function dropSuccessor(transaction: Transaction, key: string): void {
   const id = deduplicationIdIn(key)
   const name = id === null ? null : successorNoteName(id)
-  if (name !== null && (await transaction.note(name)) !== undefined) transaction.setNote(name, null)
+  if (name !== null && transaction.note(name) !== undefined) transaction.setNote(name, null)
 }
 
 /** Returns the status with these fields too, or their refusal. */

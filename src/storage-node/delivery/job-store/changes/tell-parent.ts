@@ -14,11 +14,7 @@ export function isAwaited(status: Status): boolean {
 }
 
 /** `result`: of a job that has completed. */
-export function reportState(
-  transaction: Transaction,
-  status: Status,
-  result: string | undefined,
-): Promise<void> {
+export function reportState(transaction: Transaction, status: Status, result: string | undefined): void {
   const { id, list, parent, failures } = status
   const own = { id, parent: parent! }
   if (list === 'completed') return report(transaction, { ...own, outcome: list, result })
@@ -26,10 +22,10 @@ export function reportState(
   return report(transaction, { ...own, outcome: list, reason: failures?.at(-1)?.reason })
 }
 
-export async function reportDeletion(transaction: Transaction, status: Status, why: Deletion): Promise<void> {
+export function reportDeletion(transaction: Transaction, status: Status, why: Deletion): void {
   if (!isAwaited(status)) return
   const { id, list, parent, failures } = status
-  await report(transaction, {
+  report(transaction, {
     id,
     parent: parent!,
     outcome: why === 'lost' ? 'lost' : 'removed',

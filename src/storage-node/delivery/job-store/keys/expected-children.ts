@@ -9,7 +9,7 @@ import type { StoredLink } from '../changes/flow-rows.ts'
 import { jobsOf, linkName, queueHashOf, reportName } from '../changes/flow-rows.ts'
 import { keyHashOf } from '../changes/steps.ts'
 import type { Store } from '../store.ts'
-import type { Transaction } from '../transaction.ts'
+import type { Transaction, Written } from '../transaction.ts'
 
 /** The leader that has asked for room may fail before it stores its flow, or gives the room back. */
 export const HELD_MS = 30_000
@@ -73,7 +73,7 @@ export class ExpectedChildren {
       const link = links[under ?? -1] ?? hashOf('link', linkName({ family, queue, id: id.toWellFormed() }))[0]
       const child = this.#childOf(all[i]!, keys[i], link)
       links.push(link)
-      if (child !== null) transaction.expectedChildren.push(child)
+      if (child !== null) transaction.effects.add('expectedChild', child)
     }
   }
 
@@ -128,10 +128,10 @@ export class ExpectedChildren {
   }
 
   /** Called after each transaction. */
-  written({ latest, expectedChildren }: Transaction): void {
+  written({ statuses, effects }: Written): void {
+    for (const child of effects.of('expectedChild')) this.#add(child)
     if (this.#byId.size > 0)
-      for (const [id, status] of latest) if (status?.parent !== undefined) this.#delete(id)
-    for (const child of expectedChildren) this.#add(child)
+      for (const [id, status] of statuses) if (status?.parent !== undefined) this.#delete(id)
   }
 
   /** Forgets the jobs that will not come: they were refused or cancelled, or a job above them was. */
@@ -178,7 +178,7 @@ export class ExpectedChildren {
       const row = keyHash === own ? table.get(id) : undefined
       const link = row !== undefined && isLive(row) ? await store.valueAt<StoredLink>(row, 'link') : undefined
       if (link === undefined || !this.#isOnItsWay(link)) continue
-      const [job, ...below] = (await jobsOf(store, link)) ?? []
+      const [job, ...below] = (await store.read(reader => jobsOf(reader, link))) ?? []
       if (job === undefined || !this.#isOnItsWay(link)) continue
       const keys = [job.key, ...keysBelow(job.key, below)]
       for (const [i, one] of [job, ...below].entries()) {

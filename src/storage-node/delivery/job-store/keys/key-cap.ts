@@ -142,18 +142,14 @@ function fullError(transaction: Transaction, key: Content, jobs: number, freed =
 }
 
 /** Children on their way count too. What the transaction has done is looked at only if the count may be above `enough`. */
-function unfinishedOf(
-  { store, latest, expectedChildren }: Transaction,
-  keyHash: number,
-  enough: number,
-): number {
+function unfinishedOf({ store, latest, effects }: Transaction, keyHash: number, enough: number): number {
   const { expected } = store.keys
   let count = store.keys.required.get(keyHash)?.unfinished ?? 0
-  const most = count + expected.countOf(keyHash) + latest.size + expectedChildren.length
+  const most = count + expected.countOf(keyHash) + latest.size + effects.length
   if (most <= enough) return most
   expected.dropSettled()
   count += expected.countOf(keyHash)
-  for (const child of expectedChildren)
+  for (const child of effects.of('expectedChild'))
     if (child.keyHash === keyHash && expected.keyHashOf(child.id) !== keyHash) count += 1
   for (const [id, status] of latest) {
     if (status !== null && status.keyHash !== keyHash) continue

@@ -13,7 +13,7 @@ import type { Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
 import { capacityCheck } from '../capacity.ts'
 import { keyHashOf } from '../changes/steps.ts'
-import type { Transaction } from '../transaction.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
 
 /** `until` null: it is paused. */
 export type StoredHold = { readonly key: Content; readonly until: number | null }
@@ -24,9 +24,9 @@ export function keyIn(data: KeyAndValue | null): Content {
 }
 
 /** Its row expires when the rate has forgotten all starts. */
-export function putRate(transaction: Transaction, keyHash: number, allowedAtUs: number): void {
+export function putRate(transaction: OpenTransaction, keyHash: number, allowedAtUs: number): void {
   const sortKey = Math.ceil(allowedAtUs / 1_000)
-  transaction.addRow(
+  transaction.setRow(
     'keyRate',
     keyHash,
     {},
@@ -35,16 +35,12 @@ export function putRate(transaction: Transaction, keyHash: number, allowedAtUs: 
 }
 
 /** A longer hold stays, and so does a pause. */
-export async function holdKeyOf(
-  transaction: Transaction,
-  { keyHash, dataAt }: Status,
-  ms: number,
-): Promise<void> {
+export function holdKeyOf(transaction: Transaction, { keyHash, dataAt }: Status, ms: number): void {
   if (keyHash === undefined) return
   const until = transaction.now + ms
-  const known = await transaction.row<StoredHold>('keyHold', keyHash)
+  const known = transaction.row<StoredHold>('keyHold', keyHash)
   if (known !== undefined && (known.until ?? PAUSED) >= until) return
-  putHold(transaction, keyHash, { key: shortened(keyIn(await transaction.record(dataAt))), until })
+  putHold(transaction, keyHash, { key: shortened(keyIn(transaction.record(dataAt))), until })
 }
 
 /** The key of a Kafka record may be as large as the record. */
@@ -60,15 +56,15 @@ function putHold(transaction: Transaction, keyHash: number, hold: StoredHold): v
   })
 }
 
-/** Resolves with false, and does nothing, if it needs a row for which there is no room. The rate must be well-formed. */
-export async function setKey(
+/** Returns false, and does nothing, if it needs a row for which there is no room. The rate must be well-formed. */
+export function setKey(
   transaction: Transaction,
   { key: whole, isPaused, resets = false, ...given }: SetKeyBody,
-): Promise<boolean> {
+): boolean {
   const keyHash = keyHashOf(whole)!
   const key = shortened(whole)
-  const hold = await transaction.row<StoredHold>('keyHold', keyHash)
-  const known = await transaction.row<StoredSettings>('keySettings', keyHash)
+  const hold = transaction.row<StoredHold>('keyHold', keyHash)
+  const known = transaction.row<StoredSettings>('keySettings', keyHash)
   const hasSettings = Object.keys(given).length > 0
   // To pause a key must be possible when its jobs have filled the queue.
   const isNew = transaction.store.keys.required.get(keyHash) === undefined

@@ -64,7 +64,10 @@ function addTracked(
   meanwhile: () => Promise<unknown>,
 ): Promise<unknown> {
   const add = { id: job('').record.key.toString(), value: '1', reserves }
-  return store.write(transaction => apply(transaction, { add }, { takeRows: () => null }).then(meanwhile))
+  return store.writeMany(async transaction => {
+    await apply(transaction, { add }, { takeRows: () => null })
+    await meanwhile()
+  })
 }
 
 test('a tracked unique job is not stored if a plain one has taken its id during its transaction', async t => {
@@ -87,7 +90,7 @@ test('a tracked job replaces a delayed plain one that was stored during its tran
 test('a plain unique job is not stored if a tracked one has taken its id while it was judged', async t => {
   const { brokers, schedule, store } = await start(t)
   const markers = new Markers(brokers.broker(1), schedule, () => false)
-  await store.write(transaction =>
+  await store.writeMany(transaction =>
     apply(transaction, { add: { id: 'other', value: '1' } }, { takeRows: () => null }),
   )
   const unique = new UniqueJobs(schedule, markers, async row => {

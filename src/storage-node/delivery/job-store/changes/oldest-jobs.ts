@@ -1,0 +1,80 @@
+// BullMQ's changes of the oldest jobs in one state, a page for each request.
+
+import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Status } from '../../../queues/tracked/status.ts'
+import { isCancelled, isFinished, isInBackoff, listsOf, stateOf } from '../../../queues/tracked/status.ts'
+import { pageOf } from '../reads/views.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
+import { move } from './changes.ts'
+import { carryOut, leaveLetter } from './steps.ts'
+
+/** One request looks at no more jobs to find those that it means. */
+const SCANNED_MAX = 10_000
+
+/** The response is stored too, for a repeat of its request. */
+const FOLLOW_UP_BYTES = 80
+
+export function moveAll(open: OpenTransaction, given: ChangeOf<'moveAll'>): Promise<ChangeResult> {
+  const { skipsPriority = false, leavesChildren = false, fields } = given
+  return forOldest(open, given, (transaction, status) => {
+    if (status.list === 'active' || isCancelled(status)) return false
+    return !move(transaction, status, {
+      id: status.id,
+      skipsPriority,
+      leavesChildren,
+      ...(fields && { fields }),
+    }).error
+  })
+}
+
+export function removeAll(open: OpenTransaction, given: ChangeOf<'removeAll'>): Promise<ChangeResult> {
+  const { unlessField } = given
+  return forOldest(open, given, (transaction, status) => {
+    const { fields = {} } = status
+    if (unlessField !== undefined && Object.hasOwn(fields, unlessField) && fields[unlessField] !== '')
+      return false
+    leaveLetter(transaction, status)
+    carryOut(transaction, status, { type: 'remove', isSilent: true, as: 'cleaned' })
+    return true
+  })
+}
+
+/** `count` in its result: the jobs of the state that it has not come to look at, and that may be meant too. */
+async function forOldest(
+  open: OpenTransaction,
+  {
+    state,
+    before = Number.POSITIVE_INFINITY,
+    limit = TRACKED_LIMITS.page,
+    from = 0,
+    ...filter
+  }: ChangeOf<'moveAll'>,
+  act: (transaction: Transaction, status: Status) => boolean,
+): Promise<ChangeResult> {
+  const { table } = open.store
+  const lists = listsOf(state)
+  const isByEnd = state === 'completed' || state === 'failed'
+  const total = isByEnd
+    ? table.countUpTo(state, before)
+    : lists.reduce((sum, list) => sum + table.count(list), 0)
+  const ids: string[] = []
+  let seen = from
+  for (const row of pageOf(table, lists, { from, limit: Math.max(0, Math.min(SCANNED_MAX, total - from)) })) {
+    if (ids.length === limit || (seen > from && open.isHalfFull)) break
+    seen += 1
+    await open.run(transaction => {
+      const status = transaction.statusAt(row)
+      if (
+        status === undefined ||
+        stateOf(status) !== state ||
+        (!isFinished(status) && status.addedAt > before)
+      )
+        return
+      if (filter.isInBackoff === !isInBackoff(status, transaction.now) || !act(transaction, status)) return
+      ids.push(status.id)
+      transaction.reserve(3 * status.id.length + FOLLOW_UP_BYTES)
+    })
+  }
+  return { ids, count: Math.max(0, total - seen), passed: seen - ids.length }
+}
