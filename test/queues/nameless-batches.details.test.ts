@@ -15,7 +15,7 @@ describe('a batch of tracked jobs', () => {
   test('is not sent until it can get a name', async t => {
     const queue = await newQueue('behind')
     const nameBatch = t.mock.method(TargetWriter.prototype, 'nameBatch')
-    nameBatch.mock.mockImplementationOnce(async () => null)
+    nameBatch.mock.mockImplementationOnce(async () => ({ state: null }))
     const send = t.mock.method(TargetWriter.prototype, 'send')
     await queue.add('a')
     await until('it is sent', async () => {

@@ -138,11 +138,12 @@ export class RecordSender {
     const store = this.#store
     if (this.#pending.has(partition))
       return `earlier jobs are on their way to partition ${partition} of ${target.name}`
-    const state = await this.#writer.nameBatch(target, partition)
+    const name = await this.#writer.nameBatch(target, partition)
+    if ('error' in name) return name.error
+    const { state } = name
     // The schedule can be ahead of this node's metadata. A batch without a name could not be settled.
     if (state === null)
       return `tracked jobs need metadata.version ${JOBS_ARE_TRACKED}, and this node knows a lower one. If that lasts, run: dmq features upgrade`
-    if (typeof state === 'string') return state
 
     const runs: Run[] = []
     const batch = await store.committed(

@@ -135,8 +135,9 @@ export class Rounds {
     const bytesMax = Math.min(BATCH_BYTES, this.#bytesMaxOf(target), schedule.batchBytesMax)
     const left = batchesOf(jobs, bytesMax, ({ record }) => record)
     for (let next = left.shift(); next !== undefined; next = left.shift()) {
-      const state = await writer.nameBatch(target, partition)
-      if (typeof state === 'string') return notTaken(state)
+      const name = await writer.nameBatch(target, partition)
+      if ('error' in name) return notTaken(name.error)
+      const { state } = name
       const own = next.filter(job => schedule.isCurrent(job))
       if (own.length === 0) continue
       const batch = { partition, jobOffsets: own.map(({ offset }) => offset), state }

@@ -35,29 +35,32 @@ export class TargetWriter {
     this.#parts = parts
   }
 
-  /** Names the next batch to a partition. A text says why it can get none now. Null: batches have no names at the level in force. */
-  async nameBatch(target: Topic, partition: number): Promise<BatchState | string | null> {
-    if (!supports(this.#broker.clusterView.image.cluster, SCHEDULES_DELIVER_ONCE)) return null
+  /** Names the next batch to a partition. `state` null: batches have no names at the level in force. `error`: why it can get none now. */
+  async nameBatch(
+    target: Topic,
+    partition: number,
+  ): Promise<{ readonly state: BatchState | null } | { readonly error: string }> {
+    if (!supports(this.#broker.clusterView.image.cluster, SCHEDULES_DELIVER_ONCE)) return { state: null }
     const fromOffset = await this.#endOf(target, partition)
-    if (typeof fromOffset === 'string') return fromOffset
+    if (fromOffset === null) return { error: `partition ${partition} of ${target.name} has no leader now` }
     if (this.#producer === null || this.#producer.epoch > EPOCH_MAX) {
       const id = await this.#parts.newProducerId()
-      if (id === null || !isUniqueProducerId(id)) return 'no controller has an id for this producer now'
+      if (id === null || !isUniqueProducerId(id))
+        return { error: 'no controller has an id for this producer now' }
       this.#producer = { id, epoch: 0 }
     }
     const { id: producerId, epoch: producerEpoch } = this.#producer
     this.#producer.epoch += 2
-    return { kind: 'batch', producerId, producerEpoch, fromOffset }
+    return { state: { kind: 'batch', producerId, producerEpoch, fromOffset } }
   }
 
-  async #endOf({ id: topicId, name }: Topic, partition: number): Promise<number | string> {
+  async #endOf({ id: topicId }: Topic, partition: number): Promise<number | null> {
     const { clock, peerClient } = this.#broker
     const known = this.#ends.get(`${topicId} ${partition}`)
     if (known !== undefined && clock.monotonic() - known.at < OFFSET_AGE_MS) return known.offset
     const request = { topicId, partition }
     const response = await peerClient.ask(peerClient.leaderOf(request), messages.showTargetEnd, request)
-    if (response === null || response.end < 0) return `partition ${partition} of ${name} has no leader now`
-    return response.end
+    return response === null || response.end < 0 ? null : response.end
   }
 
   /** Sends a batch once. So a response that says that it was not appended holds for ever. */
