@@ -47,7 +47,10 @@ export class Scene {
     const cluster = await startCluster({
       brokers: world.brokers,
       ...(world.has.permissions && { security: { users: USERS } }),
-      ...(world.room !== null && { config: { 'storage.memory-bytes': '256MiB' } }),
+      config: {
+        'storage.check-job-store': 'true',
+        ...(world.room !== null && { 'storage.memory-bytes': '256MiB' }),
+      },
     })
     const scene = new Scene(world, cluster)
     try {

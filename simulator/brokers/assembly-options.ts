@@ -48,6 +48,7 @@ export function assemblyOptionsOf(
       jobBytes: 2 ** 24,
       jobBatchBytes: 2 ** 20,
       scheduledMax: SCHEDULED_MAX,
+      checksInvariants: true,
       ...budgets,
       ...(spareRows !== undefined && { spareRows }),
     },

@@ -224,6 +224,13 @@ export const OPTIONS = {
     'for tests: whether freed buffers are overwritten, so that a use after free shows',
     { default: 'false', hidden: true },
   ),
+  checksJobStore: spec(
+    'storage.check-job-store',
+    'check-job-store',
+    { oneOf: ['true', 'false'] },
+    'for tests: whether the memory of each queue is compared with its table after each transaction',
+    { default: 'false', hidden: true },
+  ),
   timeoutFactor: spec(
     'server.timeout-factor',
     'timeout-factor',

@@ -33,7 +33,7 @@ export function assemblyOptionsOf(
       coordinatedMax: budgets.coordinatedMax,
       jobBytesMax: budgets.jobBytes,
     },
-    jobs: budgets,
+    jobs: { ...budgets, checksInvariants: options.checksJobStore === 'true' },
     schemaBytesMax: budgets.schemaBytes,
     kafka: {
       login,

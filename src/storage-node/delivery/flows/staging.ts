@@ -5,6 +5,7 @@ import { placingOfUnborn, unbornOf, unbornRowsOf } from '../../queues/table/link
 import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { endRule } from '../../queues/tracked/status.ts'
+import { withoutLimit } from '../job-store/capacity.ts'
 import {
   asParent,
   familyFor,
@@ -125,8 +126,9 @@ export class Staging {
     const link = parts.length === 0 ? whole : { ...whole, jobs: undefined, jobParts: parts.length }
     return [
       transaction => {
-        if (makeWayFor(transaction, link)) putLink(transaction, link)
-        else known.add(link)
+        if (!makeWayFor(transaction, link)) return void known.add(link)
+        withoutLimit(transaction)(1)
+        putLink(transaction, link)
       },
       ...parts.map((part, i) => (transaction: Transaction) => {
         // A small change may have given the parent this child meanwhile.

@@ -24,6 +24,7 @@ import { OnTopic } from '../on-topic/on-topic.ts'
 import type { Markers } from '../schedule/markers.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
+import { Invariants } from './invariants.ts'
 import { PresentClients } from './presence.ts'
 
 export type JobLeaderParts = Pick<
@@ -32,6 +33,7 @@ export type JobLeaderParts = Pick<
 > & {
   readonly writer: TargetWriter
   readonly markers: Markers
+  readonly checksInvariants?: boolean | undefined
   readonly times: TimesByQueue
   readonly direct: Omit<DirectParts, 'times' | 'freeCapacity'>
   readonly flows: Pick<FlowsParts, 'carry' | 'flush' | 'askForCapacity'>
@@ -58,6 +60,7 @@ export class JobLeader {
   readonly #parts: JobLeaderParts
   readonly promotion: Promotion
   readonly #upkeep: Upkeep
+  readonly #invariants: Invariants | null
   #onTopic: OnTopic | null = null
   #rules: ShareRules
 
@@ -93,6 +96,7 @@ export class JobLeader {
       this.lists.dropOld()
     })
     this.#onTopic = this.onTopic
+    this.#invariants = parts.checksInvariants ? new Invariants(store, this.direct.locks) : null
   }
 
   readonly #times = (): JobTimes => this.#parts.times.of(this.store.queue)
@@ -157,6 +161,7 @@ export class JobLeader {
     this.promotion.written()
     this.onTopic?.written(written)
     this.#upkeep.written()
+    this.#invariants?.check(written)
   }
 
   #wakeReaders(): void {

@@ -33,6 +33,7 @@ export type SchedulesParts = TargetParts &
       readonly jobBatchBytes: number
       readonly recordsPerIndex?: number
       readonly spareRows?: number
+      readonly checksInvariants?: boolean
     }
   }
 
@@ -43,10 +44,9 @@ export class Schedules {
   readonly #broker: Broker
   readonly #cache: BatchCache
   readonly #recent: RecentRecords
-  readonly #recordsPerIndex: number | undefined
-  readonly #spareRows: number | undefined
   readonly #target: TargetParts
   readonly #wiring: Wiring
+  readonly #budgets: SchedulesParts['budgets']
   readonly #onEviction: SchedulesParts['onEviction']
   /** By the id of the topic. */
   readonly #led = new Map<string, LedSchedule>()
@@ -59,13 +59,12 @@ export class Schedules {
     this.#onEviction = onEviction
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
-    this.#recordsPerIndex = budgets.recordsPerIndex
-    this.#spareRows = budgets.spareRows
     const recentBytes = Math.floor(budgets.jobBatchBytes / 2)
     this.#recent = new RecentRecords(recentBytes)
     this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes - recentBytes)
     this.#target = { send, newProducerId }
     this.#wiring = wiring
+    this.#budgets = budgets
   }
 
   get all(): Iterable<LedSchedule> {
@@ -140,7 +139,7 @@ export class Schedules {
     this.#led.delete(held.topicId)
     if (!isWanted) return null
 
-    const schedule = new ScheduleLeader(this.#broker, held, this.#cache, this.#recordsPerIndex)
+    const schedule = new ScheduleLeader(this.#broker, held, this.#cache, this.#budgets.recordsPerIndex)
     const led: LedSchedule = new LedSchedule(schedule, {
       ...this.#wiring,
       broker: this.#broker,
@@ -152,7 +151,8 @@ export class Schedules {
           (sum, one) => sum + passingRowsOf(one.schedule.tracked.table),
           this.capacityOf(schedule),
         ),
-      spareRows: this.#spareRows,
+      spareRows: this.#budgets.spareRows,
+      checksInvariants: this.#budgets.checksInvariants,
       recent: this.#recent,
       freeCapacity: rows => this.freeCapacity(schedule, rows),
       isCapacityShort: () => this.capacity < this.jobsMax / 2,

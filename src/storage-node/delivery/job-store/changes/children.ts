@@ -15,6 +15,7 @@ import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
 import { isCancelled, type Status } from '../../../queues/tracked/status.ts'
 import { hashOf } from '../../schedule/tracked-keys.ts'
 import type { CapacityCheck } from '../capacity.ts'
+import { withoutLimit } from '../capacity.ts'
 import { eraOf } from '../counters.ts'
 import { childrenCapError } from '../keys/key-cap.ts'
 import { keyIn } from '../keys/key-rows.ts'
@@ -157,18 +158,19 @@ export function newRowsOf(
 
 /** Returns why a job cannot get these descendants; null: it can. Nothing is written. `parent` null: it is added with them. */
 export function descendantsError(
-  { store }: Transaction,
+  transaction: Transaction,
   parent: Pick<Status, 'children'> | null,
   all: readonly Descendant[],
   { takeRows, staged, keyError }: ChangeContext,
 ): ChangeResult | null {
   if (keyError !== undefined) return { error: keyError }
+  const { store } = transaction
   const children = parent?.children
   const queues = new Set([...(children?.queues ?? []), ...all.map(({ queue }) => queue)])
   if (queues.size > FLOW_LIMITS.queues) return refusal('INVALID_REQUEST', tooManyQueues(queues.size))
   if (staged !== undefined)
     return (children ?? staged.family).number === staged.family.number
-      ? null
+      ? withoutLimit(transaction)(Number(parent === null))
       : refusal(
           'UNKNOWN_JOB',
           `another job of ${store.queue} has taken its id while its children were stored`,
