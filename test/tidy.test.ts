@@ -201,7 +201,7 @@ test('only the sources of jobs and the older routes read jobs by their positions
     readers.filter(file => !/\/jobs\/(sources|dead)\/|older-|^src\/testing\//.test(file)).sort(),
     [
       // The route that lists by offset, its handler, and its relay.
-      'src/metadata-node/rest-api/queues/views.ts',
+      'src/metadata-node/rest-api/metadata-api.ts',
       'src/storage-node/jobs/queue-jobs.ts',
       'src/storage-node/rest-api/endpoints/queues.ts',
     ],

@@ -9,6 +9,7 @@ import { keepRawJson } from '../../shared/http/raw-json.ts'
 import { STREAM_PATH } from '../../shared/io/node-network.ts'
 import { CONTROLLER_SESSION } from '../../shared/io/session.ts'
 import { LINES } from '../../shared/protocol/rest/record-schemas.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Endpoint } from '../../shared/rest/endpoint.ts'
 import { mount } from '../../shared/rest/mount.ts'
 import { mountRegistry } from '../../shared/rest/mount-registry.ts'
@@ -73,38 +74,13 @@ import { handleCreateQueue } from './queues/create-queue.ts'
 import { handleDeleteQueue } from './queues/delete-queue.ts'
 import { handleLimitQueue } from './queues/limits.ts'
 import {
-  handleChangeJobs,
-  handleChangeTrackedJobs,
   handlePauseQueue,
   handlePurgeQueue,
   handleRedriveQueue,
-  handleRemoveJob,
   handleResumeQueue,
-  handleRetryJob,
 } from './queues/operations.ts'
-import {
-  handleListRepeats,
-  handlePauseRepeat,
-  handleResumeRepeat,
-  handleRunRepeat,
-  handleShowSchedule,
-  handleStopRepeat,
-} from './queues/schedule.ts'
-import {
-  handleCancelFlow,
-  handleCountReasons,
-  handleDescribeQueue,
-  handleFindJob,
-  handleListJobs,
-  handleListKeys,
-  handleListLetters,
-  handleListQueues,
-  handleReadTrackedJobs,
-  handleSearchJobs,
-  handleSetKey,
-  handleShowFlow,
-  handleShowOutcomes,
-} from './queues/views.ts'
+import { relay } from './queues/relay.ts'
+import { handleListQueues } from './queues/views.ts'
 import { handleAppend } from './raft/append.ts'
 import { handleAddMember, handleRemoveMember } from './raft/members.ts'
 import { handleDescribeNewcomer } from './raft/newcomer.ts'
@@ -179,34 +155,34 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleDeleteGroup,
   handleCreateQueue,
   handleListQueues,
-  handleDescribeQueue,
-  handleListJobs,
-  handleListLetters,
-  handleShowOutcomes,
-  handleCountReasons,
-  handleShowFlow,
-  handleCancelFlow,
-  handleListKeys,
-  handleSetKey,
-  handleFindJob,
-  handleReadTrackedJobs,
-  handleRetryJob,
-  handleRemoveJob,
-  handleSearchJobs,
-  handleChangeJobs,
-  handleChangeTrackedJobs,
+  relay(routes.describeQueue),
+  relay(routes.listJobs),
+  relay(routes.listLetters),
+  relay(routes.showOutcomes),
+  relay(routes.countReasons),
+  relay(routes.showFlow),
+  relay(routes.cancelFlow),
+  relay(routes.listKeys),
+  relay(routes.setKey),
+  relay(routes.findJob),
+  relay(routes.readTrackedJobs),
+  relay(routes.retryJob),
+  relay(routes.removeJob),
+  relay(routes.searchJobs),
+  relay(routes.changeJobs),
+  relay(routes.relayedChangeTrackedJobs),
   handleLimitQueue,
   handlePauseQueue,
   handleResumeQueue,
   handleRedriveQueue,
   handlePurgeQueue,
   handleDeleteQueue,
-  handleShowSchedule,
-  handleListRepeats,
-  handleStopRepeat,
-  handleRunRepeat,
-  handlePauseRepeat,
-  handleResumeRepeat,
+  relay(routes.relayedShowSchedule),
+  relay(routes.relayedListRepeats),
+  relay(routes.relayedStopRepeat),
+  relay(routes.relayedRunRepeat),
+  relay(routes.relayedPauseRepeat),
+  relay(routes.relayedResumeRepeat),
   handleListTransactions,
   handleDescribeTransaction,
   handleAbortTransaction,

@@ -28,7 +28,7 @@ import { writeOf } from '../write.ts'
 import { changeQueueConfig } from './group-config.ts'
 import { askAbout, queueOf } from './views.ts'
 
-function pausing(route: typeof routes.pauseQueue | typeof routes.resumeQueue, isPaused: boolean) {
+function pausing(route: typeof routes.pauseQueue, isPaused: boolean) {
   return metadataEndpoint(route, async (context, call) => {
     const name = nameIn(call.params.groupId, call.query)
     const { topics, heldUntil } = await queueOf(context, name)
@@ -70,35 +70,6 @@ export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (c
   const body = { ...call.body, topics, letterTopic: letterTopic ?? '' }
   return askAbout(context, groupId, requestOf(routes.redriveCoordinatedQueue, { params: { groupId }, body }))
 })
-
-function changingJob(route: typeof routes.retryJob, atStorage: typeof routes.retryJobAtStorage) {
-  return metadataEndpoint(route, (context, { params, query, body, caller }) => {
-    const groupId = nameIn(params.groupId, query)
-    return askAbout(context, groupId, requestOf(atStorage, { params: { groupId }, body }), caller)
-  })
-}
-
-export const handleRetryJob = changingJob(routes.retryJob, routes.retryJobAtStorage)
-export const handleRemoveJob = changingJob(routes.removeJob, routes.removeJobAtStorage)
-
-export const handleChangeJobs = metadataEndpoint(
-  routes.changeJobs,
-  (context, { params, query, body, caller }) => {
-    const groupId = nameIn(params.groupId, query)
-    return askAbout(
-      context,
-      groupId,
-      requestOf(routes.changeJobsAtStorage, { params: { groupId }, body }),
-      caller,
-    )
-  },
-)
-
-export const handleChangeTrackedJobs = metadataEndpoint(
-  routes.relayedChangeTrackedJobs,
-  (context, { params, body, caller }) =>
-    askAbout(context, params.groupId, requestOf(routes.changeTrackedJobs, { params, body }), caller),
-)
 
 export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (context, call) => {
   const groupId = nameIn(call.params.groupId, call.query)

@@ -1,50 +1,11 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import type { RestRequest } from '../../../shared/protocol/rest/request.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../../shared/protocol/rest/route.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { askStorage } from '../../node/storage-requests.ts'
 import type { Context } from '../context.ts'
-import { metadataEndpoint } from '../context.ts'
 import { unknownTopic } from '../topics/texts.ts'
 import { QUEUE_MS_MAX } from './views.ts'
-
-export const handleShowSchedule = metadataEndpoint(
-  routes.relayedShowSchedule,
-  (context, { params, query, caller }) =>
-    askLeader(context, params.topic, requestOf(routes.showSchedule, { params, query }), caller),
-)
-
-export const handleListRepeats = metadataEndpoint(
-  routes.relayedListRepeats,
-  (context, { params, query, caller }) =>
-    askLeader(context, params.topic, requestOf(routes.listRepeats, { params, query }), caller),
-)
-
-export const handleStopRepeat = metadataEndpoint(
-  routes.relayedStopRepeat,
-  (context, { params, body, caller }) =>
-    askLeader(context, params.topic, requestOf(routes.stopRepeat, { params, body }), caller),
-)
-
-export const handleRunRepeat = metadataEndpoint(
-  routes.relayedRunRepeat,
-  (context, { params, body, caller }) =>
-    askLeader(context, params.topic, requestOf(routes.runRepeat, { params, body }), caller),
-)
-
-export const handlePauseRepeat = metadataEndpoint(
-  routes.relayedPauseRepeat,
-  (context, { params, body, caller }) =>
-    askLeader(context, params.topic, requestOf(routes.pauseRepeat, { params, body }), caller),
-)
-
-export const handleResumeRepeat = metadataEndpoint(
-  routes.relayedResumeRepeat,
-  (context, { params, body, caller }) =>
-    askLeader(context, params.topic, requestOf(routes.resumeRepeat, { params, body }), caller),
-)
 
 /** Without `caller`, this node asks in its own name. */
 export function askLeader<R extends Route>(

@@ -86,11 +86,32 @@ function routesUnder(prefix: string, shared: Pick<Route, 'isOfRegistry'> = {}) {
   ): Defined<Definition> => ({ ...definition, ...shared, prefix }) as Defined<Definition>
 }
 
-export const metadataRoute = routesUnder('/api/v1/metadata')
+const METADATA = '/api/v1/metadata'
+const STORAGE = '/api/v1/storage'
+
+export const metadataRoute = routesUnder(METADATA)
 export const raftRoute = routesUnder('/api/v1/raft')
-export const storageRoute = routesUnder('/api/v1/storage')
+export const storageRoute = routesUnder(STORAGE)
 export const rootRoute = routesUnder('')
 export const registryRoute = routesUnder('', { isOfRegistry: true })
+
+export type Relayed<R extends Route = Route> = R & { readonly relayOf: Route }
+
+/**
+ * A storage node's route at metadata nodes, for a browser and the commands, which may reach only those. The storage node does the
+ * work, and tells the audit log. `audit`: what the metadata node tells the audit log too.
+ */
+export function relayed<R extends Route>(route: R, audit: 'use' | 'none' = 'none'): Relayed<R> {
+  return { ...route, prefix: METADATA, audit, relayOf: route }
+}
+
+/** A route of the controller at storage nodes, for the libraries, which may reach only those. The controller tells the audit log. */
+export function passedOn<R extends Route & { readonly mayBePassedOn: true }>(
+  { mayBePassedOn: _, ...route }: R,
+  name = route.name,
+): Omit<R, 'mayBePassedOn'> {
+  return { ...route, prefix: STORAGE, audit: 'none', name }
+}
 
 type StaticOf<R extends Route, Part extends keyof Schemas> =
   R['schema'] extends Readonly<Record<Part, infer Schema extends TSchema>> ? Static<Schema> : unknown

@@ -9,7 +9,7 @@ import {
 import { QueueParams } from '../job-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { nameOf, rights, textIn } from '../needs.ts'
-import { metadataRoute, storageRoute } from '../route.ts'
+import { relayed, storageRoute } from '../route.ts'
 import { needsOfKind, onStatuses } from '../tracked-needs.ts'
 
 export const readChildren = storageRoute({
@@ -33,7 +33,7 @@ export const readChildren = storageRoute({
   },
 })
 
-const SHOW = {
+export const showFlowAtStorage = storageRoute({
   name: 'showFlow',
   method: 'GET',
   path: '/queues/:groupId/flow',
@@ -48,12 +48,10 @@ const SHOW = {
     querystring: FlowQuery,
     response: { 200: FlowTree },
   },
-} as const
-export const showFlowAtStorage = storageRoute(SHOW)
-/** The storage node tells the audit log. */
-export const showFlow = metadataRoute({ ...SHOW, audit: 'none' })
+})
+export const showFlow = relayed(showFlowAtStorage)
 
-const CANCEL = {
+export const cancelFlowAtStorage = storageRoute({
   name: 'cancelFlow',
   method: 'POST',
   path: '/queues/:groupId/flow/cancel',
@@ -69,7 +67,5 @@ const CANCEL = {
     body: CancelFlowBody,
     response: { 200: CancelledFlow },
   },
-} as const
-export const cancelFlowAtStorage = storageRoute(CANCEL)
-/** The storage node tells the audit log. */
-export const cancelFlow = metadataRoute({ ...CANCEL, audit: 'none' })
+})
+export const cancelFlow = relayed(cancelFlowAtStorage)

@@ -2,10 +2,10 @@ import { QueueParams } from '../job-schemas.ts'
 import { KeyList, KeysQuery, KeyView, SetKeyBody } from '../key-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { nameOf, rights } from '../needs.ts'
-import { metadataRoute, storageRoute } from '../route.ts'
+import { relayed, storageRoute } from '../route.ts'
 import { needsOfKind, onStatuses } from '../tracked-needs.ts'
 
-const LIST = {
+export const listKeysAtStorage = storageRoute({
   name: 'listKeys',
   method: 'GET',
   path: '/queues/:groupId/keys',
@@ -20,12 +20,10 @@ const LIST = {
     querystring: KeysQuery,
     response: { 200: KeyList },
   },
-} as const
-export const listKeysAtStorage = storageRoute(LIST)
-/** The storage node tells the audit log. */
-export const listKeys = metadataRoute({ ...LIST, audit: 'none' })
+})
+export const listKeys = relayed(listKeysAtStorage)
 
-const SET = {
+export const setKeyAtStorage = storageRoute({
   name: 'setKey',
   method: 'POST',
   path: '/queues/:groupId/keys',
@@ -40,7 +38,5 @@ const SET = {
     body: SetKeyBody,
     response: { 200: KeyView },
   },
-} as const
-export const setKeyAtStorage = storageRoute(SET)
-/** The storage node tells the audit log. */
-export const setKey = metadataRoute({ ...SET, audit: 'none' })
+})
+export const setKey = relayed(setKeyAtStorage)

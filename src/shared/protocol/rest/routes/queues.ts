@@ -40,10 +40,10 @@ import {
   PurgeBody,
 } from '../queue-schemas.ts'
 import { QueueList, QueueView } from '../queue-view-schemas.ts'
-import { metadataRoute, storageRoute } from '../route.ts'
+import { metadataRoute, passedOn, relayed, storageRoute } from '../route.ts'
 import { WriteQuery } from '../schemas.ts'
 
-const CREATE = {
+export const createQueue = metadataRoute({
   name: 'createQueue',
   method: 'POST',
   path: '/queues',
@@ -52,6 +52,7 @@ const CREATE = {
     onGroup('READ', textIn(body.name)),
   ]),
   isIdempotent: true,
+  mayBePassedOn: true,
   schema: {
     summary: 'Creates a queue: its topics, and its share group with the configs of a job queue.',
     description:
@@ -60,10 +61,8 @@ const CREATE = {
     querystring: WriteQuery,
     response: { 200: CreatedQueue, 201: CreatedQueue },
   },
-} as const
-export const createQueue = metadataRoute({ ...CREATE, mayBePassedOn: true })
-/** For the library, which may know only storage nodes. The controller tells the audit log. */
-export const createQueueAtStorage = storageRoute({ ...CREATE, audit: 'none' })
+})
+export const createQueueAtStorage = passedOn(createQueue)
 
 export const openQueue = storageRoute({
   name: 'openQueue',
@@ -97,7 +96,7 @@ export const listCoordinatedQueues = storageRoute({
   schema: { summary: 'The queues that this node coordinates.', response: { 200: QueueList } },
 })
 
-const DESCRIBE = {
+export const describeQueueAtStorage = storageRoute({
   name: 'describeQueue',
   method: 'GET',
   path: '/queues/:groupId',
@@ -109,11 +108,10 @@ const DESCRIBE = {
     querystring: NameQuery,
     response: { 200: QueueView },
   },
-} as const
-export const describeQueue = metadataRoute(DESCRIBE)
-export const describeQueueAtStorage = storageRoute(DESCRIBE)
+})
+export const describeQueue = relayed(describeQueueAtStorage)
 
-const JOBS = {
+export const listJobsAtStorage = storageRoute({
   name: 'listJobs',
   method: 'GET',
   path: '/queues/:groupId/jobs',
@@ -127,11 +125,10 @@ const JOBS = {
     querystring: JobsQuery,
     response: { 200: JobList },
   },
-} as const
-export const listJobs = metadataRoute(JOBS)
-export const listJobsAtStorage = storageRoute(JOBS)
+})
+export const listJobs = relayed(listJobsAtStorage, 'use')
 
-const SEARCH = {
+export const searchJobsAtStorage = storageRoute({
   name: 'searchJobs',
   method: 'GET',
   path: '/queues/:groupId/search',
@@ -146,12 +143,10 @@ const SEARCH = {
     querystring: SearchJobsQuery,
     response: { 200: JobPage },
   },
-} as const
+})
+export const searchJobs = relayed(searchJobsAtStorage, 'use')
 
-export const searchJobs = metadataRoute(SEARCH)
-export const searchJobsAtStorage = storageRoute(SEARCH)
-
-const CHANGE_JOBS = {
+export const changeJobsAtStorage = storageRoute({
   name: 'changeJobs',
   method: 'POST',
   path: '/queues/:groupId/change-jobs',
@@ -167,13 +162,10 @@ const CHANGE_JOBS = {
     body: ChangeJobsBody,
     response: { 200: ChangedJobs },
   },
-} as const
+})
+export const changeJobs = relayed(changeJobsAtStorage)
 
-/** The storage node tells the audit log. */
-export const changeJobs = metadataRoute({ ...CHANGE_JOBS, audit: 'none' })
-export const changeJobsAtStorage = storageRoute(CHANGE_JOBS)
-
-const LETTERS = {
+export const listLettersAtStorage = storageRoute({
   name: 'listLetters',
   method: 'GET',
   path: '/queues/:groupId/letters',
@@ -187,11 +179,10 @@ const LETTERS = {
     querystring: LettersQuery,
     response: { 200: LetterList },
   },
-} as const
-export const listLetters = metadataRoute(LETTERS)
-export const listLettersAtStorage = storageRoute(LETTERS)
+})
+export const listLetters = relayed(listLettersAtStorage, 'use')
 
-const REASONS = {
+export const countReasonsAtStorage = storageRoute({
   name: 'countReasons',
   method: 'GET',
   path: '/queues/:groupId/reasons',
@@ -207,11 +198,10 @@ const REASONS = {
     querystring: ReasonsQuery,
     response: { 200: ReasonCounts },
   },
-} as const
-export const countReasons = metadataRoute(REASONS)
-export const countReasonsAtStorage = storageRoute(REASONS)
+})
+export const countReasons = relayed(countReasonsAtStorage, 'use')
 
-const FIND = {
+export const findJobAtStorage = storageRoute({
   name: 'findJob',
   method: 'GET',
   path: '/queues/:groupId/job',
@@ -226,9 +216,8 @@ const FIND = {
     querystring: FindJobQuery,
     response: { 200: FoundJobs },
   },
-} as const
-export const findJob = metadataRoute(FIND)
-export const findJobAtStorage = storageRoute(FIND)
+})
+export const findJob = relayed(findJobAtStorage, 'use')
 
 export const showOldestJobsAtStorage = storageRoute({
   name: 'showOldestJobs',
@@ -245,7 +234,7 @@ export const showOldestJobsAtStorage = storageRoute({
   },
 })
 
-const OUTCOMES = {
+export const showOutcomesAtStorage = storageRoute({
   name: 'showOutcomes',
   method: 'GET',
   path: '/queues/:groupId/outcomes',
@@ -259,12 +248,11 @@ const OUTCOMES = {
     querystring: OutcomesQuery,
     response: { 200: Outcomes },
   },
-} as const
-export const showOutcomes = metadataRoute(OUTCOMES)
-export const showOutcomesAtStorage = storageRoute(OUTCOMES)
+})
+export const showOutcomes = relayed(showOutcomesAtStorage, 'use')
 
-function changingJob<const Verb extends string>(verb: Verb, summary: string) {
-  return {
+function changingJob(verb: 'retry' | 'remove', summary: string) {
+  return storageRoute({
     name: `${verb}Job`,
     method: 'POST',
     path: `/queues/:groupId/${verb}`,
@@ -279,33 +267,30 @@ function changingJob<const Verb extends string>(verb: Verb, summary: string) {
       body: WhichJob,
       response: { 200: ChangedJob },
     },
-  } as const
+  })
 }
-const RETRY = changingJob(
+export const retryJobAtStorage = changingJob(
   'retry',
   'Runs a job now that is dead, in a backoff, or scheduled. A dead one gets all its attempts again.',
 )
-const REMOVE = changingJob(
+export const removeJobAtStorage = changingJob(
   'remove',
   'Finishes a job without running it. The signal of a running one aborts at the next renewal of its lock.',
 )
-export const retryJobAtStorage = storageRoute(RETRY)
-export const removeJobAtStorage = storageRoute(REMOVE)
-/** The storage node tells the audit log. */
-export const retryJob = metadataRoute({ ...RETRY, audit: 'none' })
-export const removeJob = metadataRoute({ ...REMOVE, audit: 'none' })
+export const retryJob = relayed(retryJobAtStorage)
+export const removeJob = relayed(removeJobAtStorage)
 
-/** The library may know only storage nodes, which pass these on. The controller tells the audit log. */
 const PassedOnQuery = Type.Object({ ...NameQuery.properties, ...WriteQuery.properties }, closed)
 
-function pausing<const Verb extends string>(verb: Verb, summary: string) {
-  return {
+function pausing(verb: 'pause' | 'resume', summary: string) {
+  return metadataRoute({
     name: `${verb}Queue`,
     method: 'POST',
     path: `/queues/:groupId/${verb}`,
     needs: groupRight('ALTER_CONFIGS'),
     nameInQuery: 'groupId',
     isIdempotent: true,
+    mayBePassedOn: true,
     schema: {
       summary,
       params: QueueParams,
@@ -314,22 +299,27 @@ function pausing<const Verb extends string>(verb: Verb, summary: string) {
         200: Type.Object({ isPaused: Type.Boolean({ description: 'whether the queue is paused now' }) }),
       },
     },
-  } as const
+  })
 }
-const PAUSE = pausing('pause', 'Hands out no more jobs. Running ones go on, and new ones are taken.')
-const RESUME = pausing('resume', 'Hands out the jobs of a queue again that is paused, or held by a handler.')
-export const pauseQueue = metadataRoute({ ...PAUSE, mayBePassedOn: true })
-export const resumeQueue = metadataRoute({ ...RESUME, mayBePassedOn: true })
-export const pauseQueueAtStorage = storageRoute({ ...PAUSE, name: 'passOnPause', audit: 'none' })
-export const resumeQueueAtStorage = storageRoute({ ...RESUME, name: 'passOnResume', audit: 'none' })
+export const pauseQueue = pausing(
+  'pause',
+  'Hands out no more jobs. Running ones go on, and new ones are taken.',
+)
+export const resumeQueue = pausing(
+  'resume',
+  'Hands out the jobs of a queue again that is paused, or held by a handler.',
+)
+export const pauseQueueAtStorage = passedOn(pauseQueue, 'passOnPause')
+export const resumeQueueAtStorage = passedOn(resumeQueue, 'passOnResume')
 
-const LIMIT = {
+export const limitQueue = metadataRoute({
   name: 'limitQueue',
   method: 'POST',
   path: '/queues/:groupId/limits',
   needs: groupRight('ALTER_CONFIGS'),
   nameInQuery: 'groupId',
   isIdempotent: true,
+  mayBePassedOn: true,
   schema: {
     summary: 'Changes the rate and the limits of running jobs, and pins or unpins them.',
     params: QueueParams,
@@ -341,9 +331,8 @@ const LIMIT = {
       }),
     },
   },
-} as const
-export const limitQueue = metadataRoute({ ...LIMIT, mayBePassedOn: true })
-export const limitQueueAtStorage = storageRoute({ ...LIMIT, name: 'passOnLimits', audit: 'none' })
+})
+export const limitQueueAtStorage = passedOn(limitQueue, 'passOnLimits')
 
 export const redriveQueue = metadataRoute({
   name: 'redriveQueue',
@@ -363,12 +352,13 @@ export const redriveQueue = metadataRoute({
   },
 })
 
-const PURGE = {
+export const purgeQueue = metadataRoute({
   name: 'purgeQueue',
   method: 'POST',
   path: '/queues/:groupId/purge',
   needs: groupRight('READ'),
   nameInQuery: 'groupId',
+  mayBePassedOn: true,
   schema: {
     summary: 'Drops all unfinished and scheduled jobs of a queue, those of one state, or its dead ones.',
     description:
@@ -378,9 +368,8 @@ const PURGE = {
     body: PurgeBody,
     response: { 200: Purged },
   },
-} as const
-export const purgeQueue = metadataRoute({ ...PURGE, mayBePassedOn: true })
-export const purgeQueueAtStorage = storageRoute({ ...PURGE, name: 'passOnPurge', audit: 'none' })
+})
+export const purgeQueueAtStorage = passedOn(purgeQueue, 'passOnPurge')
 
 export const deleteQueue = metadataRoute({
   name: 'deleteQueue',

@@ -22,7 +22,7 @@ import {
   WrittenLine,
 } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
-import { metadataRoute, storageRoute } from '../route.ts'
+import { relayed, storageRoute } from '../route.ts'
 
 function linesOf<Line extends TSchema>(line: Line, description: string): LinesResponse<Static<Line>> {
   return {
@@ -133,7 +133,6 @@ export const deleteRecords = storageRoute({
   },
 })
 
-// A metadata node relays these three to a storage node, which writes the audit log.
-export const relayedReadRecords = metadataRoute({ ...readRecords, audit: 'none' })
-export const relayedWriteRecords = metadataRoute({ ...writeRecords, audit: 'none' })
-export const relayedDeleteRecords = metadataRoute({ ...deleteRecords, audit: 'none' })
+export const relayedReadRecords = relayed(readRecords)
+export const relayedWriteRecords = relayed(writeRecords)
+export const relayedDeleteRecords = relayed(deleteRecords)

@@ -19,7 +19,7 @@ import {
   Verdict,
   VersionParams,
 } from '../registry-schemas.ts'
-import { metadataRoute, registryRoute, storageRoute } from '../route.ts'
+import { registryRoute, relayed, storageRoute } from '../route.ts'
 import { readingRights, settingsRight, subjectRight } from '../subject-rights.ts'
 
 const Names = Type.Array(Type.String())
@@ -483,11 +483,11 @@ export const resetSubjectMode = registryRoute({
 })
 
 // The console reads these under the API of its node: a browser sends its login nowhere else.
-export const relayedListSubjects = metadataRoute(listSubjects)
-export const relayedListSchemas = metadataRoute(listSchemas)
-export const relayedListSubjectVersions = metadataRoute(listSubjectVersions)
-export const relayedShowSubjectVersion = metadataRoute(showSubjectVersion)
-export const relayedShowSubjectConfig = metadataRoute(showSubjectConfig)
+export const relayedListSubjects = relayed(listSubjects)
+export const relayedListSchemas = relayed(listSchemas)
+export const relayedListSubjectVersions = relayed(listSubjectVersions)
+export const relayedShowSubjectVersion = relayed(showSubjectVersion)
+export const relayedShowSubjectConfig = relayed(showSubjectConfig)
 
 export const clearRegistry = storageRoute({
   name: 'clearRegistry',

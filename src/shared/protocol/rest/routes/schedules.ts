@@ -5,7 +5,7 @@ import { described } from '../fields.ts'
 import { rights, textIn, topicRight } from '../needs.ts'
 import { Content, RecordsParams, recordContent } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
-import { metadataRoute, storageRoute } from '../route.ts'
+import { relayed, storageRoute } from '../route.ts'
 import {
   PauseRepeatBody,
   RepeatBody,
@@ -60,7 +60,7 @@ const ScheduleView = Type.Object({
 })
 export type ScheduleView = Static<typeof ScheduleView>
 
-const SHOW = {
+export const showSchedule = storageRoute({
   name: 'showSchedule',
   method: 'GET',
   path: '/schedules/:topic',
@@ -88,10 +88,8 @@ const SHOW = {
     ),
     response: { 200: ScheduleView },
   },
-} as const
-export const showSchedule = storageRoute(SHOW)
-/** For those who reach only a metadata node, as a browser does. */
-export const relayedShowSchedule = metadataRoute(SHOW)
+})
+export const relayedShowSchedule = relayed(showSchedule, 'use')
 
 export const moveScheduledJob = storageRoute({
   name: 'moveScheduledJob',
@@ -154,7 +152,7 @@ function toPause(access: Pick<Access, 'isGranted'>, topic: string): Need {
   return onTopic(access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : 'WRITE', topic)
 }
 
-const LIST_REPEATS = {
+export const listRepeats = storageRoute({
   name: 'listRepeats',
   method: 'GET',
   path: '/schedules/:topic/repeats',
@@ -168,9 +166,8 @@ const LIST_REPEATS = {
     querystring: RepeatsQuery,
     response: { 200: RepeatList },
   },
-} as const
-export const listRepeats = storageRoute(LIST_REPEATS)
-export const relayedListRepeats = metadataRoute(LIST_REPEATS)
+})
+export const relayedListRepeats = relayed(listRepeats)
 
 /** Their handlers tell the audit log what has changed. Every process may define its jobs at each start, and the body has a value. */
 const OF_REPEATS = { needs: topicRight('WRITE'), audit: 'none', isIdempotent: true } as const
@@ -196,7 +193,7 @@ export const defineRepeat = storageRoute({
   },
 })
 
-const STOP_REPEAT = {
+export const stopRepeat = storageRoute({
   ...OF_REPEATS,
   // What more it needs depends on what has this name, so its handler asks.
   needs: rights(({ params }, access) => [toPause(access, textIn(params.topic))]),
@@ -215,11 +212,10 @@ const STOP_REPEAT = {
       }),
     },
   },
-} as const
-export const stopRepeat = storageRoute(STOP_REPEAT)
-export const relayedStopRepeat = metadataRoute(STOP_REPEAT)
+})
+export const relayedStopRepeat = relayed(stopRepeat)
 
-const RUN_REPEAT = {
+export const runRepeat = storageRoute({
   ...OF_REPEATS,
   name: 'runRepeat',
   method: 'POST',
@@ -230,12 +226,11 @@ const RUN_REPEAT = {
     body: RunRepeatBody,
     response: { 200: Type.Object({}) },
   },
-} as const
-export const runRepeat = storageRoute(RUN_REPEAT)
-export const relayedRunRepeat = metadataRoute(RUN_REPEAT)
+})
+export const relayedRunRepeat = relayed(runRepeat)
 
-function pausing<const Verb extends string>(verb: Verb, summary: string) {
-  return {
+function pausing(verb: 'pause' | 'resume', summary: string) {
+  return storageRoute({
     ...OF_REPEATS,
     needs: rights(({ params }, access) => [toPause(access, textIn(params.topic))]),
     name: `${verb}Repeat`,
@@ -251,14 +246,12 @@ function pausing<const Verb extends string>(verb: Verb, summary: string) {
         }),
       },
     },
-  } as const
+  })
 }
-const PAUSE_REPEAT = pausing(
+export const pauseRepeat = pausing(
   'pause',
   'Leaves out the runs of a repeating job until it is resumed, also if it is defined again.',
 )
-const RESUME_REPEAT = pausing('resume', 'Lets a paused repeating job run again, from its next time on.')
-export const pauseRepeat = storageRoute(PAUSE_REPEAT)
-export const relayedPauseRepeat = metadataRoute(PAUSE_REPEAT)
-export const resumeRepeat = storageRoute(RESUME_REPEAT)
-export const relayedResumeRepeat = metadataRoute(RESUME_REPEAT)
+export const resumeRepeat = pausing('resume', 'Lets a paused repeating job run again, from its next time on.')
+export const relayedPauseRepeat = relayed(pauseRepeat)
+export const relayedResumeRepeat = relayed(resumeRepeat)
