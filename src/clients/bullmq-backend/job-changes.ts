@@ -9,6 +9,7 @@ import { hasRunningDescendant } from './flows/dependencies.ts'
 import { delayMsOf, jobJsonOf, priorityOf } from './job-json.ts'
 import type { Link } from './link.ts'
 import { stateNamed } from './lookups.ts'
+import { ifKnown, requireFlows } from './older-nodes.ts'
 import { missingJob, notInState, ofScheduler } from './refusals.ts'
 
 /** What a retry by hand clears. A completed job keeps the reason of an earlier attempt. */
@@ -24,14 +25,9 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
         : notInState(id, from![0]!, command)
   }
 
-  /** A cluster below `metadata.version` 20 would refuse these fields. */
-  async function ifKnown<Fields>(fields: Fields): Promise<Fields | undefined> {
-    return (await link.jobBytesMax()) === null ? undefined : fields
-  }
-
   /** On Redis, jobs that are moved together wait among those without a priority, and a parent runs without its failed children. */
   async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
-    const asOnRedis = await ifKnown({ skipsPriority: true, leavesChildren: true })
+    const asOnRedis = await ifKnown(link, { skipsPriority: true, leavesChildren: true })
     // Cancelled jobs stay, and BullMQ keeps no cursor. If they fill a whole page, each of its calls would meet only those.
     for (let from = 0; ; ) {
       const { ids, count, passed } = await link.change('manage', {
@@ -52,7 +48,7 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
       }),
 
     async changePriority(id, priority, lifo) {
-      if (lifo) await link.requireFlows('lifo needs')
+      if (lifo) await requireFlows(link, 'lifo needs')
       await move('changePriority', { id, priority: priorityOf(priority), ...(lifo && { lifo }) })
     },
 
@@ -69,7 +65,7 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
         resets,
         fields: RETRIED[state],
         ...(opts.lifo && !opts.priority && !opts.delay && { lifo: true }),
-        ...(await ifKnown({ leavesChildren: true })),
+        ...(await ifKnown(link, { leavesChildren: true })),
       })
     },
 

@@ -13,6 +13,7 @@ import { textOf } from '../queue-library/errors.ts'
 import { throughOutages } from '../queue-library/tracked/tracked-calls.ts'
 import { jobJsonOf, priorityOf } from './job-json.ts'
 import { isPossibleId, type Link } from './link.ts'
+import { ifKnown } from './older-nodes.ts'
 import { clientList } from './presence.ts'
 import { announceWait } from './waits.ts'
 
@@ -95,10 +96,7 @@ export function lookups(link: Link, clientName: string) {
     },
 
     async getMetrics(type, start = 0, end = -1) {
-      // A node of 0.6 refuses the field.
-      const { counts, metrics } = await link.read(
-        (await link.jobBytesMax()) === null ? {} : { metrics: type },
-      )
+      const { counts, metrics } = await link.read({ ...(await ifKnown(link, { metrics: type })) })
       if (metrics === undefined) return [[`${counts[`${type}Total`]}`], [], 0]
       const { count, minuteAt, countBefore, points } = metrics
       const data = points.slice(...rangeOf(start, end, points.length))

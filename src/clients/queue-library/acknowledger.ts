@@ -6,6 +6,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { unstoredResultReason } from '../../shared/protocol/rest/tracked-limits.ts'
 import { QueueError, textOf } from './errors.ts'
 import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
+import { withoutHold, withoutResultError } from './older-nodes.ts'
 import { isTooLarge, RequestSize } from './request-size.ts'
 import { verdictWithoutResult } from './tracked/reports.ts'
 import type { Verdict } from './verdicts.ts'
@@ -132,17 +133,13 @@ export class Acknowledger {
     const { code, message } = queueErrorOf(error)
     if (code !== 'INVALID_REQUEST') return false
     if (taken.some(({ verdict }) => 'resultError' in verdict)) {
-      this.#sendAgain(taken, verdict => ('resultError' in verdict ? { type: 'accept' } : verdict))
+      this.#sendAgain(taken, withoutResultError)
       return true
     }
     if (!taken.some(holds)) return false
     const what = taken.some(({ verdict }) => 'holdsQueue' in verdict) ? 'queue' : 'key'
     this.#parts.report(new QueueError(code, `the ${what} is not held, and only the job waits: ${message}`))
-    this.#sendAgain(taken, verdict => {
-      if (verdict.type !== 'release') return verdict
-      const { holdsQueue: _, holdsKey: __, ...rest } = verdict
-      return rest
-    })
+    this.#sendAgain(taken, withoutHold)
     return true
   }
 

@@ -1,7 +1,6 @@
 // The keys of a direct queue.
 
 import type { KeyView } from '../../shared/protocol/rest/key-schemas.ts'
-import { needsUpgrade } from '../../shared/protocol/rest/newer-settings.ts'
 import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -10,17 +9,12 @@ import { checked, checkedKey } from './checks.ts'
 import { QueueError } from './errors.ts'
 import { askAboutJobs } from './job-info.ts'
 import { keyInRequest } from './key-in-request.ts'
+import { keysNeedUpgrade } from './older-nodes.ts'
 import type { Shared } from './queue.ts'
 import type { KeyFilter, KeyInfo, KeySettings } from './types.ts'
 
 function askAboutKeys<R extends Route>(shared: Shared, request: RestRequest<R>): Promise<AnswerOf<R>> {
-  return askAboutJobs(shared, request).catch(cause => Promise.reject(needsNewerNodes(cause)))
-}
-
-export function needsNewerNodes(cause: unknown): unknown {
-  return (cause as QueueError).code === 'NOT_FOUND'
-    ? new QueueError('UNSUPPORTED', needsUpgrade('calls for keys need'), { cause })
-    : cause
+  return askAboutJobs(shared, request).catch(keysNeedUpgrade)
 }
 
 function infoOf({ isShown: _, warning, key, ...view }: KeyView): KeyInfo {

@@ -1,12 +1,11 @@
 import { stateOfPurge } from '../../shared/protocol/rest/bulk-counts.ts'
-import type { ChangedJobs } from '../../shared/protocol/rest/bulk-schemas.ts'
 import { changeAllAnywhere, type OlderCalls } from '../../shared/protocol/rest/older-change-all.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { invalid, QueueError } from './errors.ts'
 import { askAboutJobs } from './job-info.ts'
 import { keyInRequest } from './key-in-request.ts'
-import { needsNewerNodes } from './keys.ts'
+import { keysNeedUpgrade, removeDead } from './older-nodes.ts'
 import type { Shared } from './queue.ts'
 import { CHANGE_MS } from './queue-control.ts'
 import type { PurgeOptions, Queue } from './types.ts'
@@ -33,21 +32,10 @@ export async function purge(shared: Shared, queue: Queue<unknown>, options: Purg
   try {
     return (await changeAllAnywhere(calls, change, ({ changed }) => (dropped = changed))).changed
   } catch (cause) {
-    if (dropped === 0) throw needsNewerNodes(cause)
+    if (dropped === 0) keysNeedUpgrade(cause)
     const { code, message } = cause as QueueError
     throw new QueueError(code, `the purge has dropped ${dropped} jobs, and others may be left: ${message}`, {
       cause,
     })
   }
-}
-
-/** A storage node of release 0.7 drops dead jobs only one by one. */
-async function removeDead(
-  queue: Queue<unknown>,
-  key: string | undefined,
-): Promise<Omit<ChangedJobs, 'next'>> {
-  let changed = 0
-  for await (const { id, partition, offset } of queue.jobs({ state: 'dead', key }))
-    changed += Number(await queue.remove(offset === null ? id! : { partition: partition!, offset }))
-  return { changed, spared: 0 }
 }

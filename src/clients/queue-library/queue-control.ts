@@ -3,8 +3,8 @@ import { sendSettings } from '../../shared/protocol/rest/newer-settings.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
-import { QueueError } from './errors.ts'
 import type { Nodes } from './nodes.ts'
+import { tooOld } from './older-nodes.ts'
 import type { Shared } from './queue.ts'
 
 /** The controller makes these changes, and waits for the storage nodes. */
@@ -28,5 +28,5 @@ export function createQueue(nodes: Nodes, body: CreateQueueBody): Promise<Create
     const request = requestOf(routes.createQueueAtStorage, { body })
     return (await nodes.retry(ask => ask(request), CHANGE_MS, undefined, passingCode)).body
   }
-  return sendSettings(body, send, (message, cause) => new QueueError('UNSUPPORTED', message, { cause }))
+  return sendSettings(body, send, tooOld)
 }

@@ -7,6 +7,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { askAboutJobs, infoOf } from './job-info.ts'
+import { findFirst } from './older-nodes.ts'
 import type { Shared } from './queue.ts'
 import type { FlowJob, JobCounts, JobInfo, TrackedCounts, WhichJob } from './types.ts'
 
@@ -24,13 +25,9 @@ export class SingleJobs<Value> {
     const query = positionOf(which)
     const ask = (given: FindJobQuery) =>
       this.#call(requestOf(routes.findJobAtStorage, { params: this.#params, query: given }))
-    // A node of 0.5 refuses `first`, and searches on for all jobs with the id.
-    const found = await ask('id' in query ? { ...query, first: true } : query).catch(error =>
-      error.code === 'INVALID_REQUEST' && 'id' in query ? ask(query) : Promise.reject(error),
-    )
+    const found = await findFirst(ask, query)
     if (found.jobs.length > 0) return infoOf(found.jobs[0]!)
-    // A node of 0.5 does not say which of its searches has ended early.
-    if (!(found.mayHaveMissed ?? found.searchedBackTo != null)) return null
+    if (!found.mayHaveMissed) return null
     throw new QueueError(
       'SEARCH_INCOMPLETE',
       `the queue ${this.#params.groupId} has no job ${shown(which)} since ${new Date(found.searchedBackTo!).toISOString()}. ${olderRecordsText('id' in query ? query.id : undefined)}`,

@@ -11,6 +11,7 @@ import { requireFit } from '../bulk-size.ts'
 import { addOf, delayMsOf, ifFailedOf } from '../job-json.ts'
 import type { Link } from '../link.ts'
 import { jobKeyOf, queueKeyOf } from '../names.ts'
+import { requireFlows } from '../older-nodes.ts'
 import { isAboutJob, isRefusal, missingParent, otherParent } from '../refusals.ts'
 
 type Entry = Parameters<IQueueBackend['addFlow']>[0][number]
@@ -94,7 +95,7 @@ async function prepared(
   const fault = flowFault({ queue: link.queue, id }, descendants)
   if (fault !== null) throw new QueueError('INVALID_ARGUMENT', fault)
   await Promise.all([
-    link.requireFlows('flows need', id),
+    requireFlows(link, 'flows need', id),
     ...Array.from(new Set(all.map(node => linkTo(node.queueKey))), one => one.ready()),
   ])
 

@@ -34,7 +34,7 @@ export class TrackedCalls {
   readonly #clients: { readonly id: string; request: number }[] = []
   readonly #params: { readonly groupId: string }
   #directUntil = 0
-  #knowsFlows = false
+  #takesFlows = false
   #outage: { readonly at: number; readonly error: QueueError } | null = null
 
   constructor(nodes: Nodes, queue: string) {
@@ -117,22 +117,6 @@ export class TrackedCalls {
     return results.length === 0 ? null : results
   }
 
-  /** Null: the cluster is below `metadata.version` 20, and does not tell. */
-  async jobBytesMax(ifDenied: 'null' | 'fails' = 'null'): Promise<number | null> {
-    const request = requestOf(routes.changeTrackedJobs, { params: this.#params, body: { changes: [] } })
-    const asking = this.#nodes.retry(ask => ask({ ...request, isIdempotent: true }))
-    return asking.then(
-      ({ body }) => body.jobBytesMax ?? null,
-      // A node of 0.6 takes no request without changes, and wants the permission for all of them first.
-      error =>
-        error.code === 'INVALID_REQUEST' ||
-        (error.code === 'TOPIC_AUTHORIZATION_FAILED' &&
-          (ifDenied === 'null' || !/\bWRITE\b/.test(error.message)))
-          ? null
-          : Promise.reject(error),
-    )
-  }
-
   async read(body: ReadBody): Promise<ReadAnswer> {
     const request = requestOf(routes.readTrackedJobsAtStorage, { params: this.#params, body })
     return (await this.#nodes.retry(ask => ask(request))).body
@@ -143,12 +127,11 @@ export class TrackedCalls {
     return (await this.#nodes.retry(ask => ask(request))).body
   }
 
-  /** Returns a promise, which rejects unless the cluster knows flows; or null once that is known. A node of 0.6 would refuse all jobs of a request for one flow. */
+  /** Null: the queue is known to take flows. Each queue is asked once, since the same error tells of one without a schedule. */
   requireFlows(): Promise<void> | null {
-    if (this.#knowsFlows) return null
-    return this.jobBytesMax('fails').then(bytes => {
-      if (bytes === null) throw noFlowsYet('flows need')
-      this.#knowsFlows = true
+    if (this.#takesFlows) return null
+    return this.#nodes.cluster.requireFlows(this.#params.groupId, 'flows need').then(() => {
+      this.#takesFlows = true
     })
   }
 
@@ -162,13 +145,6 @@ export class TrackedCalls {
     })
     return (await nodes.retry(ask => ask(request), waitMs + nodes.answerMs, signal)).body
   }
-}
-
-export function noFlowsYet(what: string): QueueError {
-  return new QueueError(
-    'UNSUPPORTED',
-    `${what} metadata.version 20, and a direct queue. Upgrade the nodes, and run: dmq features upgrade`,
-  )
 }
 
 /** True if a call has failed only because the cluster, or a part of it, is away. */
