@@ -1,9 +1,9 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import type { FeaturesSchema } from '../../../shared/protocol/rest/feature-schemas.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
+import { withOlderController } from '../older-nodes.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
@@ -45,16 +45,6 @@ export function features(program: Command): void {
         )
       })
     })
-}
-
-/** Nodes are asked in any order: one that is upgraded tells a level that the controller may not know. */
-function withOlderController(error: unknown): never {
-  if (!(error instanceof RequestFailed) || !error.message.includes('this release supports')) throw error
-  throw new RequestFailed(
-    error.code,
-    `${error.message}. That is the release of the controller: upgrade every node first`,
-    error.details,
-  )
 }
 
 function featureName(text: string): string {

@@ -10,7 +10,7 @@ import { keySettingsText, keyStopText, NO_KEYS } from '../../../shared/protocol/
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { keyInRequest } from '../../queue-library/key-in-request.ts'
 import { wholeNumber } from '../arguments.ts'
-import { keysNeedUpgrade } from '../queues/older-cluster.ts'
+import { keysNeedUpgrade } from '../older-nodes.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { age, cell, ID_LENGTH } from '../queues/queue-texts.ts'
 import { table } from '../table.ts'

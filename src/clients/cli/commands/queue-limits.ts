@@ -6,7 +6,7 @@ import type { LimitsBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName, wholeNumber } from '../arguments.ts'
-import { tooOld } from '../queues/older-cluster.ts'
+import { tooOld } from '../older-nodes.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 
 type LimitFlags = Omit<LimitsBody, 'isPinned'> & { readonly pin?: true; readonly unpin?: true }

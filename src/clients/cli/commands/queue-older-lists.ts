@@ -11,10 +11,10 @@ import {
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { JOB_STATES, type JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { TRACKED_STATES, type TrackedState } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { wholeNumber } from '../arguments.ts'
+import { nullIfNoRoute, searchNeedsUpgrade } from '../older-nodes.ts'
 import { filterIn, filterOptions, stateOption } from '../queues/job-filter.ts'
 import { foundJobsText } from '../queues/job-texts.ts'
 import { type Search, searchPage } from '../queues/many-jobs.ts'
@@ -84,7 +84,9 @@ async function listByState(
     return listUnfinished(session, groupId, flags)
   if (isByPosition(flags))
     command.error(`error: --partition and --from are not for --state ${state}. dmq job list has pages`)
-  const { jobs, next } = await searchPage(session, groupId, { state: state as StateFilter, limit })
+  const { jobs, next } = await searchPage(session, groupId, { state: state as StateFilter, limit }).catch(
+    searchNeedsUpgrade,
+  )
   session.print(jobs, () => foundJobsText(jobs))
   if (next !== null) session.note('MORE_JOBS', 'there may be more; dmq job list has pages')
 }
@@ -158,16 +160,16 @@ async function trackedBeside(
   groupId: string,
   search: Search,
 ): Promise<FoundJob[]> {
-  const found = await searchPage(session, groupId, search).catch(error =>
-    error instanceof RequestFailed && error.code === 'NOT_FOUND' ? { jobs: [] } : Promise.reject(error),
-  )
+  const found = await searchPage(session, groupId, search).catch(nullIfNoRoute)
   const isListed = ({ id, partition, offset }: FoundJob): boolean =>
     listed.some(
       one =>
         (id !== null && one.id === id) ||
         (offset !== null && one.partition === partition && one.offset === offset),
     )
-  return found.jobs.filter(job => job.status !== undefined && job.state !== 'dying' && !isListed(job))
+  return (found?.jobs ?? []).filter(
+    job => job.status !== undefined && job.state !== 'dying' && !isListed(job),
+  )
 }
 
 function listedJobOf({

@@ -10,7 +10,7 @@ import type { CreatedQueue, CreateQueueBody } from '../../../shared/protocol/res
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { amount, duration, typedName, wholeNumber } from '../arguments.ts'
-import { tooOld } from '../queues/older-cluster.ts'
+import { tooOld } from '../older-nodes.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
 import { clusterOptions, inSession } from '../session.ts'

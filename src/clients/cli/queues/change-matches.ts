@@ -1,16 +1,12 @@
 // Retries, removes or purges all jobs that match.
 
 import { counted } from '../../../shared/base/counted.ts'
-import type { ChangedJobs } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import { type Change, type ChangeSums, NOTHING_CHANGED } from '../../../shared/protocol/rest/change-all.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { LISTED_MAX } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { changeAllAnywhere, type OlderCalls } from '../../../shared/protocol/rest/older-change-all.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { changeDead, countFound, searchNeedsUpgrade } from '../older-nodes.ts'
 import type { Session } from '../session.ts'
-import { countByReason, needsNewerNodes, searchPage, takeDead } from './many-jobs.ts'
 
 export const DONE = { retry: 'retried', remove: 'removed', purge: 'dropped' } as const
 
@@ -40,7 +36,7 @@ export async function changeMatches(session: Session, groupId: string, change: C
   try {
     sums = await changeAllAnywhere(calls, change, onProgress)
   } catch (error) {
-    if (change.dryRun || sums.changed === 0) return needsNewerNodes(error)
+    if (change.dryRun || sums.changed === 0) return searchNeedsUpgrade(error)
     const failure = asFailure(error)
     throw failure.reworded({ message: `${textOf(sums)}, and others may be left: ${failure.message}` })
   }
@@ -50,42 +46,4 @@ export async function changeMatches(session: Session, groupId: string, change: C
   throw new RequestFailed('OVERLOADED', `${textOf(sums)}, but ${stalled}. Run it again later`, {
     changed: sums.changed,
   })
-}
-
-// For nodes before release 0.8.
-
-async function changeDead(
-  session: Session,
-  groupId: string,
-  { action, filter }: Change,
-): Promise<Omit<ChangedJobs, 'next'>> {
-  const {
-    reopened,
-    dropped = 0,
-    deleted,
-    unusable,
-    idTaken = 0,
-  } = await takeDead(session, groupId, {
-    filter,
-    ...(action !== 'retry' && { drop: true }),
-  })
-  return { changed: reopened + dropped, spared: 0, staysDead: { deleted, unusable, idTaken, stalled: null } }
-}
-
-async function countFound(
-  session: Session,
-  groupId: string,
-  { action, filter }: Change,
-  state: Phase,
-): Promise<Omit<ChangedJobs, 'next'>> {
-  if (state === 'dead') return { changed: (await countByReason(session, groupId, filter)).count, spared: 0 }
-  const found = { changed: 0, spared: 0 }
-  let after: string | undefined
-  do {
-    const { jobs, next } = await searchPage(session, groupId, { ...filter, state, after, limit: LISTED_MAX })
-    for (const { status } of jobs)
-      found[action !== 'retry' && status?.fields[NEXT_RUN] ? 'spared' : 'changed'] += 1
-    after = next ?? undefined
-  } while (after !== undefined)
-  return found
 }

@@ -20,20 +20,12 @@ export async function searchPage({ client }: Session, groupId: string, search: S
   const all: JobPage = { jobs: [], next: search.after ?? null, isComplete: true }
   do {
     const query = { ...search, after: all.next ?? undefined, limit: search.limit - all.jobs.length }
-    const page = await client.call(routes.searchJobs, { params: { groupId }, query }).catch(needsNewerNodes)
+    const page = await client.call(routes.searchJobs, { params: { groupId }, query })
     all.jobs.push(...page.jobs)
     all.next = page.next
     all.isComplete &&= page.isComplete
   } while (all.next !== null && all.jobs.length < search.limit)
   return all
-}
-
-export function needsNewerNodes(error: unknown): never {
-  if (!(error instanceof RequestFailed && error.code === 'NOT_FOUND')) throw error
-  throw error.reworded({
-    message:
-      'to search jobs needs nodes of a release after 0.6: upgrade the cluster. Until then, dmq queue jobs lists jobs',
-  })
 }
 
 export function countByReason(

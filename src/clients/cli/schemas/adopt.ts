@@ -1,9 +1,10 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import type { UnsupportedItem } from '../../../shared/protocol/rest/registry-schemas.ts'
-import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { COPY_OF, SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../../shared/protocol/rest/schemas-topic.ts'
+import { nullIfNoRoute } from '../older-nodes.ts'
 import type { Session } from '../session.ts'
 
 /** `--json` has all. */
@@ -19,7 +20,7 @@ export async function adopt(session: Session, isDryRun: boolean): Promise<void> 
       'INVALID_REQUEST',
       `${SCHEMAS_TOPIC} is still being copied. End that first, with dmq copy --finish`,
     )
-  const unsupported = await unsupportedOf(session)
+  const unsupported = await client.call(routes.listUnsupported, {}).catch(nullIfNoRoute)
   if (!isDryRun) await client.call(routes.updateTopic, { params, body: { config: SCHEMAS_CONFIG } })
   const outcome = isDryRun
     ? `${SCHEMAS_TOPIC} was not changed`
@@ -27,16 +28,6 @@ export async function adopt(session: Session, isDryRun: boolean): Promise<void> 
   print({ adopted: isDryRun ? null : SCHEMAS_TOPIC, unsupported }, () =>
     [outcome, ...linesOf(unsupported)].join('\n'),
   )
-}
-
-/** Null: the nodes are of a release that cannot tell. */
-async function unsupportedOf({ client }: Session): Promise<UnsupportedItem[] | null> {
-  try {
-    return await client.call(routes.listUnsupported, {})
-  } catch (error) {
-    if (asFailure(error).code === 'NOT_FOUND') return null
-    throw error
-  }
 }
 
 function linesOf(unsupported: readonly UnsupportedItem[] | null): string[] {

@@ -2,8 +2,8 @@ import type { RestClient } from '../../../shared/protocol/rest/client.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { ServerView } from '../../../shared/protocol/rest/server-schemas.ts'
+import { olderObstacles, olderTroubles } from '../older-nodes.ts'
 import { leaderView } from '../quorum-read.ts'
-import { olderObstacles, olderTroubles } from './older-controller.ts'
 
 /** Returns why the cluster cannot do without the server of a broker. */
 export async function obstaclesToStop(
