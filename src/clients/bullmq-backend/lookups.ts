@@ -22,7 +22,7 @@ export function stateNamed(name: string): AnyState | null {
   return ALL_STATES.find(state => state === (name === 'wait' ? 'waiting' : name)) ?? null
 }
 
-export function countIn(counts: TrackedCounts, state: AnyState): number {
+function countIn(counts: TrackedCounts, state: AnyState): number {
   return state === WAITING_CHILDREN ? (counts.waitingChildren ?? 0) : counts[state]
 }
 

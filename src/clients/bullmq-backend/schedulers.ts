@@ -2,6 +2,7 @@
 
 import type { IQueueBackend, JobsOptions } from 'bullmq'
 import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
+import { KeyedSemaphore } from '../../shared/base/semaphore.ts'
 import {
   type JobScheduler,
   releaseOf,
@@ -17,7 +18,6 @@ import { addOf, within } from './job-json.ts'
 import type { Conditions, Link } from './link.ts'
 import { rangeOf } from './lookups.ts'
 import { schedulerTimeTaken, unsupported } from './refusals.ts'
-import { Turns } from './turns.ts'
 
 const SLOTS_TRIED = 32
 
@@ -202,10 +202,10 @@ export function schedulers(link: Link, report: (error: unknown) => void) {
   } satisfies Partial<IQueueBackend>
 
   // A change reads before it writes, and begins again if another came between. So an earlier call could undo a later one.
-  const turns = new Turns()
+  const turns = new KeyedSemaphore(1)
   return {
     ...calls,
-    addJobScheduler: (id, ...rest) => turns.take(id, () => calls.addJobScheduler(id, ...rest)),
-    removeJobScheduler: id => turns.take(id, () => calls.removeJobScheduler(id)),
+    addJobScheduler: (id, ...rest) => turns.run(id, () => calls.addJobScheduler(id, ...rest)),
+    removeJobScheduler: id => turns.run(id, () => calls.removeJobScheduler(id)),
   } satisfies typeof calls
 }

@@ -136,8 +136,3 @@ export function readU64(buffer: Buffer, offset: number): number {
   if (!Number.isSafeInteger(value)) throw new MalformedBytes('integer over 2^53')
   return value
 }
-
-/** Returns bytes that can be kept for long. A small part of a message is copied: it would keep the whole message in memory. */
-export function owned(part: Buffer): Buffer {
-  return part.length < part.buffer.byteLength / 2 ? Buffer.from(part) : part
-}

@@ -145,7 +145,3 @@ export function adoptionOf({ recoveredAt, tiers }: ClusterRow): Adoption {
   if (tiers?.clone === undefined || tiers.clone.clonedAt !== recoveredAt) return 'own'
   return tiers.clone.goesForward ? 'original' : 'snapshot'
 }
-
-export function isGivenUp({ givenUp }: TierRow, { from, to }: OffsetRange): boolean {
-  return givenUp.some(lost => lost.from <= from && to <= lost.to)
-}
