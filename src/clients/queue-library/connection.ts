@@ -7,8 +7,8 @@ import { Nodes } from './nodes.ts'
 import { JobQueue, type Shared } from './queue.ts'
 import { createQueue } from './queue-control.ts'
 import type { Sender } from './sender.ts'
+import { StatusClient } from './tracked/status-client.ts'
 import { TrackedCalls } from './tracked/tracked-calls.ts'
-import { TrackedJobs } from './tracked/tracked-jobs.ts'
 import type {
   Connection,
   ConnectOptions,
@@ -27,7 +27,7 @@ export class ClusterConnection implements Connection, Shared {
   readonly nodes: Nodes
   readonly #workers = new Set<Worker>()
   readonly #senders = new Map<string, Sender>()
-  readonly #tracked = new Map<string, TrackedJobs>()
+  readonly #tracked = new Map<string, StatusClient>()
   #isClosing = false
   #isClosed = false
 
@@ -92,12 +92,12 @@ export class ClusterConnection implements Connection, Shared {
     return sender
   }
 
-  tracked(queue: string): TrackedJobs {
+  tracked(queue: string): StatusClient {
     const known = this.#tracked.get(queue)
     if (known !== undefined) return known
     const isUnfinished = async (id: string): Promise<boolean> =>
       !['done', 'dead', undefined].includes((await this.queue(queue).job(id))?.state)
-    const tracked = new TrackedJobs(new TrackedCalls(this.nodes, queue), isUnfinished)
+    const tracked = new StatusClient(new TrackedCalls(this.nodes, queue), isUnfinished)
     this.#tracked.set(queue, tracked)
     this.#senders.set(`tracked ${queue}`, tracked.calls.sender)
     return tracked

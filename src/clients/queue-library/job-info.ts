@@ -4,7 +4,7 @@ import type { RestRequest } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import { jsonIn, textIn } from './attempt.ts'
 import type { Shared } from './queue.ts'
-import { parsed } from './tracked/tracked-jobs.ts'
+import { parsed } from './tracked/status-client.ts'
 import type { JobInfo } from './types.ts'
 
 /** A node may search three topics before it responds. */

@@ -19,8 +19,8 @@ import { SingleJobs } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
 import { childListOf, descendantsOf } from './tracked/children.ts'
 import type { Earlier } from './tracked/id-order.ts'
+import type { StatusClient } from './tracked/status-client.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
-import type { TrackedJobs } from './tracked/tracked-jobs.ts'
 import type {
   ChildList,
   DeadFilter,
@@ -57,7 +57,7 @@ export type Shared = {
   readonly nodes: Nodes
   /** Returns the one sender with this name. */
   sender(name: string, make: () => Sender): Sender
-  tracked(queue: string): TrackedJobs
+  tracked(queue: string): StatusClient
   requireOpen(to: 'send' | 'work'): void
   work<Value>(queues: readonly Queue<Value>[], handler: Handler<Value>, options?: WorkOptions<Value>): Worker
 }
@@ -344,7 +344,7 @@ export class JobQueue<Value> implements Queue<Value> {
     return purge(this.shared, this as Queue<unknown>, options)
   }
 
-  get #tracked(): TrackedJobs {
+  get #tracked(): StatusClient {
     this.shared.requireOpen('send')
     return this.shared.tracked(this.name)
   }

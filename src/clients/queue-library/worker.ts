@@ -12,9 +12,9 @@ import { Acknowledger } from './acknowledger.ts'
 import { Attempt, type AttemptParts, textIn } from './attempt.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
-import { Intake } from './intake.ts'
 import { Locks } from './locks.ts'
 import { mayRetry, type Nodes } from './nodes.ts'
+import { Poller } from './poller.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { Handler, Job, QueueOptions, StopOptions, Worker, WorkerStatus, WorkOptions } from './types.ts'
@@ -54,7 +54,7 @@ export class QueueWorker<Value> implements Worker {
   #concurrency: number
   readonly #prefetch: number
   readonly #onError: NonNullable<WorkOptions<Value>['onError']>
-  readonly #intake: Intake
+  readonly #poller: Poller
   readonly #running = new Set<Attempt<Value>>()
   /** The asynchronous context of the caller of `work`. */
   readonly #context = new AsyncResource('dmq.worker')
@@ -110,7 +110,7 @@ export class QueueWorker<Value> implements Worker {
       }
       return lane
     })
-    this.#intake = new Intake({ ...common, queues: this.#lanes, worker: this.#name, lockMs })
+    this.#poller = new Poller({ ...common, queues: this.#lanes, worker: this.#name, lockMs })
 
     this.#stopWith(options.signal)
     this.#changed()
@@ -122,7 +122,7 @@ export class QueueWorker<Value> implements Worker {
   }
 
   status(): WorkerStatus {
-    const { hasAnswered, trouble } = this.#intake
+    const { hasAnswered, trouble } = this.#poller
     const state = this.#giveUp.signal.aborted ? 'stopped' : this.#phase === 'working' ? 'working' : 'stopping'
     const isConnected = state !== 'stopped' && hasAnswered && trouble === null
     return {
@@ -199,7 +199,7 @@ export class QueueWorker<Value> implements Worker {
     const mayReceive = this.#takesJobs && free > 0 && !isStuck && !awaitsOutcome
     if (mayReceive && !this.#isReceiving) void this.#receive(Math.min(free, JOBS_MAX))
     // While a prompt request is open, outcomes wait for the next one: they then share its commit.
-    if (this.#intake.state !== 'prompt') for (const { acknowledger } of this.#lanes) acknowledger.flush()
+    if (this.#poller.state !== 'prompt') for (const { acknowledger } of this.#lanes) acknowledger.flush()
     if (this.#running.size === 0) this.#pause?.resolve()
     if (this.#phase === 'stopping' && this.#running.size + unconfirmed === 0 && !this.#isReceiving)
       void this.#leave()
@@ -207,7 +207,7 @@ export class QueueWorker<Value> implements Worker {
 
   async #receive(max: number): Promise<void> {
     this.#isReceiving = true
-    for (const [i, records] of (await this.#intake.receive(max)).entries()) {
+    for (const [i, records] of (await this.#poller.receive(max)).entries()) {
       const { prefetched, attemptParts } = this.#lanes[i]!
       for (const record of records) prefetched.add(new Attempt(record, attemptParts))
     }
@@ -260,7 +260,7 @@ export class QueueWorker<Value> implements Worker {
       typeof options === 'string' && /^SIG/.test(options) ? {} : checked('stop', options)
     if (this.#giveUp.signal.aborted) return this.stopped
     if (this.#phase === 'working') this.#phase = 'stopping'
-    this.#intake.stop()
+    this.#poller.stop()
     this.#fill()
     this.#stopTimers.push(setTimeout(() => this.#endGrace(), graceMs))
     this.#changed()
@@ -269,7 +269,7 @@ export class QueueWorker<Value> implements Worker {
 
   #endGrace(): void {
     this.#stopTimers.push(setTimeout(() => this.#end(), this.#nodes.timeoutMs))
-    this.#intake.hangUp()
+    this.#poller.hangUp()
     for (const attempt of this.#running) attempt.giveBack()
   }
 

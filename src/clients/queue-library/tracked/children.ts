@@ -15,8 +15,8 @@ import { addOf, checkedJob } from '../job-lines.ts'
 import { traceChildren } from '../tracing.ts'
 import type { Child, ChildList, NewChild } from '../types.ts'
 import { Reject, Retry } from '../verdicts.ts'
+import { parsed } from './status-client.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
-import { parsed } from './tracked-jobs.ts'
 
 const FULL_MS = { first: 5_000, max: 300_000 }
 

@@ -41,8 +41,8 @@ type Answer = AcknowledgeAnswer & { readonly received: Received }
 type Asked = { max: number; requestId: string; waitMs: number; isRepeat?: boolean }
 type OneQueue = Parts['queues'][number]
 
-/** Receives jobs for one worker, one request at a time. */
-export class Intake {
+/** Long-polls for the jobs of one worker, one request at a time. */
+export class Poller {
   readonly #parts: Parts
   /** The queues that were refused, each with the time until which it is left out. */
   readonly #refused = new Map<OneQueue, { readonly until: number; readonly failures: number }>()
@@ -63,7 +63,7 @@ export class Intake {
     this.#parts = parts
   }
 
-  /** Resolves with up to `max` jobs. It never throws, and goes on asking until a node answers or the intake is stopped. */
+  /** Resolves with up to `max` jobs. It never throws, and goes on asking until a node answers or the poller is stopped. */
   async receive(max: number): Promise<Received> {
     const requestId = (this.#requests++).toString(36)
     let received: Received = []

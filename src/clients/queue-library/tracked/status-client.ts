@@ -8,8 +8,8 @@ import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 
 const LISTED = 100
 
-/** What the library tells of the tracked jobs of one queue. */
-export class TrackedJobs {
+/** A queue's calls for the statuses of its jobs, with their logs, results and events. */
+export class StatusClient {
   readonly calls: TrackedCalls
   readonly #results: Results
   readonly #closed = new AbortController()
