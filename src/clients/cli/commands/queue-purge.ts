@@ -5,7 +5,7 @@ import { phasesToChange, stateOfPurge, totalOf } from '../../../shared/protocol/
 import type { Purged } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import { flowSentences } from '../../../shared/protocol/rest/change-all.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
-import { PURGED_STATES, type PurgedState } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { PURGED_STATES, type PurgedState } from '../../../shared/protocol/rest/purge-schemas.ts'
 import { changeMatches } from '../queues/change-matches.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'

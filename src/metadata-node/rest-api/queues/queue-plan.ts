@@ -30,7 +30,8 @@ import {
   TAKES_DEAD_LETTERS,
 } from '../../../shared/metadata/topic-config.ts'
 import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
-import type { CreateQueueBody, LimitsBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { LimitsBody } from '../../../shared/protocol/rest/queue-limit-schemas.ts'
+import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
 import { configTexts } from '../config-texts.ts'

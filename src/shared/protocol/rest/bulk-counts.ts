@@ -4,8 +4,8 @@ import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { BulkAction, Purged } from './bulk-schemas.ts'
 import { PHASES_OF, type Phase, type StateFilter } from './job-phases.ts'
 import { phaseCountsOf } from './older-words.ts'
+import type { PurgedState } from './purge-schemas.ts'
 import { cancelledIn } from './queue-counts.ts'
-import type { PurgedState } from './queue-schemas.ts'
 import type { QueueView } from './queue-view-schemas.ts'
 
 type Tally = Partial<Record<Phase, number>>

@@ -4,7 +4,7 @@ import { phasesToChange, totalOf } from './bulk-counts.ts'
 import type { ChangedJobs, ChangeJobsBody, Purged } from './bulk-schemas.ts'
 import { type Change, type ChangeSums, changeAll, NOTHING_CHANGED, withPage } from './change-all.ts'
 import type { Phase } from './job-phases.ts'
-import type { PurgeBody } from './queue-schemas.ts'
+import type { PurgeBody } from './purge-schemas.ts'
 
 export type OlderCalls = {
   change(body: ChangeJobsBody): Promise<ChangedJobs>

@@ -1,14 +1,13 @@
-// Creating, limiting, purging and deleting a queue.
+// Creating and deleting a queue.
 
 import Type, { type Static } from 'typebox'
-import { KEY_LIMITS, QUEUE_RANGES } from '../../base/queue-ranges.ts'
+import { QUEUE_RANGES } from '../../base/queue-ranges.ts'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { FlowsTouched } from './bulk-schemas.ts'
 import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
-import { RUNNING_MAX } from './job-limits.ts'
-import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
 import { Name, oneOf } from './queue-fields.ts'
+import { limits } from './queue-limit-schemas.ts'
 import { TRACKED_LIMITS } from './tracked-limits.ts'
 
 const Config = MapOf(ConfigValue, { keyLengthMax: 200, entriesMax: 100 })
@@ -16,49 +15,6 @@ const From = oneOf(
   ['earliest', 'latest'],
   'latest: skip the existing records of the topic. Left out: earliest',
 )
-
-const limits = {
-  rate: Type.Optional(
-    Type.String({
-      maxLength: 100,
-      description: 'the most jobs that begin in a time, such as 100/1m. Empty: no limit',
-    }),
-  ),
-  burst: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: 1_000_000,
-      description: 'jobs of the rate that may begin at once. 0: as many as the rate allows in 100 ms',
-    }),
-  ),
-  maxRunning: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: RUNNING_MAX,
-      description: 'the maximum number of running jobs in all workers together. 0: no limit',
-    }),
-  ),
-  maxRunningPerKey: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: 1_000,
-      description: 'the maximum number of running jobs with one key. 0: no limit',
-    }),
-  ),
-  ratePerKey: Type.Optional(
-    Type.String({
-      maxLength: 100,
-      description: 'of a direct queue: the most jobs with one key that begin in a time. Empty: no limit',
-    }),
-  ),
-  maxJobsPerKey: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: KEY_LIMITS.maxJobs,
-      description: 'of a direct queue: the maximum number of unfinished jobs with one key. 0: no limit',
-    }),
-  ),
-}
 
 export const CreateQueueBody = Type.Object(
   {
@@ -164,19 +120,6 @@ export const CreateQueueBody = Type.Object(
 )
 export type CreateQueueBody = Static<typeof CreateQueueBody>
 
-export const LimitsBody = Type.Object(
-  {
-    ...limits,
-    isPinned: Type.Optional(
-      Type.Boolean({
-        description: 'true: to create the queue again changes none of its limits. Left out: as it is',
-      }),
-    ),
-  },
-  { ...closed, description: 'limits that are left out stay' },
-)
-export type LimitsBody = Static<typeof LimitsBody>
-
 export const CreatedQueue = Type.Object({
   name: Type.String({ description: 'the name of the queue' }),
   topic: Type.String({ description: 'the topic that holds its jobs' }),
@@ -210,39 +153,6 @@ export const OpenQueueBody = Type.Object({
 })
 export type OpenQueueBody = Static<typeof OpenQueueBody>
 export const OpenedQueue = Type.Object({ isNew: Type.Boolean(), version: Version })
-
-export const PURGED_STATES = [...PHASES, 'delayed', 'active', 'failed', 'waiting'] as const
-export type PurgedState = (typeof PURGED_STATES)[number]
-const PurgedState = Type.Optional(
-  oneOf(
-    PURGED_STATES,
-    'only the jobs in this state. available has the blocked ones too. waiting is an older word for retrying',
-  ),
-)
-
-export const PurgeBody = Type.Object(
-  {
-    state: PurgedState,
-    dead: Type.Optional(Type.Boolean({ description: 'true: the dead jobs, and no others' })),
-    dryRun: Type.Optional(Type.Boolean({ description: 'true: counts, and drops nothing' })),
-  },
-  closed,
-)
-export type PurgeBody = Static<typeof PurgeBody>
-
-export const CoordinatedResumeBody = Type.Object({ topics: Type.Array(Type.String()) })
-
-export const CoordinatedPurgeBody = Type.Object({
-  letterTopic: Type.Optional(
-    Type.String({ description: 'purges the dead-letter queue, and no unfinished jobs' }),
-  ),
-  scheduleTopic: Type.Optional(Type.String()),
-  counts: Type.Optional(Type.Boolean({ description: 'true: the response tells what was dropped' })),
-  state: Type.Optional(
-    Type.Enum(['available', 'waiting', 'scheduled', 'running', 'blocked', 'completed', 'dead']),
-  ),
-})
-export type CoordinatedPurgeBody = Static<typeof CoordinatedPurgeBody>
 
 export const DeleteQueueQuery = Type.Object(
   {

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { LimitsBody } from '../../../../shared/protocol/rest/queue-schemas.ts'
+import type { LimitsBody } from '../../../../shared/protocol/rest/queue-limit-schemas.ts'
 import type { QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'

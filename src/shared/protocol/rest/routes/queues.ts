@@ -27,17 +27,15 @@ import {
   SearchJobsQuery,
   WhichJob,
 } from '../one-job-schemas.ts'
+import { CoordinatedPurgeBody, PurgeBody } from '../purge-schemas.ts'
+import { LimitsBody } from '../queue-limit-schemas.ts'
 import {
-  CoordinatedPurgeBody,
-  CoordinatedResumeBody,
   CreatedQueue,
   CreateQueueBody,
   DeletedQueue,
   DeleteQueueQuery,
-  LimitsBody,
   OpenedQueue,
   OpenQueueBody,
-  PurgeBody,
 } from '../queue-schemas.ts'
 import { QueueList, QueueView } from '../queue-view-schemas.ts'
 import { metadataRoute, passedOn, relayed, storageRoute } from '../route.ts'
@@ -423,7 +421,11 @@ export const resumeCoordinatedQueue = storageRoute({
   name: 'resumeQueue',
   method: 'POST',
   path: '/share-groups/:groupId/resume',
-  schema: { ...NAMED, summary: 'Ends the hold of a handler in all partitions.', body: CoordinatedResumeBody },
+  schema: {
+    ...NAMED,
+    summary: 'Ends the hold of a handler in all partitions.',
+    body: Type.Object({ topics: Type.Array(Type.String()) }),
+  },
 })
 
 export const deleteCoordinatedQueue = storageRoute({

@@ -1,0 +1,37 @@
+// A purge in one request. `bulk-schemas.ts` has the purge in steps, and the counts of both.
+
+import Type, { type Static } from 'typebox'
+import { closed } from './fields.ts'
+import { PHASES } from './job-phases.ts'
+import { oneOf } from './queue-fields.ts'
+
+export const PURGED_STATES = [...PHASES, 'delayed', 'active', 'failed', 'waiting'] as const
+export type PurgedState = (typeof PURGED_STATES)[number]
+const PurgedState = Type.Optional(
+  oneOf(
+    PURGED_STATES,
+    'only the jobs in this state. available has the blocked ones too. waiting is an older word for retrying',
+  ),
+)
+
+export const PurgeBody = Type.Object(
+  {
+    state: PurgedState,
+    dead: Type.Optional(Type.Boolean({ description: 'true: the dead jobs, and no others' })),
+    dryRun: Type.Optional(Type.Boolean({ description: 'true: counts, and drops nothing' })),
+  },
+  closed,
+)
+export type PurgeBody = Static<typeof PurgeBody>
+
+export const CoordinatedPurgeBody = Type.Object({
+  letterTopic: Type.Optional(
+    Type.String({ description: 'purges the dead-letter queue, and no unfinished jobs' }),
+  ),
+  scheduleTopic: Type.Optional(Type.String()),
+  counts: Type.Optional(Type.Boolean({ description: 'true: the response tells what was dropped' })),
+  state: Type.Optional(
+    Type.Enum(['available', 'waiting', 'scheduled', 'running', 'blocked', 'completed', 'dead']),
+  ),
+})
+export type CoordinatedPurgeBody = Static<typeof CoordinatedPurgeBody>
