@@ -5,6 +5,7 @@ import { needsUpgrade } from '../../shared/protocol/rest/newer-settings.ts'
 import type { FindJobQuery, FoundJobs } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
+import { lackingRightIn } from '../../shared/protocol/rest/texts/lacking-right.ts'
 import { QueueError } from './errors.ts'
 import type { Nodes } from './nodes.ts'
 import type { Queue } from './types.ts'
@@ -32,7 +33,7 @@ export class ClusterLevel {
       const { code, message } = error as QueueError
       // A node of 0.6 takes no request without changes, and wants the permission for all of them first.
       if (code === 'INVALID_REQUEST') return null
-      if (code === 'TOPIC_AUTHORIZATION_FAILED' && (ifDenied === 'null' || !/\bWRITE\b/.test(message)))
+      if (code === 'TOPIC_AUTHORIZATION_FAILED' && (ifDenied === 'null' || !lackingRightIn(message).isWrite))
         return null
       throw error
     }

@@ -5,6 +5,7 @@ import { SCHEMAS_TOPIC } from '../../metadata/schemas-topic.ts'
 import type { Needs, Unchecked } from '../../protocol/rest/needs.ts'
 import type { Route } from '../../protocol/rest/route.ts'
 import * as routes from '../../protocol/rest/routes.ts'
+import { lackingRightText } from '../../protocol/rest/texts/lacking-right.ts'
 import type { Need, ResourceType } from '../../security/acl.ts'
 import { needText } from '../../security/acl.ts'
 import type { Caller, NodeKind } from '../../security/caller.ts'
@@ -76,7 +77,7 @@ export function refusal(caller: Caller, need: Need): DmqError {
   if (isAnonymous(caller)) return loginNeeded()
   return new DmqError(
     CODES[need.resourceType] ?? 'CLUSTER_AUTHORIZATION_FAILED',
-    `${caller.principal} lacks the right ${needText(need)}; dmq explain access tells an administrator why`,
+    lackingRightText(caller.principal, needText(need)),
   )
 }
 
