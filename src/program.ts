@@ -8,7 +8,7 @@ import { EXIT, endWithReader, printFatal } from './server/process.ts'
 import { VERSION } from './server/version.ts'
 import { messageOf } from './shared/base/errors.ts'
 import { printable } from './shared/base/printable.ts'
-import { RequestFailed } from './shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from './shared/protocol/rest/client/request-failed.ts'
 
 /** Returns `dmq` with all its commands. With `asJson` it throws mistakes in the command line without printing them. */
 export function createProgram({ asJson = false } = {}): Command {

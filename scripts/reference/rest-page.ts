@@ -1,5 +1,5 @@
-import type { Part, RouteReference } from '../../src/shared/protocol/rest/route-reference.ts'
-import { bySubject, INTERNAL } from '../../src/shared/protocol/rest/route-subjects.ts'
+import type { Part, RouteReference } from '../../src/shared/protocol/rest/texts/route-reference.ts'
+import { bySubject, INTERNAL } from '../../src/shared/protocol/rest/texts/route-subjects.ts'
 import { code, linkTo, page, table, text } from './markdown.ts'
 import { routeReferences } from './route-references.ts'
 

@@ -1,6 +1,10 @@
 import type { Route } from '../../src/shared/protocol/rest/route.ts'
-import { byPath, type RouteReference, referenceOf } from '../../src/shared/protocol/rest/route-reference.ts'
 import * as routes from '../../src/shared/protocol/rest/routes.ts'
+import {
+  byPath,
+  type RouteReference,
+  referenceOf,
+} from '../../src/shared/protocol/rest/texts/route-reference.ts'
 
 /** Returns the routes of both kinds of node, ordered by path. */
 export function routeReferences(): RouteReference[] {

@@ -9,7 +9,7 @@ import { type Declaration, membersOf } from '../../scripts/reference/declaration
 import { table, text } from '../../scripts/reference/markdown.ts'
 import { PAGES } from '../../scripts/reference/pages.ts'
 import { routeReferences } from '../../scripts/reference/route-references.ts'
-import { SUBJECTS } from '../../src/shared/protocol/rest/route-subjects.ts'
+import { SUBJECTS } from '../../src/shared/protocol/rest/texts/route-subjects.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { Acknowledger } from '../../src/clients/queue-library/acknowledger.ts'
-import { RequestFailed } from '../../src/shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../src/shared/protocol/rest/client/request-failed.ts'
 
 test('a hold that a cluster refuses before its upgrade costs no job its acknowledgement', async () => {
   const confirmed: unknown[] = []

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test'
 import { within } from '../../harness/until.ts'
 import { Locks } from '../../src/clients/queue-library/locks.ts'
 import type { Nodes } from '../../src/clients/queue-library/nodes.ts'
-import { RequestFailed } from '../../src/shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../src/shared/protocol/rest/client/request-failed.ts'
 
 type Renewal = PromiseWithResolvers<{ body: { lost: string[] } }> & { readonly renew: string[] }
 

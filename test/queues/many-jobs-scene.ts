@@ -3,7 +3,7 @@
 import type { TestContext } from 'node:test'
 import { until } from '../../harness/until.ts'
 import type { ChangedJobs, ChangeJobsBody } from '../../src/shared/protocol/rest/bulk-schemas.ts'
-import { type Change, changeAll } from '../../src/shared/protocol/rest/change-all.ts'
+import { type Change, changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'

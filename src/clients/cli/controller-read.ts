@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { RestClient } from '../../shared/protocol/rest/client.ts'
+import type { RestClient } from '../../shared/protocol/rest/client/client.ts'
 import type { RestRequest } from '../../shared/protocol/rest/request.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'

@@ -1,8 +1,8 @@
 import { CommanderError } from 'commander'
 import { isExplained, messageOf } from '../../shared/base/errors.ts'
 import { printableLines } from '../../shared/base/printable.ts'
-import type { ErrorView } from '../../shared/protocol/rest/request-failed.ts'
-import { RequestFailed } from '../../shared/protocol/rest/request-failed.ts'
+import type { ErrorView } from '../../shared/protocol/rest/client/request-failed.ts'
+import { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 
 /**
  * Returns an error in the shape of the REST contract. Beside the codes of its table there are UNREACHABLE (no node answered),

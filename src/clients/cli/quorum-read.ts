@@ -1,9 +1,9 @@
 import { type ClusterKey, proverOf } from '../../shared/io/cluster-key.ts'
 import { nodeClock } from '../../shared/io/node-clock.ts'
-import type { RestClient } from '../../shared/protocol/rest/client.ts'
+import type { RestClient } from '../../shared/protocol/rest/client/client.ts'
+import { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 import type { QuorumView } from '../../shared/protocol/rest/raft-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
-import { RequestFailed } from '../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { askController } from './controller-read.ts'
 

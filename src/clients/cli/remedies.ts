@@ -1,4 +1,4 @@
-import type { ErrorView } from '../../shared/protocol/rest/request-failed.ts'
+import type { ErrorView } from '../../shared/protocol/rest/client/request-failed.ts'
 
 type Remedy = (details: Readonly<Record<string, unknown>>) => string
 

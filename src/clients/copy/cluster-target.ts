@@ -9,7 +9,8 @@ import { isGroupTiming } from '../../shared/metadata/group-timing.ts'
 import { OF_BULLMQ } from '../../shared/metadata/share-config.ts'
 import { isTiered } from '../../shared/metadata/tier-config.ts'
 import { COPY_OF, TIERED } from '../../shared/metadata/topic-config.ts'
-import { RestClient } from '../../shared/protocol/rest/client.ts'
+import { RestClient } from '../../shared/protocol/rest/client/client.ts'
+import { asFailure, type RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 import {
   type CopiedGroup,
   type CopiedShare,
@@ -19,7 +20,6 @@ import {
 } from '../../shared/protocol/rest/copy-schemas.ts'
 import type { PartsArgument } from '../../shared/protocol/rest/request.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
-import { asFailure, type RequestFailed } from '../../shared/protocol/rest/request-failed.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type {

@@ -1,7 +1,7 @@
 // What the library does at the nodes of earlier releases. `older-lists.ts` has their lists of jobs.
 
 import type { ChangedJobs } from '../../shared/protocol/rest/bulk-schemas.ts'
-import { needsUpgrade } from '../../shared/protocol/rest/newer-settings.ts'
+import { needsUpgrade } from '../../shared/protocol/rest/client/newer-settings.ts'
 import type { FindJobQuery, FoundJobs } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'

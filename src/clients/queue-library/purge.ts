@@ -1,5 +1,5 @@
 import { stateOfPurge } from '../../shared/protocol/rest/bulk-counts.ts'
-import { changeAllAnywhere, type OlderCalls } from '../../shared/protocol/rest/older-change-all.ts'
+import { changeAllAnywhere, type OlderCalls } from '../../shared/protocol/rest/client/older-change-all.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { invalid, QueueError } from './errors.ts'

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { sendSettings } from '../../shared/protocol/rest/newer-settings.ts'
+import { sendSettings } from '../../shared/protocol/rest/client/newer-settings.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'

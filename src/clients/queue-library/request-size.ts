@@ -1,4 +1,4 @@
-import { RequestFailed } from '../../shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 
 /** Even at three bytes for each character, the first request passes nginx with its defaults, and the largest a node. */
 const LENGTH = { min: 2 ** 14, first: 2 ** 18, max: 2 ** 21 }

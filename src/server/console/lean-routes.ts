@@ -3,8 +3,8 @@ import type { Route } from '../../shared/protocol/rest/route.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 
 const LEAN = 'lean-routes'
-/** They lie beside the routes, and only clients load them. */
-const OF_CLIENTS = /\/protocol\/rest\/(ticket-writer|unique-writer|change-writer|move-job)\.ts$/
+/** They import the routes by a shorter path, and only to call them. */
+const OF_CLIENTS = /\/protocol\/rest\/client\//
 
 /**
  * Gives the modules whose path matches `importers` the routes without their schemas and rights, which a client never
@@ -19,7 +19,7 @@ export function leanRoutes(importers: RegExp): Plugin {
         ({ importer }: { importer: string }) =>
           modules.test(importer.replaceAll('\\', '/')) ? { path: 'routes', namespace: LEAN } : null
       onResolve({ filter: /protocol\/rest\/routes\.ts$/ }, leanFor(importers))
-      onResolve({ filter: /^\.\/routes\.ts$/ }, leanFor(OF_CLIENTS))
+      onResolve({ filter: /^\.\.\/routes\.ts$/ }, leanFor(OF_CLIENTS))
       onLoad({ filter: /.*/, namespace: LEAN }, () => {
         const lines = Object.entries<Route>(routes).map(([name, route]) => {
           const { method, prefix, path, bodyType, nameInQuery, isIdempotent } = route

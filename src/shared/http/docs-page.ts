@@ -1,6 +1,6 @@
-import { byPath, type Part, type RouteReference } from '../protocol/rest/route-reference.ts'
-import { bySubject, INTERNAL } from '../protocol/rest/route-subjects.ts'
-import type { Field } from '../protocol/rest/schema-fields.ts'
+import { byPath, type Part, type RouteReference } from '../protocol/rest/texts/route-reference.ts'
+import { bySubject, INTERNAL } from '../protocol/rest/texts/route-subjects.ts'
+import type { Field } from '../protocol/rest/texts/schema-fields.ts'
 
 type Info = { readonly title: string; readonly version: string }
 

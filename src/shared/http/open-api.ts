@@ -1,8 +1,8 @@
 import fastify, { type FastifyInstance, type FastifySchema, type RouteOptions } from 'fastify'
 import { nodeClock } from '../io/node-clock.ts'
 import type { Schemas } from '../protocol/rest/route.ts'
-import { type RouteReference, referenceOf } from '../protocol/rest/route-reference.ts'
 import { ErrorBody } from '../protocol/rest/schemas.ts'
+import { type RouteReference, referenceOf } from '../protocol/rest/texts/route-reference.ts'
 import { docsPage } from './docs-page.ts'
 
 /** Fastify would compile the schemas of all endpoints, which takes half a second. Nothing is ever sent to this server. */

@@ -8,9 +8,9 @@ import {
   type Session,
   type SessionDialer,
 } from '../../shared/io/session.ts'
-import { exchange, successOf } from '../../shared/protocol/rest/call.ts'
+import { exchange, successOf } from '../../shared/protocol/rest/client/call.ts'
+import { errorIn } from '../../shared/protocol/rest/client/request-failed.ts'
 import type { RestRequest, Success } from '../../shared/protocol/rest/request.ts'
-import { errorIn } from '../../shared/protocol/rest/request-failed.ts'
 import type { Route } from '../../shared/protocol/rest/route.ts'
 import type { MetadataNodes } from './metadata-nodes.ts'
 

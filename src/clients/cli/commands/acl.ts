@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { shellWord } from '../../../shared/base/shell-word.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Acl } from '../../../shared/security/acl.ts'
 import { aclCommand } from '../../../shared/security/acl-commands.ts'

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import { printable } from '../../../shared/base/printable.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import { AUDIT_TOPIC, AUDIT_TYPES, type AuditEvent, eventText } from '../../../shared/security/audit-event.ts'
 import { type AuditFilter, type AuditSearch, searchesOf } from '../../../shared/security/audit-search.ts'
 import { amount, wholeNumber } from '../arguments.ts'

@@ -3,17 +3,17 @@ import { type Command, Option } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
-import type { RestClient } from '../../../shared/protocol/rest/client.ts'
-import { OUTCOMES_MAX } from '../../../shared/protocol/rest/job-limits.ts'
-import { atPresentVersion } from '../../../shared/protocol/rest/move-job.ts'
+import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
+import { atPresentVersion } from '../../../shared/protocol/rest/client/move-job.ts'
 import {
   isOfQueue,
   outcomeOfRun,
   outcomesQueryOf,
   ownerFieldOf,
   unknownRepeat,
-} from '../../../shared/protocol/rest/repeat-calls.ts'
-import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+} from '../../../shared/protocol/rest/client/repeat-calls.ts'
+import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
+import { OUTCOMES_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { repeatsText, type ShownRepeat } from '../queues/job-texts.ts'

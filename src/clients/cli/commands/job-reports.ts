@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { eventText } from '../queues/event-text.ts'

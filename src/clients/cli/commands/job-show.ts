@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { timeText } from '../../../shared/base/time-text.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { FoundJobs, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName } from '../arguments.ts'
 import { flowText, foundText } from '../queues/job-texts.ts'

@@ -6,8 +6,8 @@ import {
   type KeyView,
   type SetKeyBody,
 } from '../../../shared/protocol/rest/key-schemas.ts'
-import { keySettingsText, keyStopText, NO_KEYS } from '../../../shared/protocol/rest/key-text.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { keySettingsText, keyStopText, NO_KEYS } from '../../../shared/protocol/rest/texts/key-text.ts'
 import { keyInRequest } from '../../queue-library/key-in-request.ts'
 import { wholeNumber } from '../arguments.ts'
 import { keysNeedUpgrade } from '../older-nodes.ts'

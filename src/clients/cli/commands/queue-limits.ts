@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
-import { sendSettings } from '../../../shared/protocol/rest/newer-settings.ts'
+import { sendSettings } from '../../../shared/protocol/rest/client/newer-settings.ts'
 import type { LimitsBody } from '../../../shared/protocol/rest/queue-limit-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

@@ -4,13 +4,13 @@ import { counted } from '../../../shared/base/counted.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { CopyList } from '../../../shared/protocol/rest/log-schemas.ts'
 import type {
   MoveThrottleState,
   ReassignmentList,
   ReassignmentsAnswer,
 } from '../../../shared/protocol/rest/move-schemas.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { TopicView } from '../../../shared/protocol/rest/schemas.ts'
 import { amount, wholeNumber } from '../arguments.ts'

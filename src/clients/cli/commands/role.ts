@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { ROLE } from '../../../shared/security/caller.ts'
 import { roleNameFault } from '../../../shared/security/roles.ts'

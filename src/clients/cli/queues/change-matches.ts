@@ -1,9 +1,13 @@
 // Retries, removes or purges all jobs that match.
 
 import { counted } from '../../../shared/base/counted.ts'
-import { type Change, type ChangeSums, NOTHING_CHANGED } from '../../../shared/protocol/rest/change-all.ts'
-import { changeAllAnywhere, type OlderCalls } from '../../../shared/protocol/rest/older-change-all.ts'
-import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import {
+  type Change,
+  type ChangeSums,
+  NOTHING_CHANGED,
+} from '../../../shared/protocol/rest/client/change-all.ts'
+import { changeAllAnywhere, type OlderCalls } from '../../../shared/protocol/rest/client/older-change-all.ts'
+import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { changeDead, countFound, searchNeedsUpgrade } from '../older-nodes.ts'
 import type { Session } from '../session.ts'

@@ -1,11 +1,11 @@
 // Calls that take many requests, since one covers only some of a queue's jobs.
 
 import { counted } from '../../../shared/base/counted.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { JobPage } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { countAllReasons, redriveAll } from '../../../shared/protocol/rest/queue-counts.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'
 

@@ -2,10 +2,10 @@
 
 import { randomUUID } from 'node:crypto'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import { ChangeWriter } from '../../../shared/protocol/rest/change-writer.ts'
+import { ChangeWriter } from '../../../shared/protocol/rest/client/change-writer.ts'
+import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/client/ticket-writer.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
-import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/ticket-writer.ts'
 import { idRuleOf } from '../../../shared/protocol/rest/tracked-id-rule.ts'
 import { NAME_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { isScheduled, type ScheduleFlags } from './scheduled-lines.ts'

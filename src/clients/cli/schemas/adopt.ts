@@ -1,7 +1,7 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { printable } from '../../../shared/base/printable.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { UnsupportedItem } from '../../../shared/protocol/rest/registry-schemas.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { COPY_OF, SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../../shared/protocol/rest/schemas-topic.ts'
 import { nullIfNoRoute } from '../older-nodes.ts'

@@ -1,5 +1,5 @@
-import type { RestClient } from '../../../shared/protocol/rest/client.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { ServerView } from '../../../shared/protocol/rest/server-schemas.ts'
 import { olderObstacles, olderTroubles } from '../older-nodes.ts'

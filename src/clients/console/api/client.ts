@@ -1,5 +1,6 @@
 import { bodyIn } from '../../../shared/base/body-text.ts'
-import { exchange, type NodeOptions, type Sent, sentOf } from '../../../shared/protocol/rest/call.ts'
+import { exchange, type NodeOptions, type Sent, sentOf } from '../../../shared/protocol/rest/client/call.ts'
+import { RequestFailed, refused } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { Parts } from '../../../shared/protocol/rest/request.ts'
 import {
   type PartsArgument,
@@ -7,7 +8,6 @@ import {
   type RestRequest,
   requestOf,
 } from '../../../shared/protocol/rest/request.ts'
-import { RequestFailed, refused } from '../../../shared/protocol/rest/request-failed.ts'
 import type { AnswerOf, QueryOf, Route } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../shared/base/printable.ts'
-import type { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import type { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import { AUDIT_TOPIC, AUDIT_TYPES, type AuditEvent, eventText } from '../../../shared/security/audit-event.ts'
 import { type AuditSearch, searchesOf } from '../../../shared/security/audit-search.ts'
 import { apiErrorOf } from '../api/client.ts'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { ChangeWriter } from '../../../shared/protocol/rest/change-writer.ts'
+import { ChangeWriter } from '../../../shared/protocol/rest/client/change-writer.ts'
 import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

@@ -1,5 +1,5 @@
 import type { Broker } from '../../../shared/metadata/broker.ts'
-import { listenerFault } from '../../../shared/protocol/rest/listener-fault.ts'
+import { listenerFault } from '../../../shared/protocol/rest/texts/listener-fault.ts'
 import { type Finding, finding } from './finding.ts'
 
 /** Explains why Kafka's clients cannot reach a broker, although they reach others. */

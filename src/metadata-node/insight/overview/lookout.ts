@@ -1,5 +1,5 @@
 import type { Service } from '../../../shared/io/services.ts'
-import { callNode } from '../../../shared/protocol/rest/call.ts'
+import { callNode } from '../../../shared/protocol/rest/client/call.ts'
 import type {
   ClusterFindings,
   Overview,

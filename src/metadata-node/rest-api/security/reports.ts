@@ -1,6 +1,6 @@
 import { lineOf } from '../../../shared/base/errors.ts'
-import { callNode } from '../../../shared/protocol/rest/call.ts'
-import { asFailure } from '../../../shared/protocol/rest/request-failed.ts'
+import { callNode } from '../../../shared/protocol/rest/client/call.ts'
+import { asFailure } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { NodeReport } from '../../../shared/protocol/rest/security-schemas.ts'
 import { reportOf } from '../../../shared/rest/security-report.ts'

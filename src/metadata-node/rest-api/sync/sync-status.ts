@@ -1,6 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { httpUrl } from '../../../shared/base/node-address.ts'
-import { callNode } from '../../../shared/protocol/rest/call.ts'
+import { callNode } from '../../../shared/protocol/rest/client/call.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { compareCopies } from '../../controller/sync/consistency.ts'
 import type { Subscriber } from '../../controller/sync/subscriber.ts'

@@ -5,7 +5,7 @@ import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/sched
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import { SCHEDULE_VERSION } from '../../../shared/protocol/rest/move-job.ts'
+import { SCHEDULE_VERSION } from '../../../shared/protocol/rest/client/move-job.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'

@@ -8,7 +8,7 @@ import { lastKnown, leaderView, proving } from '../../../../src/clients/cli/quor
 import { nodeUrl } from '../../../../src/shared/base/node-address.ts'
 import { ClusterKey } from '../../../../src/shared/io/cluster-key.ts'
 import { HttpClient } from '../../../../src/shared/io/http-client.ts'
-import type { RestClient } from '../../../../src/shared/protocol/rest/client.ts'
+import type { RestClient } from '../../../../src/shared/protocol/rest/client/client.ts'
 import type { QuorumView } from '../../../../src/shared/protocol/rest/raft-schemas.ts'
 import { requestOf } from '../../../../src/shared/protocol/rest/request.ts'
 import * as routes from '../../../../src/shared/protocol/rest/routes.ts'

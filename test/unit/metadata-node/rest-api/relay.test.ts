@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { relay } from '../../../../src/metadata-node/rest-api/queues/relay.ts'
-import type { Sent } from '../../../../src/shared/protocol/rest/call.ts'
+import type { Sent } from '../../../../src/shared/protocol/rest/client/call.ts'
 import type { Relayed } from '../../../../src/shared/protocol/rest/route.ts'
 import * as routes from '../../../../src/shared/protocol/rest/routes.ts'
 

@@ -6,7 +6,7 @@ import { OpenApi } from '../../../../src/shared/http/open-api.ts'
 import { described, Id, Nullable } from '../../../../src/shared/protocol/rest/fields.ts'
 import { METADATA_NODES, type Needs } from '../../../../src/shared/protocol/rest/needs.ts'
 import { Content } from '../../../../src/shared/protocol/rest/record-schemas.ts'
-import { fieldsOf, typeOf } from '../../../../src/shared/protocol/rest/schema-fields.ts'
+import { fieldsOf, typeOf } from '../../../../src/shared/protocol/rest/texts/schema-fields.ts'
 
 /** Returns the documents of a server that has these paths, each with the same response. */
 async function documentsOf(

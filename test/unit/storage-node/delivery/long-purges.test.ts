@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { changeAllAnywhere } from '../../../../src/shared/protocol/rest/older-change-all.ts'
+import { changeAllAnywhere } from '../../../../src/shared/protocol/rest/client/older-change-all.ts'
 import { LongPurges } from '../../../../src/storage-node/delivery/operators/long-purges.ts'
 
 /** A queue of 300 jobs, of which a purge drops `step` in the time of one request. */

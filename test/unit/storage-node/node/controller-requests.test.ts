@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
-import type { Transport } from '../../../../src/shared/protocol/rest/call.ts'
+import type { Transport } from '../../../../src/shared/protocol/rest/client/call.ts'
 import { requestOf } from '../../../../src/shared/protocol/rest/request.ts'
 import * as routes from '../../../../src/shared/protocol/rest/routes.ts'
 import type { Caller } from '../../../../src/shared/security/caller.ts'

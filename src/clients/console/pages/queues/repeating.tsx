@@ -1,11 +1,15 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../../shared/base/schedule-name.ts'
+import {
+  isOfQueue,
+  outcomeOfRun,
+  outcomesQueryOf,
+} from '../../../../shared/protocol/rest/client/repeat-calls.ts'
 import { OUTCOMES_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
 import type { Outcomes } from '../../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../../shared/protocol/rest/queue-counts.ts'
 import { withoutStack } from '../../../../shared/protocol/rest/reason-groups.ts'
-import { isOfQueue, outcomeOfRun, outcomesQueryOf } from '../../../../shared/protocol/rest/repeat-calls.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../../../shared/protocol/rest/schedule-schemas.ts'
 import { ofGroup, typedRequest, write } from '../../api/client.ts'

@@ -1,3 +1,4 @@
+import { RequestFailed } from '../../../../shared/protocol/rest/client/request-failed.ts'
 import { lineIn, linesIn } from '../../../../shared/protocol/rest/lines.ts'
 import type {
   NewRecordLine,
@@ -6,7 +7,6 @@ import type {
   RecordsQuery,
 } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
-import { RequestFailed } from '../../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { type AsTyped, linesOf, open, send, typedRequest } from '../../api/client.ts'
 

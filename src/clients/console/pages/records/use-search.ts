@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { RequestFailed } from '../../../../shared/protocol/rest/client/request-failed.ts'
 import type { ReadingLine, RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
-import { RequestFailed } from '../../../../shared/protocol/rest/request-failed.ts'
 import { apiErrorOf } from '../../api/client.ts'
 import type { Query } from '../../state/route.ts'
 import { readLines } from './record-api.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Sent } from '../../../../../src/shared/protocol/rest/call.ts'
-import { type ClientOptions, RestClient } from '../../../../../src/shared/protocol/rest/client.ts'
+import type { Sent } from '../../../../../src/shared/protocol/rest/client/call.ts'
+import { type ClientOptions, RestClient } from '../../../../../src/shared/protocol/rest/client/client.ts'
 import {
   type RestAnswer,
   type RestRequest,

@@ -2,11 +2,15 @@
 
 import { printable } from '../../../../../shared/base/printable.ts'
 import type { ChangedJobs, ChangeJobsBody } from '../../../../../shared/protocol/rest/bulk-schemas.ts'
-import { type Change, type ChangeSums, changeAll } from '../../../../../shared/protocol/rest/change-all.ts'
+import {
+  type Change,
+  type ChangeSums,
+  changeAll,
+} from '../../../../../shared/protocol/rest/client/change-all.ts'
+import { RequestFailed } from '../../../../../shared/protocol/rest/client/request-failed.ts'
 import type { Phase } from '../../../../../shared/protocol/rest/job-phases.ts'
 import { PHASES_OF, STATE_FILTERS, type StateFilter } from '../../../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
-import { RequestFailed } from '../../../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../../api/client.ts'
 import { count, some } from '../../../text/numbers.ts'

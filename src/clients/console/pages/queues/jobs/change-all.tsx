@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../../../shared/base/printable.ts'
-import { type ChangeSums, flowSentences } from '../../../../../shared/protocol/rest/change-all.ts'
+import { type ChangeSums, flowSentences } from '../../../../../shared/protocol/rest/client/change-all.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../../parts/dialog.tsx'

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { RequestFailed } from '../../../../../shared/protocol/rest/request-failed.ts'
+import { RequestFailed } from '../../../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { Change } from '../../../../../shared/protocol/rest/tracked-schemas.ts'
 import { write } from '../../../api/client.ts'

@@ -2,9 +2,9 @@
 
 import type { VNode } from 'preact'
 import { printable } from '../../../../../shared/base/printable.ts'
-import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/flow-text.ts'
 import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
+import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/texts/flow-text.ts'
 import type { JobStatus } from '../../../../../shared/protocol/rest/tracked-schemas.ts'
 import { ofGroup, typedRequest, write } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'

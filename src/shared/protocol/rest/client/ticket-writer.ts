@@ -1,10 +1,10 @@
-import { PREFER_DIRECT } from './job-limits.ts'
-import { linesIn } from './lines.ts'
-import type { WrittenLine } from './record-schemas.ts'
-import { isTicketVoid, isUndecided, ticketIn } from './record-writes.ts'
-import { type RestAnswer, type RestRequest, requestOf } from './request.ts'
+import { PREFER_DIRECT } from '../job-limits.ts'
+import { linesIn } from '../lines.ts'
+import type { WrittenLine } from '../record-schemas.ts'
+import { isTicketVoid, isUndecided, ticketIn } from '../record-writes.ts'
+import { type RestAnswer, type RestRequest, requestOf } from '../request.ts'
+import * as routes from '../routes.ts'
 import { RequestFailed } from './request-failed.ts'
-import * as routes from './routes.ts'
 
 /** The way of one write to the storage nodes, and its rule for giving up. */
 export type Failover = {

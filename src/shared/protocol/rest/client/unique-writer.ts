@@ -1,8 +1,8 @@
-import { UNIQUE_JOBS_MAX } from './job-limits.ts'
-import { requestOf } from './request.ts'
+import { UNIQUE_JOBS_MAX } from '../job-limits.ts'
+import { requestOf } from '../request.ts'
+import * as routes from '../routes.ts'
+import type { UniqueResult } from '../schedule-schemas.ts'
 import { RequestFailed } from './request-failed.ts'
-import * as routes from './routes.ts'
-import type { UniqueResult } from './schedule-schemas.ts'
 import { type Failover, preferringDirect, type WriteOutcome } from './ticket-writer.ts'
 
 /** Sends unique jobs to a schedule, one request at a time. Each job has a `sendId`, so it needs no ticket to be repeated. */

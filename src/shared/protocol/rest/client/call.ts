@@ -7,9 +7,9 @@ import {
   requestOf,
   type Success,
   targetOf,
-} from './request.ts'
+} from '../request.ts'
+import type { AnswerOf, Method, Route } from '../route.ts'
 import { refused, unanswered } from './request-failed.ts'
-import type { AnswerOf, Method, Route } from './route.ts'
 
 type HeaderFields = Readonly<Record<string, string>>
 

@@ -1,7 +1,7 @@
+import { type PartsArgument, type RestRequest, requestOf, type Success } from '../request.ts'
+import type { AnswerOf, Route } from '../route.ts'
 import { type CallOptions, exchange } from './call.ts'
-import { type PartsArgument, type RestRequest, requestOf, type Success } from './request.ts'
 import { asFailure, RequestFailed } from './request-failed.ts'
-import type { AnswerOf, Route } from './route.ts'
 
 const RETRY_MS = 100
 

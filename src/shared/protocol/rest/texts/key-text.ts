@@ -1,7 +1,7 @@
 // The words for the state of a key, which the command, the console and explanations share.
 
-import { timeText } from '../../base/time-text.ts'
-import type { KEY_ORDERS, KeyView } from './key-schemas.ts'
+import { timeText } from '../../../base/time-text.ts'
+import type { KEY_ORDERS, KeyView } from '../key-schemas.ts'
 
 /** Null: its jobs may begin. */
 export function keyStopText(view: Pick<KeyView, 'limitedBy' | 'until' | 'isFull'>): string | null {

@@ -1,10 +1,10 @@
-import { requestOf } from './request.ts'
+import { requestOf } from '../request.ts'
+import * as routes from '../routes.ts'
+import { type Given, kindOfChange, kindsOfDescendants } from '../tracked-change-kind.ts'
+import { TRACKED_LIMITS } from '../tracked-limits.ts'
+import type { ChangeResult } from '../tracked-schemas.ts'
 import { RequestFailed } from './request-failed.ts'
-import * as routes from './routes.ts'
 import type { Failover, WriteOutcome } from './ticket-writer.ts'
-import { type Given, kindOfChange, kindsOfDescendants } from './tracked-change-kind.ts'
-import { TRACKED_LIMITS } from './tracked-limits.ts'
-import type { ChangeResult } from './tracked-schemas.ts'
 
 /** Sends changes of tracked jobs, one request at a time. Each request has a number, so its repeat at any node is carried out once. */
 export class ChangeWriter {

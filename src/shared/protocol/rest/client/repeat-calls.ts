@@ -1,8 +1,8 @@
 /** What the library, the command line and the console do alike with repeating jobs. */
 
-import type { Outcomes } from './one-job-schemas.ts'
+import type { Outcomes } from '../one-job-schemas.ts'
+import type { RepeatList, RepeatView } from '../schedule-schemas.ts'
 import { RequestFailed } from './request-failed.ts'
-import type { RepeatList, RepeatView } from './schedule-schemas.ts'
 
 /** Queues on one topic share a schedule. A node of 0.5 does not say whose a repeating job is. */
 export function isOfQueue(queue: string, repeat: Pick<RepeatView, 'queue'>): boolean {

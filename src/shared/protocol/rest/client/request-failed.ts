@@ -1,5 +1,5 @@
-import { isUntrusted, networkErrorText, neverSent, speaksNoTls } from '../../base/network-errors.ts'
-import type { RestAnswer, RestRequest } from './request.ts'
+import { isUntrusted, networkErrorText, neverSent, speaksNoTls } from '../../../base/network-errors.ts'
+import type { RestAnswer, RestRequest } from '../request.ts'
 
 export type ErrorView = {
   readonly code: string

@@ -1,10 +1,10 @@
 // Nodes before release 0.8 take a purge, the dead jobs and each other state by a request of its own, and count nothing ahead.
 
-import { phasesToChange, totalOf } from './bulk-counts.ts'
-import type { ChangedJobs, ChangeJobsBody, Purged } from './bulk-schemas.ts'
+import { phasesToChange, totalOf } from '../bulk-counts.ts'
+import type { ChangedJobs, ChangeJobsBody, Purged } from '../bulk-schemas.ts'
+import type { Phase } from '../job-phases.ts'
+import type { PurgeBody } from '../purge-schemas.ts'
 import { type Change, type ChangeSums, changeAll, NOTHING_CHANGED, withPage } from './change-all.ts'
-import type { Phase } from './job-phases.ts'
-import type { PurgeBody } from './purge-schemas.ts'
 
 export type OlderCalls = {
   change(body: ChangeJobsBody): Promise<ChangedJobs>

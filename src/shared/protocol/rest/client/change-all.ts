@@ -1,7 +1,7 @@
 // A purge, a bulk retry or a bulk removal from its first request to its last. The nodes decide what each request does.
 
-import { sumOfPurged } from './bulk-counts.ts'
-import type { ChangedJobs, ChangeJobsBody, FlowsTouched, Purged, StayingDead } from './bulk-schemas.ts'
+import { sumOfPurged } from '../bulk-counts.ts'
+import type { ChangedJobs, ChangeJobsBody, FlowsTouched, Purged, StayingDead } from '../bulk-schemas.ts'
 
 export type Change = Omit<ChangeJobsBody, 'after'>
 

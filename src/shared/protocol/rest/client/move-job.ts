@@ -1,8 +1,8 @@
-import type { RestRequest, Success } from './request.ts'
-import { requestOf } from './request.ts'
+import type { RestRequest, Success } from '../request.ts'
+import { requestOf } from '../request.ts'
+import type { AnswerOf, BodyOf, Sendable } from '../route.ts'
+import * as routes from '../routes.ts'
 import { RequestFailed } from './request-failed.ts'
-import type { AnswerOf, BodyOf, Sendable } from './route.ts'
-import * as routes from './routes.ts'
 
 /** Header of a move: it takes effect only if the job was not written since this version of its schedule. */
 export const SCHEDULE_VERSION = 'x-schedule-version'

@@ -1,7 +1,7 @@
 // The words for the jobs of a flow, which commands, console and explanations share.
 
-import { counted } from '../../base/counted.ts'
-import type { FlowJob } from './flow-schemas.ts'
+import { counted } from '../../../base/counted.ts'
+import type { FlowJob } from '../flow-schemas.ts'
 
 export function flowStateText({ phase, openChildren }: FlowJob): string {
   if (phase === 'blocked' && openChildren > 0)
