@@ -1,5 +1,5 @@
 import { NO_PARTITION } from '../../src/shared/protocol/rest/job-limits.ts'
-import type { JobStatus } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import type { JobStatus } from '../../src/shared/protocol/rest/status-schemas.ts'
 import type { Status } from '../../src/storage-node/queues/tracked/status.ts'
 import { excused } from '../excuses.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'

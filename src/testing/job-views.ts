@@ -12,7 +12,7 @@ import type { Content } from '../shared/protocol/rest/record-schemas.ts'
 import type { ScheduleView } from '../shared/protocol/rest/routes/schedules.ts'
 import { foundJobOf } from '../shared/protocol/rest/tracked-as-found.ts'
 import { RUN_HEADER } from '../shared/protocol/rest/tracked-limits.ts'
-import type { JobStatus } from '../shared/protocol/rest/tracked-schemas.ts'
+import type { JobStatus } from '../shared/protocol/rest/status-schemas.ts'
 import type { DeadLetter, JobContent, StoredRecord, UnfinishedJob } from './types.ts'
 
 const SHOWN_MAX = 10

@@ -1,5 +1,5 @@
 import { tracingChannel } from 'node:diagnostics_channel'
-import type { Descendant } from '../../shared/protocol/rest/tracked-schemas.ts'
+import type { Descendant } from '../../shared/protocol/rest/new-job-schemas.ts'
 import { listed } from './job-lines.ts'
 import type { AttemptTrace, Handler, Job, SendTrace } from './types.ts'
 import { WaitFor } from './verdicts.ts'

@@ -5,7 +5,7 @@ import { RequestFailed } from '../../../shared/protocol/rest/client/request-fail
 import { phaseOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { duration } from '../arguments.ts'
 import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'

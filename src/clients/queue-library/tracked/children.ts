@@ -3,12 +3,9 @@
 import { FLOW_LIMITS, flowFault, needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
 import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import type {
-  Change,
-  ChangeResult,
-  Descendant,
-  JobStatus,
-} from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { CHILDREN, checked, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
 import { addOf, checkedJob } from '../job-lines.ts'

@@ -7,7 +7,8 @@ import {
   TRACKED_LIMITS,
   unstoredResultReason,
 } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { shown } from '../checks.ts'
 import { invalid, QueueError, textOf } from '../errors.ts'
 import { jsonOf } from '../job-value.ts'

@@ -1,4 +1,4 @@
-import type * as wire from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobStatus as WireStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { textIn } from '../attempt.ts'
 import { checked, checkedName } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
@@ -110,7 +110,7 @@ function statusOf<Value>({
   position: ___,
   runId: ____,
   ...status
-}: wire.JobStatus): JobStatus<Value> {
+}: WireStatus): JobStatus<Value> {
   return {
     ...status,
     value: parsed(textIn(data?.value ?? null)) as Value,

@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { ShownRecord } from '../rest/letter-schemas.ts'
-import { JobStatus } from '../rest/tracked-schemas.ts'
+import { JobStatus } from '../rest/status-schemas.ts'
 import { ACCEPTED_ENDS } from './job-codes.ts'
 
 const number = Type.Number()

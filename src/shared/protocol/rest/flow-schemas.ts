@@ -6,7 +6,7 @@ import { CHILD_STATES, IF_FAILED } from './flow-limits.ts'
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
 import { TRACKED_LIMITS } from './tracked-limits.ts'
-import { TrackedId } from './tracked-schemas.ts'
+import { TrackedId } from './status-schemas.ts'
 
 const whole = (description: string) =>
   Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description })

@@ -6,7 +6,7 @@ import { PHASES, STATE_FILTERS } from './job-phases.ts'
 import { Before, DeadFilter, LISTED_MAX, ShownRecord } from './letter-schemas.ts'
 import { NameQuery } from './named-path.ts'
 import { JOB_STATES } from './queue-view-schemas.ts'
-import { JobStatus } from './tracked-schemas.ts'
+import { JobStatus } from './status-schemas.ts'
 
 /** Finding, retrying and removing a single job. */
 

@@ -1,7 +1,7 @@
 import type { Phase } from './job-phases.ts'
 import type { Standing } from './older-words.ts'
 import type { FoundJob } from './one-job-schemas.ts'
-import type { JobStatus } from './tracked-schemas.ts'
+import type { JobStatus } from './status-schemas.ts'
 
 /** A job of any kind, as a node has it. Its response gets `state` only at the edge. */
 export type AnyJob = Omit<FoundJob, 'state' | 'phase'> & Standing

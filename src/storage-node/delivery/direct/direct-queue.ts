@@ -1,7 +1,7 @@
 import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import type { Soon } from '../../../shared/base/soon.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
-import type { Take, Taken } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Take, Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import type { DirectState } from '../../queues/tracked/direct-limits.ts'
 import { NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'

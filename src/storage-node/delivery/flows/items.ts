@@ -1,7 +1,7 @@
 // What an outbox says of a row, and what the response does to a link.
 
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
-import type { Descendant } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import { isCancelled } from '../../queues/tracked/status.ts'
 import { withRunId } from '../job-store/changes/child-run-id.ts'

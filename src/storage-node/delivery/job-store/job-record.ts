@@ -13,7 +13,7 @@ import {
   NAME_HEADER,
   RUN_HEADER,
 } from '../../../shared/protocol/rest/tracked-limits.ts'
-import { OwnSettings } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { OwnSettings } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import { isInFlow, type Status } from '../../queues/tracked/status.ts'

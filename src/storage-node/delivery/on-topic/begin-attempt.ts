@@ -2,7 +2,7 @@
 
 import type { Beginning, Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
-import type { RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { RateWindow } from '../../../shared/protocol/rest/take-schemas.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import { tokenOf } from '../../queues/tracked/attempt.ts'
 import { isFailedByChild } from '../../queues/tracked/parent-steps.ts'

@@ -15,7 +15,8 @@ import {
   TRACKED_LIMITS,
   WAITING_CHILDREN,
 } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { reachError } from '../../delivery/job-store/changes/children.ts'
 import { runHeaderAmong, runHeaderIn } from '../../delivery/job-store/job-record.ts'

@@ -1,6 +1,6 @@
 // How the links, reports and orders of flows are stored in a schedule.
 
-import type { Descendant } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import { placingOfLink } from '../../../queues/table/link-rows.ts'
 import { turnOf } from '../../../queues/table/turn.ts'
 import type { ChildOrder, Link, Parent, Probe, Report } from '../../../queues/tracked/family.ts'

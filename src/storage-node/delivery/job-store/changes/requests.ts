@@ -4,11 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Soon } from '../../../../shared/base/soon.ts'
 import { after } from '../../../../shared/base/soon.ts'
 import type { Changed } from '../../../../shared/protocol/peers/tracked-messages.ts'
-import type {
-  ChangeError,
-  ChangeResult,
-  ChangesBody,
-} from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChangeError, ChangeResult, ChangesBody } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { requestOf, turnOf } from '../../../queues/table/turn.ts'
 import { stateOf } from '../../../queues/tracked/status.ts'
 import { capacityCheck, withoutLimit } from '../capacity.ts'

@@ -3,12 +3,8 @@
 import type { KeyCapacityRequest } from '../../../../shared/protocol/peers/flow-messages.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { NEXT_RUN } from '../../../../shared/protocol/rest/tracked-limits.ts'
-import type {
-  ChangeError,
-  ChangeOf,
-  ChangeResult,
-  Descendant,
-} from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChangeError, ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import { jobsMaxOf } from '../../../queues/keys/lane.ts'
 import type { Row } from '../../../queues/table/status-table.ts'
 import { isFinished, type Status } from '../../../queues/tracked/status.ts'

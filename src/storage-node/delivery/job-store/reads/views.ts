@@ -11,7 +11,7 @@ import type {
   ReadBody,
   TrackedCounts,
 } from '../../../../shared/protocol/rest/tracked-read-schemas.ts'
-import type { JobStatus } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobStatus } from '../../../../shared/protocol/rest/status-schemas.ts'
 import type { List, Row, StatusTable } from '../../../queues/table/status-table.ts'
 import type { ChildName } from '../../../queues/tracked/family.ts'
 import { droppedNotice, shownLineCount } from '../../../queues/tracked/job-log.ts'

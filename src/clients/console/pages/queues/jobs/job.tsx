@@ -8,7 +8,7 @@ import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-s
 import type { Content } from '../../../../../shared/protocol/rest/record-schemas.ts'
 import { requestOf } from '../../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
-import type { JobStatus } from '../../../../../shared/protocol/rest/tracked-schemas.ts'
+import type { JobStatus } from '../../../../../shared/protocol/rest/status-schemas.ts'
 import { ofGroup, typedRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Command, Copy, Empty, Facts, Mark, Problem, Time, Title } from '../../../parts/basics.tsx'

@@ -1,0 +1,50 @@
+// How a worker asks for the jobs of a direct queue, and what it gets.
+
+import { JobStatus } from './status-schemas.ts'
+import Type, { type Static } from 'typebox'
+import { LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
+import { recordContent } from './record-schemas.ts'
+import { object, optional, text, whole } from './tracked-fields.ts'
+import { TRACKED_LIMITS as LIMITS, WINDOW_NOTES } from './tracked-limits.ts'
+
+export const RateWindow = object(
+  `with track: the maximum number of jobs that begin in a window of time, among the workers that give this. The note ${WINDOW_NOTES.rule} goes before it, as the same JSON. The note ${WINDOW_NOTES.count} has the count of the open window`,
+  {
+    max: optional(Type.Integer({ minimum: 1, description: 'left out: no limit' })),
+    ms: optional(whole('the window opens with its first job')),
+  },
+)
+export type RateWindow = Static<typeof RateWindow>
+
+export const Take = object(
+  'locks the next jobs of a direct queue, when the other changes are made. It does not wait. One in each request',
+  {
+    worker: Type.String({ minLength: 1, maxLength: 100, description: 'a name that no other worker has' }),
+    request: text('a repeat with this id gets the same jobs', 64),
+    max: whole('the maximum number of jobs', LIMITS.page),
+    lockMs: Type.Union([Type.Literal(0), Type.Integer({ minimum: LOCK_MS_MIN, maximum: LOCK_MS_MAX })], {
+      description: "0: the queue's lock duration",
+    }),
+    window: optional(RateWindow),
+  },
+)
+export type Take = Static<typeof Take>
+
+export const Taken = Type.Object(
+  {
+    jobs: Type.Array(
+      Type.Object({
+        receipt: Type.String({ description: 'for renewals and acknowledgements' }),
+        lockMs: whole('the lock ends after this time, unless it is renewed'),
+        ...recordContent,
+        status: Type.Object(JobStatus.properties, { description: 'with the lock of this attempt' }),
+      }),
+      { description: 'in the order in which they are to run' },
+    ),
+    heldMs: whole('jobs wait, and the window is full for this long'),
+    resultBytesMax: whole('with a larger result a job fails'),
+  },
+  { description: 'for `take`. Left out: the queue is not direct' },
+)
+export type Taken = Static<typeof Taken>
+
