@@ -183,6 +183,11 @@ test('only broker/ reaches past the face of a partition into its replica, its lo
     assert.doesNotMatch(importsOf(file).join(' '), /\/held-partition\.ts/, file)
 })
 
+test('only the wiring imports what carries jobs through a topic', () => {
+  const importing = files.filter(file => importsOf(file).some(name => /(^|\/)on-topic\//.test(name)))
+  assert.deepEqual(importing.sort(), [`src/${DELIVERY}/jobs.ts`, `src/${DELIVERY}/leader/job-leader.ts`])
+})
+
 test('only the table knows how the turn of a row is packed', () => {
   const outside = files.filter(file => /^src\/storage-node\/(?!queues\/table\/)/.test(file))
   const unpacks = /import \{[^}]*\b(numberOf|MARK_SETS)\b[^}]*\} from '[^']*table\/turn\.ts'/
