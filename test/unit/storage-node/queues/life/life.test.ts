@@ -3,11 +3,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { AssertionError } from '../../../../../src/shared/base/assert.ts'
+import { shareRulesFrom } from '../../../../../src/shared/metadata/share-config.ts'
 import { advance, type Command } from '../../../../../src/storage-node/queues/tracked/life.ts'
 import type { Status } from '../../../../../src/storage-node/queues/tracked/status.ts'
-import { shareRulesFrom } from '../../../../../src/shared/metadata/share-config.ts'
 import { Scenario } from './play.ts'
-import { shareRulesFrom } from '../../../../../src/shared/metadata/share-config.ts'
 
 /** Returns the text with the outcome that each of its commands has now. */
 function replayed(text: string): string {
@@ -15,7 +14,9 @@ function replayed(text: string): string {
   return text
     .split('\n')
     .filter(line => !line.startsWith('  '))
-    .flatMap(line => (line.startsWith('> ') ? [line, ...scenario.play(line.slice(2)).map(one => `  ${one}`)] : line))
+    .flatMap(line =>
+      line.startsWith('> ') ? [line, ...scenario.play(line.slice(2)).map(one => `  ${one}`)] : line,
+    )
     .join('\n')
 }
 
@@ -32,10 +33,14 @@ test('a command that the state of its job does not allow is a fault of the calle
   const claim = { partition: 0, offset: 7, stateEpoch: 0, lock: 1, deliveryCount: 1 }
   const end = { type: 'end', outcome: 'completed', isOvertaken: false } as const
   const wrong: [object, Command][] = [
-    [{ list: 'completed', claim }, { type: 'begin', claim, worker: 'w' }],
+    [
+      { list: 'completed', claim },
+      { type: 'begin', claim, worker: 'w' },
+    ],
     [{ list: 'completed', claim }, end],
     [{ list: 'waiting' }, end],
     [{ list: 'waiting' }, { type: 'promote' }],
   ]
-  for (const [status, command] of wrong) assert.throws(() => advance(status as Status, command, moment), AssertionError)
+  for (const [status, command] of wrong)
+    assert.throws(() => advance(status as Status, command, moment), AssertionError)
 })
