@@ -21,6 +21,7 @@ export type Stop = () => Promise<unknown>
 export type WorkerAddress = { readonly name: string } & (
   | { readonly library: string; readonly urls: readonly string[] }
   | { readonly redis: object }
+  | { readonly backend: string; readonly options: object }
 )
 
 /** One queue of a system under measurement. */
@@ -50,26 +51,33 @@ export async function costOf(servers: BenchQueue['servers'], work: () => Promise
   }
 }
 
+async function sendAll(queue: BenchQueue, count: number, concurrency: number): Promise<void> {
+  await inParallel(
+    Array.from({ length: count }),
+    concurrency,
+    async () => void (await queue.send({ text: PAYLOAD })),
+  )
+}
+
 /** Runs a worker with an empty handler, beside as many senders as it has places. It counts from the first send to the last confirmed outcome. */
 export function rateOf(queue: BenchQueue, count: number, concurrency: number): Promise<Figures> {
   return costOf(queue.servers, async () => {
     const done = Promise.withResolvers<void>()
     let handled = 0
     const stop = await queue.work(concurrency, () => ++handled === count && done.resolve())
-    await inParallel(
-      Array.from({ length: count }),
-      concurrency,
-      async () => void (await queue.send({ text: PAYLOAD })),
-    )
+    await sendAll(queue, count, concurrency)
     await done.promise
     await stop()
     return count
   })
 }
 
-/** Starts the worker of a queue in another process. `rateOf` is as above with one handler, and its client is only the sender. */
-export async function workerApart(queue: BenchQueue) {
-  const child = fork(join(import.meta.dirname, 'worker-process.ts'), [JSON.stringify(queue.address)])
+/** Starts the worker of a queue in another process. `rateOf` is as above, and its client is only the sender. */
+export async function workerApart(queue: BenchQueue, concurrency = 1) {
+  const child = fork(join(import.meta.dirname, 'worker-process.ts'), [
+    JSON.stringify(queue.address),
+    `${concurrency}`,
+  ])
   await once(child, 'message')
   return {
     name: queue.name,
@@ -77,7 +85,7 @@ export async function workerApart(queue: BenchQueue) {
       costOf(queue.servers, async () => {
         const done = once(child, 'message')
         child.send(count)
-        for (let i = 0; i < count; i++) await queue.send({ text: PAYLOAD })
+        await sendAll(queue, count, concurrency)
         await done
         return count
       }),

@@ -1,4 +1,4 @@
-// A worker with one handler, in a process of its own. Its argument is a `WorkerAddress` as JSON. It is told a number of jobs, and
+// A worker in a process of its own. Its arguments are a `WorkerAddress` as JSON, and its concurrency. It is told a number of jobs, and
 // says when it has run them and their outcomes are confirmed.
 
 import { peerClient } from '../../../harness/queue-peers.ts'
@@ -10,13 +10,21 @@ const queue =
     ? (await import(address.library)).connect({ urls: address.urls }).queue(address.name)
     : null
 
+const backend = 'backend' in address ? (await import(address.backend)).dmqBackend(address.options) : undefined
+const concurrency = Number(process.argv[3])
+
 function work(handle: () => void): Stop {
   if ('library' in address) {
-    const worker = queue.work(handle)
+    const worker = queue.work(handle, { concurrency })
     return () => worker.stop()
   }
   const { Worker } = peerClient('bullmq')
-  const worker = new Worker(address.name, async () => handle(), { connection: address.redis })
+  const worker = new Worker(
+    address.name,
+    async () => handle(),
+    { connection: 'redis' in address ? address.redis : {}, concurrency },
+    backend,
+  )
   return () => worker.close()
 }
 
