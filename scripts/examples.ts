@@ -68,7 +68,8 @@ for (const packed of ['.', './packages/dmq-queue', './packages/dmq-bullmq'])
 const packedAs = (name: string): string => `${name}@file:${join(folder, `${name}-${version}.tgz`)}`
 cpSync(join(root, 'examples'), join(folder, 'examples'), {
   recursive: true,
-  filter: path => !path.includes('node_modules'),
+  // The shop needs PostgreSQL, and has its own part of CI.
+  filter: path => !path.includes('node_modules') && path !== join(root, 'examples', 'shop'),
 })
 const nodes = [['', dirname(process.execPath)], ...OTHER_NODES.map(one => [one, fetchNode(one)])] as const
 for (const name of readdirSync(join(folder, 'examples'))) {

@@ -1,0 +1,64 @@
+// A consumer group reads the same events as the queue, and keeps the table `sales`. Neither takes anything from the other.
+
+import { addAbortSignal } from 'node:stream'
+import { setTimeout } from 'node:timers/promises'
+import { SpanKind } from '@opentelemetry/api'
+import { Consumer, stringDeserializers } from '@platformatic/kafka'
+import { config } from './config.ts'
+import { database } from './database.ts'
+import type { Order } from './orders.ts'
+import { TOPIC } from './queues.ts'
+import { inSpan } from './tracing.ts'
+
+export async function runSales(signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    const consumer = new Consumer({
+      clientId: 'sales',
+      groupId: 'sales',
+      bootstrapBrokers: config.kafkaBrokers,
+      deserializers: stringDeserializers,
+      sessionTimeout: 10_000,
+      maxWaitTime: 1_000,
+    })
+    // The client can give up when a broker is lost. A new one goes on at the committed offsets.
+    await consume(consumer, signal).catch(async error => {
+      if (signal.aborted) return
+      console.error(`sales: ${error}`)
+      await setTimeout(1_000)
+    })
+    // If this fails, the process ends. The consumer might otherwise keep its partitions, and read none.
+    await consumer.close(true)
+  }
+}
+
+async function consume(
+  consumer: Consumer<string, string, string, string>,
+  signal: AbortSignal,
+): Promise<void> {
+  const stream = await consumer.consume({
+    topics: [TOPIC],
+    mode: 'committed',
+    fallbackMode: 'earliest',
+    autocommit: false,
+  })
+  consumer.on('error', error => stream.destroy(error))
+  for await (const message of addAbortSignal(signal, stream)) {
+    const headers = Object.fromEntries(message.headers)
+    await inSpan('process sales', SpanKind.CONSUMER, headers, () => record(JSON.parse(message.value)))
+    await message.commit()
+  }
+}
+
+/** The version keeps a late copy of an event from undoing a newer one. */
+async function record({ id, cents, status, version }: Order): Promise<void> {
+  await database.query(
+    `insert into sales (order_id, cents, status, version) values ($1, $2, $3, $4)
+     on conflict (order_id) do update set cents = $2, status = $3, version = $4 where sales.version < $4`,
+    [id, cents, status, version],
+  )
+}
+
+export async function centsByStatus(): Promise<Record<string, number>> {
+  const { rows } = await database.query('select status, sum(cents) from sales group by status')
+  return Object.fromEntries(rows.map(({ status, sum }) => [status, Number(sum)]))
+}

@@ -1,0 +1,9 @@
+// Creates the tables, the topic and the queues. Run it at each deployment: it adds only what is missing.
+
+import { readFileSync } from 'node:fs'
+import { database } from './database.ts'
+import { createQueues, dmq } from './queues.ts'
+
+await database.query(readFileSync(new URL('schema.sql', import.meta.url), 'utf8'))
+await createQueues()
+await Promise.all([database.end(), dmq.close()])

@@ -1,0 +1,54 @@
+// A trace travels in headers: from the request into the outbox, with the record through the topic, and from job to job.
+
+import { tracingChannel } from 'node:diagnostics_channel'
+import { context, propagation, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
+import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http'
+import { resourceFromAttributes } from '@opentelemetry/resources'
+import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node'
+import type { AttemptTrace, SendTrace } from 'dmq-queue'
+
+type Headers = Readonly<Record<string, unknown>>
+
+const hasCollector = process.env.OTEL_EXPORTER_OTLP_ENDPOINT !== undefined
+export const tracerProvider = new NodeTracerProvider({
+  resource: resourceFromAttributes({ 'service.name': 'shop' }),
+  spanProcessors: hasCollector ? [new BatchSpanProcessor(new OTLPTraceExporter())] : [],
+})
+tracerProvider.register()
+const tracer = trace.getTracer('shop')
+
+/** Returns the headers with which the current trace goes on elsewhere. */
+export function traceHeaders(): Record<string, string> {
+  const headers = {}
+  propagation.inject(context.active(), headers)
+  return headers
+}
+
+/** Runs the work in a span, which continues the trace of these headers. */
+export function inSpan<Result>(
+  name: string,
+  kind: SpanKind,
+  headers: Headers,
+  work: () => Result,
+): Promise<Result> {
+  return tracer.startActiveSpan(name, { kind }, propagation.extract(ROOT_CONTEXT, headers), async span => {
+    try {
+      return await work()
+    } catch (error) {
+      span.setStatus({ code: SpanStatusCode.ERROR, message: String(error) })
+      throw error
+    } finally {
+      span.end()
+    }
+  })
+}
+
+tracingChannel('dmq.queue.send').start.subscribe(message => {
+  for (const { headers } of (message as SendTrace).jobs) Object.assign(headers, traceHeaders())
+})
+
+tracingChannel('dmq.queue.attempt').start.subscribe(message => {
+  const attempt = message as AttemptTrace
+  const { handler } = attempt
+  attempt.handler = job => inSpan(`process ${job.queue}`, SpanKind.CONSUMER, job.headers, () => handler(job))
+})
