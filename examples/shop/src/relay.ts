@@ -23,7 +23,6 @@ export async function runRelay(signal: AbortSignal): Promise<void> {
     clientId: 'relay',
     bootstrapBrokers: config.kafkaBrokers,
     serializers: stringSerializers,
-    acks: ProduceAcks.ALL,
     // A key then has the same partition as with Java's client, and with `dmq produce`.
     partitioner: compatibilityPartitioner,
   })
@@ -35,7 +34,8 @@ export async function runRelay(signal: AbortSignal): Promise<void> {
       const { rows } = await transaction.query<Row>(OLDEST_OF_EACH_ORDER)
       if (rows.length === 0) return 0
       const messages = rows.map(({ key, value, headers }) => ({ topic: TOPIC, key, value, headers }))
-      await producer.send({ messages })
+      // This client ignores `acks` in its constructor. With its default, an event can be lost with its leader.
+      await producer.send({ messages, acks: ProduceAcks.ALL })
       await transaction.query('delete from outbox where id = any($1)', [rows.map(row => row.id)])
       return rows.length
     })

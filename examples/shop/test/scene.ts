@@ -32,12 +32,14 @@ export class Process {
   #output = ''
 
   constructor(args: string[], env: NodeJS.ProcessEnv) {
-    this.child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'inherit'] })
+    this.child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     this.#exited = once(this.child, 'close').then(() => changes.emit('change'))
-    this.child.stdout!.on('data', chunk => {
-      this.#output += chunk
-      changes.emit('change')
-    })
+    this.child.stderr!.on('data', chunk => process.stderr.write(chunk))
+    for (const stream of [this.child.stdout!, this.child.stderr!])
+      stream.on('data', chunk => {
+        this.#output += chunk
+        changes.emit('change')
+      })
   }
 
   async prints(pattern: RegExp): Promise<RegExpExecArray> {
