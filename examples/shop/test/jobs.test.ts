@@ -61,6 +61,38 @@ test('a mail is retried, and the later mails of its order wait for it', async ()
   ])
 })
 
+test('an event whose job fails holds up the later events of its order, and its retry sends no second mail', async () => {
+  // The job sends its mail, and then finds no room for its webhook.
+  const webhooks = dmq.queue('webhooks')
+  await webhooks.setKey('full', { isPaused: true, maxJobs: 1 })
+  await webhooks.send(newOrder('filler', 'full'), { key: 'full' })
+  const { length } = await cluster.records('orders')
+  await place(newOrder('held', 'full'))
+  await pay('held')
+  await mailed('held', 'placed')
+  await cluster.records('orders', { atLeast: length + 2, ...patiently })
+  await cluster.idle('orders', patiently)
+  assert.equal(await dmq.queue('mails').job('held.2'), null)
+
+  await webhooks.setKey('full', { isPaused: false, resets: true })
+  await mailed('held', 'shipped')
+  assert.deepEqual(
+    mailsOf('held'),
+    ['placed', 'paid', 'shipped'].map(status => `Order held is ${status}: 200`),
+  )
+})
+
+test('a shipment whose steps all run again changes nothing', async () => {
+  await place(newOrder('again'))
+  await pay('again')
+  await mailed('again', 'shipped')
+  const order = await request('GET', '/orders/again')
+  await dmq.queue('shipments').send({ order })
+  await cluster.drained('shipments', patiently)
+  assert.deepEqual(await request('GET', '/orders/again'), order)
+  assert.equal(new Set(stepsOf('again').map(call => call.id)).size, 2)
+})
+
 test('a shipment goes on at the step at which it has failed, died, or lost its worker', async () => {
   const answers = [503, 422, new Promise<number>(() => {}), 200]
   scene.decide = ({ partner }) => (partner === 'label' ? answers.shift()! : 200)
