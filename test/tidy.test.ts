@@ -137,7 +137,7 @@ test('files, sockets and clocks are reached through io alone', () => {
 test('every file and folder of src/ that a page names is there', () => {
   for (const page of projectFiles(['*.md', 'docs/**/*.md'])) {
     const text = readFileSync(join(root, page), 'utf8')
-    for (const [path] of text.matchAll(/\bsrc\/[\w./-]*\w(?![\w./*-])/g))
+    for (const [path] of text.matchAll(/\b(?:examples\/\w+\/)?src\/[\w./-]*\w(?![\w./*-])/g))
       assert.ok(existsSync(join(root, path)), `${page} names ${path}`)
   }
 })

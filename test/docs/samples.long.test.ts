@@ -1,14 +1,12 @@
 // Runs the sample with which each page on jobs begins, as it stands. All share one cluster, since each has a queue of its own.
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
 import { freePortsInRow } from '../../harness/ports.ts'
-import { endWithUs } from '../../harness/server-process.ts'
 import { until, within } from '../../harness/until.ts'
+import { connect } from '../../src/clients/queue-library/index.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
+import { runSample, type Sample, samplesOf } from './samples.ts'
 
 let cluster: Cluster
 before(async () => {
@@ -16,38 +14,8 @@ before(async () => {
 })
 after(() => cluster?.stop())
 
-/** Returns the first sample of a page, with the addresses of the cluster and of the library. */
-function sampleOf(page: string): string {
-  const text = readFileSync(join(import.meta.dirname, `../../docs/using/${page}.md`), 'utf8')
-  const sample = /```js\n(.*?)```/s.exec(text.split('\n## ')[0]!)
-  assert.ok(sample, `${page}.md has no sample before its first section`)
-  return sample[1]!
-    .replace('http://localhost:9091', cluster.restUrl)
-    .replace('dmq-queue', import.meta.resolve('../../src/clients/queue-library/index.ts'))
-}
-
-type Sample = { readonly child: ChildProcess; prints(...lines: string[]): Promise<void> }
-
 function run(t: TestContext, page: string, env: NodeJS.ProcessEnv = {}): Sample {
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', sampleOf(page)], {
-    env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE, ...env },
-  })
-  endWithUs(child)
-  t.after(() => child.kill('SIGKILL'))
-  let printed = ''
-  let errors = ''
-  child.stdout.on('data', chunk => (printed += chunk))
-  child.stderr.on('data', chunk => (errors += chunk))
-  return {
-    child,
-    async prints(...lines) {
-      await until(
-        () => `${page}.md prints ${lines.length} lines: ${printed}${errors}`,
-        async () => printed.split('\n').length > lines.length,
-      )
-      assert.deepEqual(printed.trimEnd().split('\n'), lines, errors)
-    },
-  }
+  return runSample(t, cluster, samplesOf(page)[0], { env })
 }
 
 async function assertExitsOnSigterm({ child }: Sample): Promise<void> {
@@ -66,6 +34,8 @@ const PRINTS: Readonly<Record<string, readonly string[]>> = {
   'results-and-progress': ['{ pages: 10 }'],
   flows: ['page 1, page 2, page 3'],
   'fair-queues': ['acme: order 1', 'bakery: order 4', 'acme: order 2', 'acme: order 3'],
+  'jobs-with-steps': ['attempt 1 writes the invoice', 'attempt 2 prints the label for i-17'],
+  'events-as-jobs': ['o-1 is placed, in attempt 2', 'o-1 is paid, in attempt 1'],
   'managing-jobs': ['available', '0'],
 }
 
@@ -86,4 +56,34 @@ test('going-to-production.md: the sample runs its job, is ready, and exits after
   await sample.prints('invoice for order 17')
   assert.equal((await fetch(`http://localhost:${port}`)).status, 200)
   await assertExitsOnSigterm(sample)
+})
+
+/** Runs a later sample of the page in the place of the first one's worker. It gets its own cluster, since it takes the same events. */
+async function runOnEvents(t: TestContext, code: string): Promise<{ own: Cluster; sample: Sample }> {
+  const own = await startCluster()
+  const [producing] = samplesOf('events-as-jobs')[0].split('orders.work(')
+  const sample = runSample(t, own, producing + code)
+  t.after(() => own.stop())
+  return { own, sample }
+}
+
+test('events-as-jobs.md: each event starts one mail and one webhook, also if it is written twice', async t => {
+  const { own } = await runOnEvents(t, samplesOf('events-as-jobs')[1]!)
+  await until('the events have their webhooks', async () => {
+    const jobs = await own.jobs('webhooks').catch(() => [])
+    return jobs.length === 2
+  })
+  await own.produce('orders', { key: 'o-1', value: '{"status":"placed"}' })
+  await own.drained('orders', { withinMs: 120_000 })
+  for (const queue of ['mails', 'webhooks'])
+    assert.deepEqual((await own.jobs(queue)).map(job => job.id).sort(), ['o-1.paid', 'o-1.placed'])
+})
+
+test('events-as-jobs.md: a further queue gets each event, and cannot be direct', async t => {
+  const { own, sample } = await runOnEvents(t, samplesOf('events-as-jobs')[2]!)
+  await sample.prints('audit: o-1 is placed', 'audit: o-1 is paid')
+  await using dmq = connect({ urls: own.urls })
+  await assert.rejects(dmq.createQueue('audit', { topic: 'orders', direct: true }), {
+    code: 'INVALID_CONFIG',
+  })
 })
