@@ -240,6 +240,15 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
     runner: { needs: '30 GB of free disk', variable: 'DMQ_RUNNER_WITH_LARGE_DISK' },
   },
   {
+    name: 'shop',
+    about: 'examples/shop with PostgreSQL, through kills of its relays, workers and brokers',
+    watches: ['examples/shop/'],
+    // npm would keep the packages of an earlier run, which have the same version.
+    install:
+      'npm run --silent pack && rm -rf examples/shop/node_modules && (cd examples/shop && npm install --no-package-lock --ignore-scripts)',
+    command: `.ci/with-postgres npm test --prefix examples/shop && .ci/with-postgres ${suiteOf('shop')}`,
+  },
+  {
     name: 'keycloak',
     about: 'single sign-on at a real Keycloak',
     install: '.ci/clients debian && .ci/keycloak',
