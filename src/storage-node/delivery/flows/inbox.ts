@@ -3,22 +3,19 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import { isUnborn } from '../../queues/table/link-rows.ts'
-import type { Link } from '../../queues/tracked/family.ts'
 import { branchBelow } from '../../queues/tracked/family.ts'
 import { listsOf } from '../../queues/tracked/status.ts'
 import { capacityCheck, spareRowsOf } from '../job-store/capacity.ts'
 import type { ChangeContext, NewParent, Staged } from '../job-store/changes/children.ts'
-import type { StoredLink } from '../job-store/changes/flow-rows.ts'
-import { linkName } from '../job-store/changes/flow-rows.ts'
 import type { MarkerVerdicts } from '../job-store/changes/plain-ids.ts'
 import { NO_VERDICTS } from '../job-store/changes/plain-ids.ts'
 import { tooLarge } from '../job-store/changes/requests.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
-import { isChildOf, passUp, takeChild, takeOrder } from './child-side.ts'
-import { settleLink } from './settle-link.ts'
+import { isChildOf, takeChild, takeOrder } from './child-side.ts'
 import type { Staging } from './staging.ts'
+import type { IsConfirmed } from './take-report.ts'
+import { takeReport } from './take-report.ts'
 
 /** The session of a queue that has been silent for so long is forgotten. No request is on its way for that long. */
 const SESSION_MS = 7 * 86_400_000
@@ -31,7 +28,7 @@ type Item<Type> = Extract<FlowItem, { readonly type: Type }>
 export type InboxParts = {
   readonly store: Store
   readonly staging: Staging
-  readonly isConfirmed: (link: Link, transaction: Transaction) => boolean
+  readonly isConfirmed: IsConfirmed
   readonly judgeMarkers: (changes: readonly Change[]) => Promise<MarkerVerdicts>
   /** Runs what may retry or remove a failed job. */
   readonly betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
@@ -143,21 +140,10 @@ export class Inbox {
   }
 
   #takeOne(transaction: Transaction, from: string, item: FlowItem, context: ChangeContext): FlowResult {
-    if (item.type === 'report') return this.#takeReport(transaction, from, item)
+    if (item.type === 'report') return takeReport(transaction, from, item, this.#parts.isConfirmed)
     return item.type === 'add'
       ? takeChild(transaction, from, item, context)
       : takeOrder(transaction, from, item)
-  }
-
-  #takeReport(transaction: Transaction, queue: string, report: Item<'report'>): FlowResult {
-    const { family, id, token, round } = report
-    const link = transaction.row<StoredLink>('link', linkName({ family, queue, id }))
-    if (link?.token !== token || isUnborn(transaction.store.table, family, link.index)) return 'done'
-    if (report.probe !== undefined) return passUp(transaction, link, report.probe)
-    // Its child forgets a report that is taken. An add that is still on its way would then bring it back.
-    if (!this.#parts.isConfirmed(link, transaction)) return 'later'
-    if (round >= link.round) settleLink(transaction, { ...link, round }, report)
-    return 'done'
   }
 }
 

@@ -115,9 +115,7 @@ export class Outbox {
     const store = this.#store
     const { image } = store.broker.clusterView
     const from = store.queue
-    // Its target may be mistyped, or it may be an ordinary topic with forged links that has been given a target.
-    if (statusesOf(image, from)?.id !== store.schedule.held.topicId)
-      return this.#failed(`only ${scheduleNameOf(from)} runs the flows of ${from}`)
+    if (!runsFlows(store)) return this.#failed(`only ${scheduleNameOf(from)} runs the flows of ${from}`)
     const schedule = statusesOf(image, this.#queue)
     if (schedule === null && !areStatusesCopied(image, this.#queue)) return this.#waitForQueue()
     this.#missingSince = null
@@ -226,4 +224,9 @@ export class Outbox {
       if (isLatest(sent) && again.has(sent)) this.add(sent.high, again.get(sent)!)
       else if (isLatest(sent)) this.#due.delete(sent.high)
   }
+}
+
+/** The target of a schedule may be mistyped, or it may be an ordinary topic with forged links that has been given a target. */
+export function runsFlows({ broker, queue, schedule }: Store): boolean {
+  return statusesOf(broker.clusterView.image, queue)?.id === schedule.held.topicId
 }

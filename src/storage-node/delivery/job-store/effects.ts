@@ -18,6 +18,8 @@ export type DirectEnd = {
 export type Outgoing = {
   readonly about: 'links' | 'reports'
   readonly queue: string
+  /** Of its row. Left out: that is from an earlier transaction. */
+  readonly name?: string
   /** The first half of the id of its row. */
   readonly high: number
   readonly isNew: boolean
@@ -40,6 +42,8 @@ export type EffectTypes = {
   /** The id of a job whose handler has ended an attempt that does not count. */
   postponed: string
   outgoing: Outgoing
+  /** One of those that has taken effect in the same transaction. */
+  delivered: Outgoing
   /** A family whose descendants are added or changed. */
   family: Family
   expectedChild: ExpectedChild

@@ -1,4 +1,5 @@
 import type { Soon } from '../../../shared/base/soon.ts'
+import { after } from '../../../shared/base/soon.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../../shared/protocol/peers/tracked-fields.ts'
@@ -67,7 +68,8 @@ export class JobLeader {
   constructor(schedule: ScheduleLeader, parts: JobLeaderParts) {
     const store = new Store(schedule, {
       ...parts,
-      beforeAppend: transaction => this.direct.handOut(transaction),
+      beforeAppend: transaction =>
+        after(this.flows.beforeAppend(transaction), () => this.direct.handOut(transaction)),
       written: written => this.#written(written),
     })
     this.store = store

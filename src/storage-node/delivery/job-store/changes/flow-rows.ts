@@ -59,10 +59,12 @@ export function putLink(transaction: OpenTransaction, link: StoredLink): void {
 /** Stores a link of which its child has to hear. */
 export function sendLink(transaction: OpenTransaction, link: StoredLink, isNew = false): void {
   putLink(transaction, link)
+  const name = linkName(link)
   transaction.effects.add('outgoing', {
     about: 'links',
     queue: link.queue,
-    high: hashOf('link', linkName(link))[0],
+    name,
+    high: hashOf('link', name)[0],
     isNew,
   })
 }
@@ -151,6 +153,7 @@ export function putReport(transaction: Transaction, stored: StoredReport): void 
   transaction.effects.add('outgoing', {
     about: 'reports',
     queue,
+    name,
     high: hashOf('report', name)[0],
     isNew: false,
   })
