@@ -6,7 +6,7 @@ export function fingerprint(text: string): string {
 }
 
 /** Returns the SHA-256 of these bytes, a character for each byte: a text is made in half the time of a buffer. */
-export function digestOf(bytes: Uint8Array): string {
+export function digestOf(bytes: Uint8Array | string): string {
   return hash('sha256', bytes, 'binary')
 }
 

@@ -391,7 +391,7 @@ const NO_ENTRY = { heldMs: undefined, windowEnd: undefined }
 function moreRunning({ latest, store, effects }: OpenTransaction): number {
   let more = effects.of('directEnd').reduce((sum, { outcome }) => sum + Number(outcome === 'dropped'), 0)
   for (const [id, status] of latest)
-    more += Number(status?.list === 'active') - Number(store.rowOf('status', id)?.list === 'active')
+    more += Number(status?.list === 'active') - Number(store.table.listOf(hashOf('status', id)) === 'active')
   return more
 }
 

@@ -5,6 +5,7 @@ import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
+import type { IdHash } from '../../queues/due-table.ts'
 import type { List, Placing, Row } from '../../queues/table/status-table.ts'
 import { MARKS, placingOfJob, turnOf } from '../../queues/table/turn.ts'
 import { type DirectState, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
@@ -12,10 +13,12 @@ import type { Status } from '../../queues/tracked/status.ts'
 import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
-import type { RowName } from '../schedule/tracked-keys.ts'
+import type { OwnRecord, RowName } from '../schedule/tracked-keys.ts'
 import {
+  hashOf,
   hashOfRow,
   type Kind,
+  partRecord,
   rowNameIn,
   rowNameOf,
   rowRecord,
@@ -50,7 +53,7 @@ export type StoredNote = {
 }
 
 /** `base`: the offset of the batch. */
-type NewRecord = KeyAndValue | ((base: number) => KeyAndValue)
+type Pending = OwnRecord | ((base: number) => OwnRecord)
 
 /** Returns an offset that {@link Transaction.add} has given, or a real one, as it is once the batch lies at `base`. */
 export function offsetAt(offset: number, base: number): number {
@@ -103,7 +106,7 @@ export class Transaction extends Reader {
   newRows = 0
   readonly #before: Counters
   /** The records that are found by their offsets, in their order. */
-  readonly #records: NewRecord[] = []
+  readonly #records: Pending[] = []
   /** Only the last version of a status or of another row is written. */
   readonly #statuses = new Map<string, Status | null>()
   readonly #rows = new Map<RowName, NewRow>()
@@ -287,14 +290,24 @@ export class Transaction extends Reader {
 
   // Other records.
 
-  /** Returns a stand-in for the offset of the record, which a status can keep. `bytes`: of a record that is made at the end. */
-  add(record: NewRecord, bytes = typeof record === 'function' ? 0 : contentBytes(record)): number {
-    this.#bytes += RECORD_OVERHEAD + 16 + bytes
+  /** Returns a stand-in for the offset of the record, which a status can keep. `bytes`: of its value and its headers. */
+  add(record: Pending, name: string, bytes: number): number {
+    this.#bytes += ROW_OVERHEAD + 3 * name.length + bytes
     return -this.#records.push(record)
   }
 
+  /** The same for the data or the result of a job. */
+  addPart(kind: 'data' | 'result', id: string, content: KeyAndValue): number {
+    const { value, headers } = content
+    return this.add(partRecord(kind, id, value, headers), id, contentBytes(content))
+  }
+
+  deletePart(kind: 'data' | 'result' | 'logLine', name: string): void {
+    this.add(partRecord(kind, name, null), name, 0)
+  }
+
   override record(offset: number): KeyAndValue | null {
-    return offset < 0 ? (this.#records[-offset - 1] as KeyAndValue) : super.record(offset)
+    return offset < 0 ? dataOf(this.#records[-offset - 1] as OwnRecord) : super.record(offset)
   }
 
   override row<T extends object>(kind: Kind, name: string | number): T | undefined {
@@ -387,33 +400,32 @@ export class Transaction extends Reader {
     if (this.counters !== this.#before)
       this.setRow('counters', '', this.counters, { list: 'counters', sortKey: 0 })
 
-    const records = this.#records.map(record => (typeof record === 'function' ? record(base) : record))
+    const records: (OwnRecord | KeyAndValue)[] = this.#records.map(record =>
+      typeof record === 'function' ? record(base) : record,
+    )
     if (this.#takenIds.length > 0) records.push(...tombstonesFor(store.schedule, this.#takenIds))
     const remembered: (readonly [offset: number, value: object, length: number])[] = []
-    const write = (name: RowName, row: NewRow, isReadSoon: boolean): void => {
-      if (row === null || isReadSoon) {
-        const stored = store.table.get(hashOfRow(name))
-        // A row that this transaction has both added and deleted leaves no record.
-        if (row === null && stored === undefined) return
-        store.forgetAt(stored?.offset)
-      }
-      if (row !== null && isReadSoon)
-        remembered.push([base + records.length, row.value as object, row.json.length])
-      records.push(row === null ? rowTombstone(name) : rowRecord(name, row.json, row.placing))
+    const write = (name: RowName, id: IdHash, row: NewRow, isReadSoon: boolean): void => {
+      const offset = store.table.offsetOf(id)
+      store.forgetAt(offset)
+      // A row that this transaction has both added and deleted leaves no record.
+      if (row === null) return void (offset !== undefined && records.push(rowTombstone(name, id)))
+      if (isReadSoon) remembered.push([base + records.length, row.value as object, row.json.length])
+      records.push(rowRecord(name, row.json, row.placing, id))
     }
-    for (const [name, row] of this.#rows) write(name, row, row?.placing.list === 'links')
+    for (const [name, row] of this.#rows) write(name, hashOfRow(name), row, row?.placing.list === 'links')
     for (const [id, changed] of statuses) {
       const status = changed && placedAt(changed, base)
-      const placing = status && placingOfJob(status, Boolean(status.fields?.[NEXT_RUN]))
-      write(
-        rowNameOf('status', id),
-        status && { value: status, json: JSON.stringify(status), placing: placing! },
-        true,
-      )
+      const row = status && {
+        value: status,
+        json: JSON.stringify(status),
+        placing: placingOfJob(status, Boolean(status.fields?.[NEXT_RUN])),
+      }
+      write(rowNameOf('status', id), hashOf('status', id), row, true)
       // No worker asks for the data of a job that runs.
       if (status?.list === 'active') store.forgetAt(status.dataAt)
       else if (status !== null && status.dataAt >= base) {
-        const data = records[status.dataAt - base]!
+        const data = dataOf(records[status.dataAt - base] as OwnRecord)
         remembered.push([status.dataAt, data, contentBytes(data)])
       }
     }
@@ -428,15 +440,20 @@ export class Transaction extends Reader {
   }
 }
 
+/** For a record of {@link Transaction.addPart}, which has bytes and no texts. */
+function dataOf({ value, headers }: OwnRecord): KeyAndValue {
+  return { key: null, value, headers } as KeyAndValue
+}
+
 const TO_RUN: readonly List[] = ['ready', 'waiting', 'prioritized', 'offered', 'active']
 
 /** True if no job is left to run with these changes. */
 function isDrained(store: Store, changed: ReadonlyMap<string, Status | null>): boolean {
-  const isToRun = (job: { readonly list: List } | null | undefined): number =>
-    Number(job != null && TO_RUN.includes(job.list))
+  const isToRun = (list: List | undefined): number => Number(list !== undefined && TO_RUN.includes(list))
   let left = TO_RUN.reduce((sum, list) => sum + store.table.count(list), 0)
   if (left > changed.size) return false
-  for (const [id, status] of changed) left += isToRun(status) - isToRun(store.rowOf('status', id))
+  for (const [id, status] of changed)
+    left += isToRun(status?.list) - isToRun(store.table.listOf(hashOf('status', id)))
   return left === 0
 }
 

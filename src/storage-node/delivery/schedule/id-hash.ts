@@ -1,7 +1,7 @@
 import { digestOf } from '../../../shared/io/fingerprint.ts'
 import type { IdHash } from '../../queues/due-table.ts'
 
-export function idHash(key: Uint8Array): IdHash {
+export function idHash(key: Uint8Array | string): IdHash {
   return idHashOfDigest(digestOf(key))
 }
 

@@ -154,7 +154,7 @@ export class StatusTable {
     return row !== undefined && numbers[WIDTH * row + KEY_HASH] === keyHash ? this.#rowAt(row) : undefined
   }
 
-  #listOf(list: List | DelayedPart): SortedRows {
+  #sortedOf(list: List | DelayedPart): SortedRows {
     if (list === 'scheduled' || list === 'retrying') return this.#delayedParts[Number(list === 'retrying')]!
     return this.#sorted[LISTS.indexOf(list)]!
   }
@@ -164,9 +164,20 @@ export class StatusTable {
     return row === NONE ? undefined : this.#rowAt(row)
   }
 
+  /** These two make no object for the row. */
+  offsetOf(id: IdHash): number | undefined {
+    const row = this.#find(id[0], id[1])
+    return row === NONE ? undefined : this.#numbers[WIDTH * row + OFFSET]
+  }
+
+  listOf(id: IdHash): List | undefined {
+    const row = this.#find(id[0], id[1])
+    return row === NONE ? undefined : LISTS[this.#lists[row]!]
+  }
+
   /** False: the row has been written again or deleted since it was read. */
   isCurrent({ id, offset }: Row): boolean {
-    return this.get(id)?.offset === offset
+    return this.offsetOf(id) === offset
   }
 
   /** Finds a row by the first half of its id. */
@@ -177,12 +188,12 @@ export class StatusTable {
   }
 
   count(list: List | DelayedPart): number {
-    return this.#listOf(list).size
+    return this.#sortedOf(list).size
   }
 
   /** Counts the rows of a list whose sort key is at most this. */
   countUpTo(list: List, sortKey: number): number {
-    return this.#listOf(list).countWhile(row => this.#numbers[WIDTH * row + SORT_KEY]! <= sortKey)
+    return this.#sortedOf(list).countWhile(row => this.#numbers[WIDTH * row + SORT_KEY]! <= sortKey)
   }
 
   /** Counts the rows of a list of jobs that have all these marks. */
@@ -195,7 +206,7 @@ export class StatusTable {
   }
 
   countBefore(list: List | DelayedPart, place: Place): number {
-    return this.#listOf(list).countWhile(row => {
+    return this.#sortedOf(list).countWhile(row => {
       const sortKey = this.#numbers[WIDTH * row + SORT_KEY]!
       if (sortKey !== place.sortKey) return sortKey < place.sortKey
       // Marks may change while a row keeps its place.
@@ -205,7 +216,7 @@ export class StatusTable {
 
   /** Returns the rows that follow a place in a list, or those before it, the nearest first. `place` null: from its end. */
   following(list: List | DelayedPart, place: Place | null, limit: number, isReversed: boolean): Row[] {
-    const sorted = this.#listOf(list)
+    const sorted = this.#sortedOf(list)
     const rank =
       place === null
         ? Number(isReversed) * sorted.size
@@ -216,7 +227,7 @@ export class StatusTable {
 
   /** Returns the rows of a list from one rank up to another. */
   slice(list: List, from: number, end: number): Row[] {
-    return this.#listOf(list)
+    return this.#sortedOf(list)
       .slice(from, end)
       .map(row => this.#rowAt(row))
   }
@@ -323,7 +334,7 @@ export class StatusTable {
    */
   idsIn(list: List | DelayedPart, isWanted: RowTest, max: number): Float64Array {
     const numbers = this.#numbers
-    const sorted = this.#listOf(list)
+    const sorted = this.#sortedOf(list)
     let ids = new Float64Array(2 * Math.min(sorted.size, max, 1_024))
     let length = 0
     sorted.walk(row => {
@@ -359,7 +370,7 @@ export class StatusTable {
   /** Goes through a list while `visit` returns true, and makes no object for a row. */
   each(list: List | DelayedPart, visit: RowTest): void {
     const numbers = this.#numbers
-    this.#listOf(list).walk(row => {
+    this.#sortedOf(list).walk(row => {
       const at = WIDTH * row
       return visit(numbers[at + KEY_HASH]!, numbers[at + SORT_KEY]!, this.#turnOf(row), numbers[at + OFFSET]!)
     })

@@ -2,9 +2,9 @@
 
 import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
 import { contentBytes } from '../../../../shared/protocol/kafka/records.ts'
+import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import { tooLargeFor } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Parent } from '../../../queues/tracked/family.ts'
 import { branchBelow } from '../../../queues/tracked/family.ts'
 import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
@@ -14,6 +14,7 @@ import { idHash } from '../../schedule/id-hash.ts'
 import { reservationOf } from '../../schedule/id-holders.ts'
 import { NotLeaderOrNotReady } from '../../schedule/not-ready.ts'
 import { runIdOf } from '../../schedule/run-id.ts'
+import { keyBytesOf } from '../../schedule/tracked-keys.ts'
 import { verdictOnId } from '../../schedule/unique-rules.ts'
 import { sendError } from '../keys/key-cap.ts'
 import { isOwnHeader } from '../own-headers.ts'
@@ -28,7 +29,7 @@ import { replace } from './set-aside.ts'
 import {
   byClusterClock,
   carryOut,
-  dataRecord,
+  dataOfJob,
   dueAtOf,
   fieldsError,
   isRefusal,
@@ -41,8 +42,12 @@ import {
 
 export type QueueLimits = Pick<Store, 'queue' | 'jobBytesMax' | 'rules'>
 
-export function sizeError({ queue, jobBytesMax }: QueueLimits, data: KeyAndValue): ChangeResult | null {
-  const bytes = contentBytes(data) + 2 * data.key!.length
+export function sizeError(
+  { queue, jobBytesMax }: QueueLimits,
+  id: string,
+  data: KeyAndValue,
+): ChangeResult | null {
+  const bytes = contentBytes(data) + 3 * keyBytesOf('data', id)
   return bytes <= jobBytesMax
     ? null
     : refusal('MESSAGE_TOO_LARGE', tooLargeFor(queue, 'the job', bytes, jobBytesMax))
@@ -85,9 +90,7 @@ function formError(limits: QueueLimits, job: ChangeOf<'add'>, now: number): Chan
 /** For a job that reaches its queue only later. */
 export function newJobError(limits: QueueLimits, job: Descendant, now: number): ChangeResult | null {
   return (
-    formError(limits, job, now) ??
-    fieldsError('job', job.fields) ??
-    sizeError(limits, dataRecord(job.id, job))
+    formError(limits, job, now) ?? fieldsError('job', job.fields) ?? sizeError(limits, job.id, dataOfJob(job))
   )
 }
 
@@ -118,7 +121,7 @@ export function add(
   if (isUnique ? isTaken(transaction, id, holder, markerVerdicts) : holder !== undefined)
     return duplicate(transaction, id, job, holder)
 
-  const data = dataRecord(id, job)
+  const data = dataOfJob(job)
   const {
     name,
     priority = 0,
@@ -165,7 +168,7 @@ export function add(
   )
   if (isRefusal(status)) return status
   const refused =
-    sizeError(transaction.store, data) ??
+    sizeError(transaction.store, id, data) ??
     (parent === undefined && !context.isSuccessor ? sendError(transaction, job, known) : null) ??
     (descendants ? descendantsError(transaction, null, descendants, context) : takeRows(1))
   if (refused !== null) return refused
@@ -191,7 +194,7 @@ export function add(
   if (family !== undefined)
     transaction.store.keys.expected.expect(transaction, key, family.number, descendants!)
   const children = family && { ...family, delayMs: when.delayMs, deliverAt: when.deliverAt }
-  const stored = { ...status, dataAt: transaction.add(data), ...(children && { children }) }
+  const stored = { ...status, dataAt: transaction.addPart('data', id, data), ...(children && { children }) }
   const reason = job.past?.failure
   const dueAt = dueAtOf(transaction, when)
   carryOut(

@@ -28,7 +28,7 @@ import { isOwnHeader } from '../own-headers.ts'
 import type { Transaction } from '../transaction.ts'
 import type { RemovedRecords } from './removed-records.ts'
 import { replace } from './set-aside.ts'
-import { carryOut, dataRecord, keyHashOf, strandLetter, tellQueue } from './steps.ts'
+import { carryOut, dataOfJob, keyHashOf, strandLetter, tellQueue } from './steps.ts'
 
 export type AdoptionContext = {
   /** Takes the row for a new status, if one is free. */
@@ -125,7 +125,7 @@ function adopt(
     return typeof value === 'string' ? value : undefined
   }
   const name = text(NAME_HEADER)?.slice(0, 1_000)
-  const data = dataRecord(job.id, {
+  const data = dataOfJob({
     ...record,
     headers: record.headers.filter(one => !isOwnHeader(one.name)),
   })
@@ -157,7 +157,7 @@ function adopt(
     attemptsMax,
     backoff,
     addedAt: header?.addedAt ?? record.timestamp,
-    dataAt: transaction.add(data),
+    dataAt: transaction.addPart('data', id, data),
     revision: header?.revision ?? 0,
     run,
     origin: run,

@@ -7,6 +7,7 @@ import { childCount } from '../../../queues/tracked/family.ts'
 import { logAfter, shownLineCount } from '../../../queues/tracked/job-log.ts'
 import { hasLostChildren } from '../../../queues/tracked/parent-steps.ts'
 import { endRule, isCancelled, isInFlow, type Status, stateOf } from '../../../queues/tracked/status.ts'
+import { partRecord } from '../../schedule/tracked-keys.ts'
 import type { StoredLine } from '../reads/views.ts'
 import type { OpenTransaction } from '../transaction.ts'
 import { offsetAt, type Transaction } from '../transaction.ts'
@@ -22,12 +23,12 @@ import { freeIds } from './reservations.ts'
 import { takeBack } from './set-aside.ts'
 import {
   carryOut,
-  dataRecord,
+  dataOfJob,
   dropLogLines,
   dueAtOf,
   isRefusal,
   leaveLetter,
-  logLineKey,
+  logLineName,
   notDirectError,
   refusal,
   timeError,
@@ -108,12 +109,12 @@ function update(
   if (value === null) return refusal('INVALID_REQUEST', 'the value is null; expected the job')
   if (value !== undefined) {
     const data = {
-      ...dataRecord(id, { value }),
+      ...dataOfJob({ value }),
       headers: transaction.record(status.dataAt)?.headers ?? [],
     }
-    const error = sizeError(transaction.store, data)
+    const error = sizeError(transaction.store, id, data)
     if (error !== null) return error
-    status = { ...status, dataAt: transaction.add(data), revision: status.revision + 1 }
+    status = { ...status, dataAt: transaction.addPart('data', id, data), revision: status.revision + 1 }
   }
   transaction.put(progress === undefined ? status : { ...status, progress })
   if (progress !== undefined) transaction.emit({ event: 'progress', id, progress })
@@ -127,10 +128,14 @@ function log(transaction: Transaction, status: Status, { line, keep }: ChangeOf<
   dropLogLines(transaction, status, Math.min(first, before.end))
   let { lastAt } = before
   if (line !== undefined && first < end) {
-    const key = logLineKey(id, before.end)
-    const valueAt = (base: number): Buffer =>
-      Buffer.from(JSON.stringify({ line, before: offsetAt(before.lastAt, base) } satisfies StoredLine))
-    lastAt = transaction.add(base => ({ key, value: valueAt(base) }), key.length + valueAt(0).length)
+    const name = logLineName(id, before.end)
+    const jsonAt = (base: number): string =>
+      JSON.stringify({ line, before: offsetAt(before.lastAt, base) } satisfies StoredLine)
+    lastAt = transaction.add(
+      base => partRecord('logLine', name, jsonAt(base)),
+      name,
+      Buffer.byteLength(jsonAt(0)),
+    )
   }
   transaction.put({ ...status, log: first === end ? undefined : { ...span, lastAt } })
   return { id, count: shownLineCount(span) }

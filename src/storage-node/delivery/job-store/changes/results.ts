@@ -4,7 +4,7 @@ import { RESULTS_HAVE_RECORDS, supports } from '../../../../shared/metadata/feat
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import type { Step } from '../../../queues/tracked/step.ts'
-import { keyOf, rowNameOf, rowRecord, tombstone } from '../../schedule/tracked-keys.ts'
+import { rowNameOf, rowRecord } from '../../schedule/tracked-keys.ts'
 import type { Store } from '../store.ts'
 import { EVENTS_MS, type NewEvent, type Transaction } from '../transaction.ts'
 
@@ -24,14 +24,15 @@ export function withResultApart(transaction: Transaction, step: Step): Stored {
   if (!events.some(({ result }) => result !== undefined && result.length > lengthMax)) return step
   if (!supports(transaction.store.broker.clusterView.image.cluster, RESULTS_HAVE_RECORDS)) return step
 
-  const resultAt = transaction.add(
-    isKept
-      ? { key: keyOf('result', status.id), value: Buffer.from(status.result!) }
-      : rowRecord(rowNameOf('eventResult', status.turn), status.result!, {
-          list: 'notes',
-          sortKey: transaction.now + EVENTS_MS,
-        }),
-  )
+  const result = status.result!
+  const placing = { list: 'notes', sortKey: transaction.now + EVENTS_MS } as const
+  const resultAt = isKept
+    ? transaction.addPart('result', status.id, { key: null, value: Buffer.from(result) })
+    : transaction.add(
+        rowRecord(rowNameOf('eventResult', status.turn), result, placing),
+        '',
+        Buffer.byteLength(result),
+      )
   return {
     status: isKept ? { ...status, result: undefined, resultAt } : status,
     events: events.map(({ result, ...event }) => (result === undefined ? event : { ...event, resultAt })),
@@ -39,7 +40,7 @@ export function withResultApart(transaction: Transaction, step: Step): Stored {
 }
 
 export function dropResult(transaction: Transaction, { id, resultAt }: Status): void {
-  if (resultAt !== undefined) transaction.add(tombstone(keyOf('result', id)))
+  if (resultAt !== undefined) transaction.deletePart('result', id)
 }
 
 /** Undefined: its job has been removed or retried, and compaction has taken the record. */

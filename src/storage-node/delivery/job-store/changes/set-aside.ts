@@ -7,7 +7,6 @@ import { countLinks } from '../../../queues/table/link-rows.ts'
 import { isDirect, type Position } from '../../../queues/tracked/attempt.ts'
 import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
 import { type Finished, idBeside, isFinished, type Status } from '../../../queues/tracked/status.ts'
-import { keyOf } from '../../schedule/tracked-keys.ts'
 import type { Transaction } from '../transaction.ts'
 import { carryOut, forget, refusal, strandLetter, unknownJob } from './steps.ts'
 
@@ -49,7 +48,7 @@ function setAside(transaction: Transaction, status: Finished, keepsFlow: boolean
 function copyOf(transaction: Transaction, status: Finished, id: string): Finished | null {
   const data = transaction.record(status.dataAt)
   if (data === null) return null
-  const dataAt = transaction.add({ key: keyOf('data', id), value: data.value, headers: data.headers ?? [] })
+  const dataAt = transaction.addPart('data', id, data)
   return { ...status, id, runId: runIdOfJob(status), dataAt, log: undefined }
 }
 

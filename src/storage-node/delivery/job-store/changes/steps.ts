@@ -27,7 +27,6 @@ import {
 } from '../../../queues/tracked/status.ts'
 import type { Step } from '../../../queues/tracked/step.ts'
 import { idHash } from '../../schedule/id-hash.ts'
-import { keyOf, tombstone } from '../../schedule/tracked-keys.ts'
 import type { DirectEnd } from '../effects.ts'
 import type { Transaction } from '../transaction.ts'
 import { keepDroppedLock } from './dropped-locks.ts'
@@ -52,14 +51,15 @@ export function unknownJob(id: string): ChangeResult {
   )
 }
 
-/** The record with the key, value and headers of a job. */
-export function dataRecord(
-  id: string,
-  { key = null, value, headers = [] }: Pick<ChangeOf<'add'>, 'key' | 'value' | 'headers'>,
-): KeyAndValue {
+/** The key, value and headers of a job as its record has them. The key of that record is made of its id. */
+export function dataOfJob({
+  key = null,
+  value,
+  headers = [],
+}: Pick<ChangeOf<'add'>, 'key' | 'value' | 'headers'>): KeyAndValue {
   const all = key === null ? headers : [...headers, { name: SCHEDULE_HEADERS.key, value: key }]
   return {
-    key: keyOf('data', id),
+    key: null,
     value: bytesOf(value),
     headers: all.map(({ name, value }) => ({ name, value: bytesOf(value) })),
   }
@@ -201,20 +201,20 @@ export function forget(transaction: Transaction, status: Status, why: Deletion =
   const hasFlow = status.formerId === undefined || status.keepsFlow
   if (hasFlow && status.parent !== undefined) reportDeletion(transaction, status, why)
   if (hasFlow && status.children !== undefined) giveOrder(transaction, status, 'release')
-  transaction.add(tombstone(keyOf('data', status.id)))
+  transaction.deletePart('data', status.id)
   dropResult(transaction, status)
   dropLogLines(transaction, status, status.log?.end ?? 0)
   if (status.note !== undefined && dropNoteOf(transaction, status) && !isFinished(status))
     dropSuccessor(transaction, status.note)
 }
 
-export function logLineKey(id: string, number: number): Buffer {
-  return keyOf('logLine', `${number} ${id}`)
+export function logLineName(id: string, number: number): string {
+  return `${number} ${id}`
 }
 
 export function dropLogLines(transaction: Transaction, { id, log }: Status, before: number): void {
   for (let number = log?.first ?? 0; number < before; number++)
-    transaction.add(tombstone(logLineKey(id, number)))
+    transaction.deletePart('logLine', logLineName(id, number))
 }
 
 function dropNoteOf(transaction: Transaction, { id, note: name }: Status): boolean {
