@@ -79,7 +79,12 @@ export class TrackedCalls {
   }
 
   /** Resolves with what the cluster has said, also if that is a refusal. Throws if it has said nothing. */
-  async tryChange(change: Change, patience?: Patience, signal?: AbortSignal): Promise<ChangeResult> {
+  async tryChange(
+    change: Change,
+    patience?: Patience,
+    signal?: AbortSignal,
+    checked = (result: ChangeResult): ChangeResult => result,
+  ): Promise<ChangeResult> {
     let heard: ChangeResult | undefined
     // A patient change is one of a job that runs, and so their number has a bound.
     if (patience === undefined) this.sender.requireRoom()
@@ -92,7 +97,7 @@ export class TrackedCalls {
       patience,
     )
     if (heard === undefined) throw result
-    return heard
+    return checked(heard)
   }
 
   async change(change: Change): Promise<ChangeResult> {
