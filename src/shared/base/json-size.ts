@@ -12,7 +12,12 @@ export function jsonBytesAtMost(value: unknown): number {
   else
     for (const name in value) {
       const field = (value as Record<string, unknown>)[name]
-      if (field !== undefined) bytes += 2 + jsonBytesAtMost(name) + jsonBytesAtMost(field)
+      if (field === undefined) continue
+      // Most fields are numbers, for which a call would cost more than the rest.
+      bytes +=
+        4 +
+        CHARACTER_BYTES * name.length +
+        (typeof field === 'number' ? NUMBER_BYTES : jsonBytesAtMost(field))
     }
   return bytes
 }

@@ -30,7 +30,7 @@ export function blocked(status: Status, children: Family, moment: Moment): Step 
     claim: undefined,
   }
   const from = status.run === '' ? {} : { from: stateOf(status) }
-  return { ...stepTo(next), events: [{ event: 'waiting-children', id: status.id, ...from }] }
+  return stepTo(next, [{ event: 'waiting-children', id: status.id, ...from }])
 }
 
 /** It goes ahead of the jobs that wait, or each new flow would come before those that are nearly done. */

@@ -117,12 +117,9 @@ export function reconciled(status: Status, finding: Finding, moment: Moment): St
     }
     case 'waiting':
       assert(status.list === 'active', 'only a running job can lose its worker')
-      return {
-        ...stepTo(inQueue(status, status.position)),
-        events: [
-          { event: 'stalled', id },
-          { event: 'waiting', id, from: 'active' },
-        ],
-      }
+      return stepTo(inQueue(status, status.position), [
+        { event: 'stalled', id },
+        { event: 'waiting', id, from: 'active' },
+      ])
   }
 }

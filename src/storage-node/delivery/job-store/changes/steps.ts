@@ -122,7 +122,7 @@ export function carryOut(transaction: Transaction, before: Status, command: Comm
     )
   else if (isFinished(status)) {
     if (status.note !== undefined) dropNoteOf(transaction, status)
-    transaction.put({ ...status, note: undefined })
+    transaction.put(status.note === undefined ? status : { ...status, note: undefined })
     if (step.keep !== undefined) transaction.effects.add('trim', { ...step.keep, list: status.list })
     if (command.type === 'end' && command.keep !== undefined) {
       const { counters, now } = transaction
