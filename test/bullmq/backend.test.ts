@@ -11,6 +11,7 @@ import fc from '../../harness/fast-check.ts'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { bundleBullMq } from '../../scripts/bundle.ts'
+import { Fetcher } from '../../src/clients/bullmq-backend/fetcher.ts'
 import { dmqBackend, queueNameOf } from '../../src/clients/bullmq-backend/index.ts'
 import { topicNameFault } from '../../src/shared/metadata/topic.ts'
 import { holdsOn, KIND, NEW_QUEUES, testOnce } from '../queue-client/kind.ts'
@@ -555,3 +556,24 @@ test('waitUntilFinished ends when its reader has lost the event, and other liste
   await later.promote()
   assert.deepEqual(await waits[3], { pages: 1 })
 })
+
+testOnce(
+  'a wait that was asked for before an interrupt does not begin after it, so a close is quick',
+  async () => {
+    const asked: number[] = []
+    const response = Promise.withResolvers<object>()
+    const link = {
+      params: { groupId: 'q' },
+      nodes: { timeoutMs: HOUR_MS, answerMs: HOUR_MS },
+      ask: (_: unknown, { body }: { body: string }) =>
+        asked.push(JSON.parse(body).waitMs) && response.promise,
+    }
+    const fetcher = new Fetcher(link as never, {}, () => 0)
+    const [fetching, waiting] = [fetcher.next('token'), fetcher.wait(5_000)]
+    await fetcher.interrupt()
+    response.resolve({ records: [] })
+    assert.deepEqual([(await fetching).job, await waiting, asked], [null, false, [0]])
+    await fetcher.wait(5_000)
+    assert.deepEqual(asked, [0, 5_000])
+  },
+)
