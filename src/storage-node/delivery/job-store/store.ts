@@ -18,6 +18,7 @@ import { type Counters, countersOfNewLeader } from './counters.ts'
 import { jobBytesMaxOf, resultBytesMaxOf } from './job-size.ts'
 import { Keys } from './keys/keys.ts'
 import { isStillLeader } from './leadership.ts'
+import { Overlap } from './overlap.ts'
 import type { NoPromise, Operation } from './reader.ts'
 import { Reader } from './reader.ts'
 import type { RecentRecords } from './recent-records.ts'
@@ -69,6 +70,7 @@ export class Store {
   readonly broker: Broker
   readonly schedule: ScheduleLeader
   readonly keys = new Keys(this)
+  readonly overlap: Overlap
   readonly capacity: StoreParts['capacity']
   readonly passingRows: StoreParts['passingRows']
   /** The jobs for which others wait may pass the queue's limit by so many rows. */
@@ -87,6 +89,8 @@ export class Store {
   constructor(schedule: ScheduleLeader, parts: StoreParts) {
     this.broker = parts.broker
     this.schedule = schedule
+    this.overlap = new Overlap(parts.broker.clock)
+
     this.capacity = parts.capacity
     this.passingRows = parts.passingRows
     this.spareRows = parts.spareRows ?? SPARE_ROWS
@@ -265,8 +269,9 @@ export class Store {
     while (this.#waiting.length > 0) {
       const works = [this.#waiting.shift()!]
       try {
-        await this.#writeTogether(works)
+        const overlaps = await this.#writeTogether(works)
         for (const { resolve, result } of works) resolve(result as never)
+        if (overlaps && this.#waiting.length > 0) await this.overlap.nextTurn()
       } catch (error) {
         for (const { reject } of works) reject(error)
       }
@@ -274,27 +279,36 @@ export class Store {
     this.#isWriting = false
   }
 
-  /** Adds the works that join to the first one. */
-  async #writeTogether(works: Work[]): Promise<void> {
+  /** Adds the works that join to the first one. Resolves with whether its commit should overlap with the next transaction. */
+  async #writeTogether(works: Work[]): Promise<boolean> {
     if (!this.isCommitting) throw new NotLeaderOrNotReady()
     this.schedule.followStart()
     const transaction = new Transaction(this, this.#counters ?? (await this.counters()))
     let isStored = false
+    this.overlap.begin()
+
     try {
       for (const work of works) {
         const running = work.run(transaction)
         work.result = running instanceof Promise ? await running : running
         if (work.result === ALONE) this.#waiting.unshift(Object.assign(works.pop()!, { joins: false }))
-        else if (this.#waiting[0]?.joins && !transaction.isHalfFull) works.push(this.#waiting.shift()!)
+        else if (
+          this.#waiting[0]?.joins &&
+          !transaction.isHalfFull &&
+          !this.overlap.shouldEnd(transaction.latest.size)
+        )
+          works.push(this.#waiting.shift()!)
       }
       const last = this.#parts.beforeAppend(transaction)
       if (last instanceof Promise) await last
       const written = transaction.isEmpty ? null : transaction.append()
       isStored = true
-      if (written === null) return
+      if (written === null) return false
+
       this.#counters = written.counters
       this.keys.expected.written(written)
       this.#parts.written(written)
+      return this.overlap.appended(written.statuses.size, () => this.schedule.committed())
     } finally {
       transaction.end(isStored)
     }
@@ -316,6 +330,8 @@ export class Store {
           const result = running instanceof Promise ? await running : running
           if (open.keepIfItFits(savepoint)) done?.(item, result)
           else if (!open.isEmpty) return
+          const pause = this.overlap.pauseAfter(next + 1)
+          if (pause !== null) await pause
         } while (++next < items.length)
       }, mayJoin)
   }

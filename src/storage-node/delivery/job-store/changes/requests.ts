@@ -4,7 +4,11 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Soon } from '../../../../shared/base/soon.ts'
 import { after } from '../../../../shared/base/soon.ts'
 import type { Changed } from '../../../../shared/protocol/peers/tracked-messages.ts'
-import type { ChangeError, ChangeResult, ChangesBody } from '../../../../shared/protocol/rest/tracked-schemas.ts'
+import type {
+  ChangeError,
+  ChangeResult,
+  ChangesBody,
+} from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { requestOf, turnOf } from '../../../queues/table/turn.ts'
 import { stateOf } from '../../../queues/tracked/status.ts'
 import { capacityCheck, withoutLimit } from '../capacity.ts'
@@ -139,7 +143,8 @@ async function applyEach(
     const applying = applyNext(transaction, request, context, results)
     const result = applying instanceof Promise ? await applying : applying
     if (!transaction.keepIfItFits(savepoint)) return results.length === 0 ? null : results
-    results.push(result)
+    const pause = transaction.store.overlap.pauseAfter(results.push(result))
+    if (pause !== null) await pause
   }
   return results
 }
