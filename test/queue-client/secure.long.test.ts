@@ -121,8 +121,17 @@ testOnce('a stream: counts against the quota of its user', async () => {
   await cluster.change('POST', '/queues', { name: 'mails', ...SETTINGS })
   const user = await cluster.user('mailer', { send: ['mails'] })
   const tracker = await cluster.user('tracker', { send: ['mails'] })
-  for (const name of ['mailer', 'tracker']) {
-    const set = await cluster.dmq(['quota', 'set', '--user', name, 'producer_byte_rate=1'], cluster.admin)
+  const raw = await cluster.user('raw', { send: ['mails'] })
+  // Without its value, the JSON of a job would be within this rate.
+  for (const [name, rate] of [
+    ['mailer', 1],
+    ['tracker', 1],
+    ['raw', 100],
+  ] as const) {
+    const set = await cluster.dmq(
+      ['quota', 'set', '--user', name, `producer_byte_rate=${rate}`],
+      cluster.admin,
+    )
     assert.equal(set.code, 0, set.err)
   }
   await cluster.known()
@@ -151,4 +160,17 @@ testOnce('a stream: counts against the quota of its user', async () => {
       JSON.stringify({ changes: [{ add: { value: 'x'.repeat(100_000) } }] }),
     )
   assert.deepEqual([(await add()).status, (await add()).status], [200, 429])
+
+  using third = await RawStream.open(
+    cluster.nodes.storage[0]!.url.replace('http:', 'https:'),
+    { authorization: `Basic ${btoa(`raw:${raw.password}`)}` },
+    cluster.ca,
+  )
+  const addRaw = () =>
+    third.call(
+      'changeTrackedJobs',
+      '/queues/mails/tracked/change',
+      `{"changes":[{"add":{"value":""}}]}\0${'x'.repeat(100_000)}`,
+    )
+  assert.deepEqual([(await addRaw()).status, (await addRaw()).status], [200, 429], 'values behind the JSON')
 })

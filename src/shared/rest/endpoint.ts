@@ -21,6 +21,8 @@ export type Call<Params = unknown, Query = unknown, Body = unknown> = {
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
   /** The JSON body as it came: the proof of the cluster key is over it. */
   readonly rawBody?: string | undefined
+  /** Of the data of jobs that has followed that JSON on a stream. */
+  readonly valueBytes?: number
   /** Returns a signal that is aborted when the client is gone. Only plain requests over HTTP have it. */
   readonly left?: () => AbortSignal
   /** Takes its place for a call on a stream. It also ends when the response is sent. */

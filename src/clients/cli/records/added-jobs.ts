@@ -33,7 +33,7 @@ export class JobAdder {
   async write(lines: readonly string[], failover: Failover): Promise<WriteOutcome> {
     if (lines.length === 0) return { results: [], failure: null, isDoubtful: false }
     const changes = lines.map(line => JSON.stringify({ add: this.#jobOf(JSON.parse(line)) }))
-    const outcome = await this.#writer.write(changes.join('\n'), failover)
+    const outcome = await this.#writer.write(changes, failover)
     const results = outcome.results.map(({ error }, i) =>
       error ? { error: { ...error, line: i + 1 } } : { partition: NO_PARTITION, offset: -1 },
     )

@@ -2,7 +2,7 @@ import type { Soon } from '../../../shared/base/soon.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { JOBS_MAX } from '../../../shared/protocol/rest/job-limits.ts'
-import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import { contentOf, RawContent } from '../../../shared/protocol/rest/record-line.ts'
 import type { Take, Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import type { KeyLanes } from '../../queues/keys/key-lanes.ts'
@@ -43,6 +43,7 @@ const LOCKS_PER_MS = 1_000
 export type TakeRequest = {
   readonly take: Take
   readonly call: string
+  readonly omitsHeaders?: boolean
   readonly taken: Taken
   readonly waits: boolean
   /** True: its worker has left, or has asked again in its place. */
@@ -288,7 +289,7 @@ export class Assigner {
     const times = this.#parts.times()
     times.directOutcomes.delivered += 1
     if (status.claim === undefined) times.countWait(status.availableAt ?? status.addedAt, now)
-    taken.jobs.push(this.#jobOf(locked, data))
+    taken.jobs.push(this.#jobOf(locked, data, asker))
     return data
   }
 
@@ -329,7 +330,7 @@ export class Assigner {
     if (jobs.length === 0 || !this.#serve(transaction, asker, true)) return
     for (const [status, data] of jobs) {
       if (!transaction.isNearlyFull) renew(transaction, status, status.claim!)
-      asker.taken.jobs.push(this.#jobOf(status, data))
+      asker.taken.jobs.push(this.#jobOf(status, data, asker))
     }
   }
 
@@ -347,21 +348,16 @@ export class Assigner {
     return true
   }
 
-  #jobOf(status: Status, data: KeyAndValue): Taken['jobs'][number] {
+  #jobOf(status: Status, data: KeyAndValue, { omitsHeaders }: TakeRequest): Taken['jobs'][number] {
     const { queue, target } = this.#parts.store
     const { partition, offset, stateEpoch, lock, ms } = status.claim!
     const receipt = receiptText(queue, { topicId: target!.id, partition, offset, stateEpoch, lock })
-    const given = (data.headers ?? []).filter(({ name }) => name !== SCHEDULE_HEADERS.key)
     return {
       receipt: trackedReceipt(receipt, hashOf('status', status.id)),
       lockMs: ms!,
       key: contentOf(headerIn(data, SCHEDULE_HEADERS.key)),
-      value: contentOf(data.value),
-      headers: [
-        ...given.map(({ name, value }) => ({ name, value: contentOf(value) })),
-        ...jobHeadersOf(status),
-        { name: SCHEDULE_HEADERS.id, value: status.id },
-      ],
+      value: data.value && new RawContent(data.value),
+      headers: omitsHeaders ? [] : headersOf(status, data),
       status: viewOf(status, lock),
     }
   }
@@ -400,4 +396,14 @@ function setAside(transaction: Transaction, status: Status, data: KeyAndValue | 
   if (data !== null || !isUnsent(status))
     carryOut(transaction, status, { type: 'move', dueAt: data === null ? undefined : status.dueAt })
   else carryOut(transaction, status, { type: 'fail', reason: 'its data was deleted from the schedule' })
+}
+
+function headersOf(status: Status, { headers = [] }: KeyAndValue): Taken['jobs'][number]['headers'] {
+  return [
+    ...headers
+      .filter(({ name }) => name !== SCHEDULE_HEADERS.key)
+      .map(({ name, value }) => ({ name, value: contentOf(value) })),
+    ...jobHeadersOf(status),
+    { name: SCHEDULE_HEADERS.id, value: status.id },
+  ]
 }

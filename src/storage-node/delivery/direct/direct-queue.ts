@@ -28,6 +28,8 @@ const LOOK_MS = 1_000
 /** So long a worker that does not wait lets the intake look at the topic. */
 const INTAKE_MS = 2_000
 
+type Asked = Pick<TakeRequest, 'take' | 'call' | 'omitsHeaders'>
+
 export type DirectParts = Pick<IntakeParts, 'leaders' | 'receiver' | 'freeCapacity'> & {
   readonly letters: DeadLetters
   readonly times: () => JobTimes
@@ -137,7 +139,7 @@ export class DirectQueue {
 
   async #takeOnce({ take, call, waitMs, left }: Taking, waits: boolean): Promise<Taken | 'isOver'> {
     const store = this.#store
-    const { asker, served } = this.#newRequest(take, call, waits)
+    const { asker, served } = this.#newRequest({ take, call }, waits)
     const dismiss = (): void => this.#assigner.dismiss(asker)
     await store.writeMany(transaction => this.#add(transaction, asker), true)
     const answer = (): Promise<Taken | 'isOver'> => served.then(taken => (asker.isOver ? 'isOver' : taken))
@@ -153,8 +155,8 @@ export class DirectQueue {
   }
 
   /** Has this transaction lock jobs, or the next one if it is full. The caller waits for their commit. */
-  takeWith(transaction: OpenTransaction, take: Take, call: string): Promise<Taken> {
-    const { asker, served } = this.#newRequest(take, call, false)
+  takeWith(transaction: OpenTransaction, asked: Asked): Promise<Taken> {
+    const { asker, served } = this.#newRequest(asked, false)
     void this.intake.want()
     this.#add(transaction, asker)
     return served
@@ -169,8 +171,7 @@ export class DirectQueue {
   }
 
   #newRequest(
-    take: Take,
-    call: string,
+    { take, call, omitsHeaders = false }: Asked,
     waits: boolean,
   ): { readonly asker: TakeRequest; readonly served: Promise<Taken> } {
     const taken = this.#nothing()
@@ -179,7 +180,7 @@ export class DirectQueue {
     promise.catch(() => {})
     const served = (isStored: boolean): void =>
       isStored ? resolve(taken) : reject(new NotLeaderOrNotReady())
-    return { asker: { take, call, taken, waits, served, isOver: false }, served: promise }
+    return { asker: { take, call, omitsHeaders, taken, waits, served, isOver: false }, served: promise }
   }
 
   #nothing(): Taken {

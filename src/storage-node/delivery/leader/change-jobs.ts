@@ -7,6 +7,7 @@ import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.t
 import type { Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import type { Family } from '../../queues/tracked/family.ts'
 import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
+import type { TakeRequest } from '../direct/assigner.ts'
 import { withStagedLinks } from '../flows/staging.ts'
 import { IdsChanged } from '../job-store/changes/plain-ids.ts'
 import type { ChangeRequest } from '../job-store/changes/requests.ts'
@@ -25,7 +26,7 @@ type Made = { readonly changed: Changed; readonly families: readonly Family[] | 
 
 export async function changeJobs(
   leader: JobLeader,
-  { body, call = '', faults, reach, by }: Asked,
+  { body, call = '', omitsHeaders = false, faults, reach, by }: Asked,
 ): Promise<Changed> {
   const { store, flows, direct } = leader
   const { changes } = body
@@ -48,7 +49,7 @@ export async function changeJobs(
       const judging = leader.verdictsFor(changes)
       const markerVerdicts = judging instanceof Promise ? await judging : judging
       const request = { body, faults, reach, by, capacity, markerVerdicts }
-      const { changed, families } = await store.committed(() => make(leader, request, call))
+      const { changed, families } = await store.committed(() => make(leader, request, { call, omitsHeaders }))
       if (families !== undefined) await flows.delivered(families)
       return changed
     } catch (error) {
@@ -59,7 +60,7 @@ export async function changeJobs(
 async function make(
   { store, direct, flows, history }: JobLeader,
   request: ChangeRequest,
-  call: string,
+  asker: Pick<TakeRequest, 'call' | 'omitsHeaders'>,
 ): Promise<Made> {
   const { body } = request
   const takeAt = body.changes.findIndex(({ take }) => take !== undefined)
@@ -74,7 +75,7 @@ async function make(
     if (own.length + effects.of('outgoing', since).length > 0) families = own
     const result = changed.results[takeAt]
     if (result !== undefined && result.error === undefined && store.rules.isDirect)
-      taking = direct.takeWith(transaction, body.changes[takeAt]!.take!, call)
+      taking = direct.takeWith(transaction, { take: body.changes[takeAt]!.take!, ...asker })
     return changed
   }
   const write = (): Promise<Changed> =>

@@ -94,7 +94,10 @@ export class TrackedClient {
     queue: string,
     body: ChangesBody,
     mayRepeat = body.client !== undefined,
-    more: Pick<RequestIn<typeof messages.changeTracked>, 'call' | 'faults' | 'reach' | 'by'> = {},
+    more: Pick<
+      RequestIn<typeof messages.changeTracked>,
+      'call' | 'omitsHeaders' | 'faults' | 'reach' | 'by'
+    > = {},
   ): Promise<Changed | Unknown> {
     const changed = await this.ask('change', schedule, { body, ...more }, mayRepeat ? undefined : 0)
     if (changed === UNKNOWN || changed.followUps.length === 0) return changed

@@ -1,8 +1,10 @@
+import { SEPARATOR } from '../raw-values.ts'
+import type { RestRequest } from '../request.ts'
 import { requestOf } from '../request.ts'
 import * as routes from '../routes.ts'
 import { type Given, kindOfChange, kindsOfDescendants } from '../tracked-change-kind.ts'
 import { TRACKED_LIMITS } from '../tracked-limits.ts'
-import type { ChangeResult } from '../tracked-schemas.ts'
+import type { ChangeOf, ChangeResult } from '../tracked-schemas.ts'
 import { RequestFailed } from './request-failed.ts'
 import type { Failover, WriteOutcome } from './ticket-writer.ts'
 
@@ -17,29 +19,35 @@ export class ChangeWriter {
   /** `hearKind` is told whether the queue is direct, by each response that says so. */
   constructor(queue: string, hearKind = (_isDirect: boolean): void => {}) {
     this.#hearKind = hearKind
-    this.#empty = requestOf(routes.changeTrackedJobs, { params: { groupId: queue }, body: { changes: [] } })
+    const empty = requestOf(routes.changeTrackedJobs, { params: { groupId: queue }, body: { changes: [] } })
+    // Only BullMQ's workers take jobs this way, and their jobs have no headers.
+    this.#empty = { ...empty, headers: { prefer: 'no-headers' } }
   }
 
-  /** `body` has a change in each line. */
-  async write(body: string, failover: Failover): Promise<WriteOutcome<ChangeResult>> {
-    const lines = body.split('\n', TRACKED_LIMITS.changes)
+  /** Each line is a change as JSON, or what {@link addLine} has returned. */
+  async write(all: readonly string[], failover: Failover): Promise<WriteOutcome<ChangeResult>> {
+    const lines = all.slice(0, TRACKED_LIMITS.changes)
     const outcome = await this.#writeOnce(lines, failover)
     const { failure, isDoubtful } = outcome
     if (!(failure instanceof RequestFailed && failure.answer?.status === 403) || isDoubtful) return outcome
     // A request is refused whole. A user who may send jobs must not lose those for a removal beside them.
     const others = lines.findIndex(line => kindOf(line) !== kindOf(lines[0]!))
-    if (others > 0) return this.write(lines.slice(0, others).join('\n'), failover)
+    if (others > 0) return this.write(lines.slice(0, others), failover)
     const error = { code: failure.code, message: failure.message }
     return { results: lines.map(() => ({ error })), failure: null, isDoubtful }
   }
 
   async #writeOnce(lines: readonly string[], failover: Failover): Promise<WriteOutcome<ChangeResult>> {
-    // The lines are JSON already.
-    const body = `{"client":{"id":"${this.#id}","request":${++this.#request}},"changes":[${lines.join()}]}`
+    const body = bodyOf(`{"client":{"id":"${this.#id}","request":${++this.#request}},"changes":[`, lines)
     for (let isDoubtful = false; ; )
       try {
         failover.mayBeStored?.(true)
-        const answer = await failover.ask({ ...this.#empty, body, isIdempotent: true })
+        const answer = await failover.ask({
+          ...this.#empty,
+          ...body,
+          changes: lines.length,
+          isIdempotent: true,
+        })
         const { results, isDirect } = (answer.body ?? {}) as { results?: ChangeResult[]; isDirect?: boolean }
         if (isDirect !== undefined) this.#hearKind(isDirect)
         if (Array.isArray(results) && results.length > 0) return { results, failure: null, isDoubtful: false }
@@ -56,8 +64,42 @@ export class ChangeWriter {
   }
 }
 
+/** How the JSON of an add ends whose value follows it. */
+const NO_VALUE = '""}}'
+/** A longer value fits no frame of a stream. */
+const RAW_LENGTH_MAX = 64 * 1024
+
+/** Returns the line for a job whose value is not escaped, but follows its JSON. Null: the value has to stand in the JSON. */
+export function addLine({ value, ...job }: ChangeOf<'add'>): string | null {
+  if (typeof value !== 'string' || value.length > RAW_LENGTH_MAX || value.includes(SEPARATOR)) return null
+  return `${JSON.stringify({ add: Object.assign(job, { value: '' }) })}${SEPARATOR}${value}`
+}
+
+/** Returns the change of a line, perhaps without its value. */
+export function changeIn(line: string): Record<string, Given> {
+  return JSON.parse(line.split(SEPARATOR, 1)[0]!)
+}
+
+function bodyOf(head: string, lines: readonly string[]): Pick<RestRequest, 'body' | 'asJson'> {
+  const ends = lines.map(line => line.indexOf(SEPARATOR))
+  if (ends.every(end => end < 0)) return { body: `${head}${lines.join()}]}` }
+  const changes = (jsonOf: (line: string, end: number) => string): string =>
+    `${head}${lines.map((line, i) => (ends[i]! < 0 ? line : jsonOf(line, ends[i]!))).join()}]}`
+  let body = changes((line, end) => line.slice(0, end))
+  for (const [i, line] of lines.entries())
+    if (ends[i]! >= 0) body += line.slice(ends[i])
+    else if (line.startsWith('{"add"')) body += SEPARATOR
+  return {
+    body,
+    asJson: () =>
+      changes(
+        (line, end) => `${line.slice(0, end - NO_VALUE.length)}${JSON.stringify(line.slice(end + 1))}}}`,
+      ),
+  }
+}
+
 /** Changes of one kind need the same permissions. */
 function kindOf(line: string): string {
-  const [name, given] = Object.entries<Given>(JSON.parse(line))[0]!
+  const [name, given] = Object.entries<Given>(changeIn(line))[0]!
   return `${name} ${kindOfChange(name, given)} ${kindsOfDescendants(given).join()}`
 }
