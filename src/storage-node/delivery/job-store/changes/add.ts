@@ -32,12 +32,10 @@ import {
   dataOfJob,
   dueAtOf,
   fieldsError,
-  isRefusal,
   keyHashOf,
   notDirectError,
   refusal,
   timeError,
-  withFields,
 } from './steps.ts'
 
 export type QueueLimits = Pick<Store, 'queue' | 'jobBytesMax' | 'rules'>
@@ -132,42 +130,40 @@ export function add(
     keepFailed,
     unless,
   } = job
-  const status = withFields(
-    {
-      id,
-      name,
-      keyHash: keyHashOf(job.key),
-      list: 'ready',
-      turn: 0,
-      priority,
-      addedAt,
-      // A time that has passed makes it due at once, and is still the time at which it was due.
-      firstDueAt: descendants === undefined ? when.deliverAt : undefined,
-      dataAt: 0,
-      revision: 0,
-      run: '',
-      // Its dead letter then says that a retry must take the id again.
-      runId:
-        reserves === 'untilDone' && parent === undefined
-          ? runIdOf({ timestamp: transaction.now, offset: number }, idHash(Buffer.from(id))[0], {})
-          : job.past?.runId,
-      isNew: true,
-      attempts: job.past?.attempts ?? 0,
-      starts: job.past?.starts ?? 0,
-      progress: job.past?.progress,
-      stalls: 0,
-      attemptsMax,
-      backoff,
-      keepCompleted,
-      keepFailed,
-      note: unless?.note,
-      reservesMs: typeof reserves === 'number' ? reserves : undefined,
-      parent,
-    },
-    job.fields,
-  )
-  if (isRefusal(status)) return status
+  const status: Status = {
+    id,
+    name,
+    keyHash: keyHashOf(job.key),
+    list: 'ready',
+    turn: 0,
+    priority,
+    addedAt,
+    // A time that has passed makes it due at once, and is still the time at which it was due.
+    firstDueAt: descendants === undefined ? when.deliverAt : undefined,
+    dataAt: 0,
+    revision: 0,
+    run: '',
+    // Its dead letter then says that a retry must take the id again.
+    runId:
+      reserves === 'untilDone' && parent === undefined
+        ? runIdOf({ timestamp: transaction.now, offset: number }, idHash(Buffer.from(id))[0], {})
+        : job.past?.runId,
+    isNew: true,
+    attempts: job.past?.attempts ?? 0,
+    starts: job.past?.starts ?? 0,
+    progress: job.past?.progress,
+    stalls: 0,
+    attemptsMax,
+    backoff,
+    keepCompleted,
+    keepFailed,
+    note: unless?.note,
+    reservesMs: typeof reserves === 'number' ? reserves : undefined,
+    parent,
+    fields: job.fields,
+  }
   const refused =
+    fieldsError('job', job.fields) ??
     sizeError(transaction.store, id, data) ??
     (parent === undefined && !context.isSuccessor ? sendError(transaction, job, known) : null) ??
     (descendants ? descendantsError(transaction, null, descendants, context) : takeRows(1))
