@@ -10,9 +10,9 @@ import type { QueueView } from '../shared/protocol/rest/queue-view-schemas.ts'
 import { bytesOf } from '../shared/protocol/rest/record-line.ts'
 import type { Content } from '../shared/protocol/rest/record-schemas.ts'
 import type { ScheduleView } from '../shared/protocol/rest/routes/schedules.ts'
+import type { JobStatus } from '../shared/protocol/rest/status-schemas.ts'
 import { foundJobOf } from '../shared/protocol/rest/tracked-as-found.ts'
 import { RUN_HEADER } from '../shared/protocol/rest/tracked-limits.ts'
-import type { JobStatus } from '../shared/protocol/rest/status-schemas.ts'
 import type { DeadLetter, JobContent, StoredRecord, UnfinishedJob } from './types.ts'
 
 const SHOWN_MAX = 10

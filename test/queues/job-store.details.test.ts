@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
-import { Invariants } from '../../src/storage-node/delivery/leader/invariants.ts'
 import type { Written } from '../../src/storage-node/delivery/job-store/transaction.ts'
+import { Invariants } from '../../src/storage-node/delivery/leader/invariants.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
 describe('the store of jobs', () => {
   const shared = sharedScene(1)
-  const flowIn = (queue: string) => ({ add: { id: 'p', value: 'p', descendants: [{ queue, id: 'c', value: 'c' }] } })
+  const flowIn = (queue: string) => ({
+    add: { id: 'p', value: 'p', descendants: [{ queue, id: 'c', value: 'c' }] },
+  })
 
   test('an operation that has to wait for a record is taken back, and takes effect once', async t => {
     const queue = await directQueueIn(shared.scene, 'cold')
@@ -26,20 +28,34 @@ describe('the store of jobs', () => {
       transaction.effects.add('postponed', 'a')
       transaction.whenEnded(ended)
       transaction.newRows += 1
-      for (const id of 'ab') transaction.put({ ...transaction.status(id)!, stalls: transaction.status(id)!.stalls + 1 })
+      for (const id of 'ab')
+        transaction.put({ ...transaction.status(id)!, stalls: transaction.status(id)!.stalls + 1 })
       return [turn - lastTurn, event, transaction.effects.length, transaction.newRows]
     })
     assert.deepEqual([runs > 2, seen, ended.mock.callCount()], [true, [1, 0, 1, 1], 1])
-    assert.deepEqual((await queue.read({ ids: ['a', 'b'] })).jobs.map(job => job!.stalls), [1, 1])
+    assert.deepEqual(
+      (await queue.read({ ids: ['a', 'b'] })).jobs.map(job => job!.stalls),
+      [1, 1],
+    )
   })
 
   test('a request whose changes stand or fall together leaves nothing if its last one is refused', async () => {
     const queue = await directQueueIn(shared.scene, 'whole')
     await queue.add('first')
     const { end } = queue.tracked().store.schedule.held
-    const changes = [{ add: { id: 'a', value: 'a' } }, { note: { name: 'n', value: 'v' } }, { remove: { id: 'none' } }]
-    const { results } = await shared.scene.atStorage('POST', '/queues/whole/tracked/change', { changes, ifNotes: [] })
-    assert.deepEqual(results.map(({ error }: any) => error.code), Array(3).fill('UNKNOWN_JOB'))
+    const changes = [
+      { add: { id: 'a', value: 'a' } },
+      { note: { name: 'n', value: 'v' } },
+      { remove: { id: 'none' } },
+    ]
+    const { results } = await shared.scene.atStorage('POST', '/queues/whole/tracked/change', {
+      changes,
+      ifNotes: [],
+    })
+    assert.deepEqual(
+      results.map(({ error }: any) => error.code),
+      Array(3).fill('UNKNOWN_JOB'),
+    )
     assert.equal(queue.tracked().store.schedule.held.end, end)
   })
 
@@ -67,10 +83,14 @@ describe('the store of jobs', () => {
     const { store, direct } = queue.tracked()
     const invariants = new Invariants(store, direct.locks)
     const parent = (await store.statusAt(store.rowOf('status', 'p')))!
-    const check = (status = parent, newRows = 0) => invariants.check({ statuses: new Map([['p', status]]), newRows } as never as Written)
+    const check = (status = parent, newRows = 0) =>
+      invariants.check({ statuses: new Map([['p', status]]), newRows } as never as Written)
     check()
 
-    assert.throws(() => check({ ...parent, children: { ...parent.children!, open: 2 } }), /counts 2 open children, and has 1/)
+    assert.throws(
+      () => check({ ...parent, children: { ...parent.children!, open: 2 } }),
+      /counts 2 open children, and has 1/,
+    )
     const [lane] = store.keys.required.all
     lane!.scheduled += 1
     assert.throws(() => check(), /counts 1 as scheduled, and the table 0/)

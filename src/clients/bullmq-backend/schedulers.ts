@@ -12,9 +12,9 @@ import {
   schedulerJobId,
   schedulerNoteName,
 } from '../../shared/protocol/rest/bullmq-schedulers.ts'
+import type { JobStatus } from '../../shared/protocol/rest/status-schemas.ts'
 import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Change, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
-import type { JobStatus } from '../../shared/protocol/rest/status-schemas.ts'
 import { addOf, within } from './job-json.ts'
 import type { Conditions, Link } from './link.ts'
 import { rangeOf } from './lookups.ts'

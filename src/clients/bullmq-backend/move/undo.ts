@@ -3,8 +3,8 @@
 
 import { deduplicationIdIn, successorNoteName } from '../../../shared/protocol/rest/bullmq-deduplication.ts'
 import { schedulerNoteName } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
-import { NEXT_RUN, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
+import { NEXT_RUN, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { keyOf } from '../adding.ts'
 import type { Link } from '../link.ts'
 import { MOVED } from './copy-of.ts'

@@ -3,9 +3,9 @@
 import { timeText } from '../../../shared/base/time-text.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobView, LetterView } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { TRACKED_STATES, type TrackedState } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { TrackedCounts } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { table } from '../table.ts'
 import { cell, ID_LENGTH } from './queue-texts.ts'
 

@@ -2,13 +2,13 @@
 
 import { firstCharacters } from '../../../shared/base/characters.ts'
 import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import {
   resultFault,
   TRACKED_LIMITS,
   unstoredResultReason,
 } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { shown } from '../checks.ts'
 import { invalid, QueueError, textOf } from '../errors.ts'
 import { jsonOf } from '../job-value.ts'

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { AbortWatch } from '../abort-watch.ts'
 import { shown } from '../checks.ts'
 import { QueueError } from '../errors.ts'

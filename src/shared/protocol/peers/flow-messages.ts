@@ -4,9 +4,9 @@ import Type, { type Static } from 'typebox'
 import { JOBS_HAVE_CHILDREN } from '../../metadata/features.ts'
 import { Nullable } from '../rest/fields.ts'
 import { ChildrenBody, ChildrenPage } from '../rest/flow-schemas.ts'
+import { Descendant } from '../rest/new-job-schemas.ts'
 import { Content } from '../rest/record-schemas.ts'
 import { ChangeResult } from '../rest/tracked-schemas.ts'
-import { Descendant } from '../rest/new-job-schemas.ts'
 import { Reach, toSchedule } from './to-schedule.ts'
 
 const { Optional: optional } = Type

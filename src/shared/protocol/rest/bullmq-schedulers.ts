@@ -1,8 +1,8 @@
 // How a job scheduler of BullMQ is stored: as a sorted note, and one delayed job. The backend writes them, and nodes list and remove them.
 
+import type { JobStatus } from './status-schemas.ts'
 import { NEXT_RUN, TRACKED_LIMITS } from './tracked-limits.ts'
 import type { Change } from './tracked-schemas.ts'
-import type { JobStatus } from './status-schemas.ts'
 
 const NOTE = 'scheduler '
 const DATE_MAX = 8.64e15

@@ -5,8 +5,8 @@ import { closed, Nullable } from './fields.ts'
 import { CHILD_STATES, IF_FAILED } from './flow-limits.ts'
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
-import { TRACKED_LIMITS } from './tracked-limits.ts'
 import { TrackedId } from './status-schemas.ts'
+import { TRACKED_LIMITS } from './tracked-limits.ts'
 
 const whole = (description: string) =>
   Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description })

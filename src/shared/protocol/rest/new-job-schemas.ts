@@ -1,10 +1,10 @@
 // A tracked job as it is sent, with its descendants.
 
-import { TrackedId, State, BullmqQueue, JobHeaders, Priority } from './status-schemas.ts'
 import Type, { type Static } from 'typebox'
 import { DELAY_MS_MAX } from '../../base/due-time.ts'
 import { IF_FAILED } from './flow-limits.ts'
 import { recordContent } from './record-schemas.ts'
+import { BullmqQueue, JobHeaders, Priority, State, TrackedId } from './status-schemas.ts'
 import { Fields, flag, NoteName, object, optional, QueueName, text, time, whole } from './tracked-fields.ts'
 import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
 
@@ -127,4 +127,3 @@ export const Add = object(
     descendants: optional(Descendants),
   },
 )
-

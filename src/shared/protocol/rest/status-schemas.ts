@@ -125,4 +125,3 @@ export const JobStatus = Type.Object({
   ),
 })
 export type JobStatus = Static<typeof JobStatus>
-

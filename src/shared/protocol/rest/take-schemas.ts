@@ -1,9 +1,9 @@
 // How a worker asks for the jobs of a direct queue, and what it gets.
 
-import { JobStatus } from './status-schemas.ts'
 import Type, { type Static } from 'typebox'
 import { LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { recordContent } from './record-schemas.ts'
+import { JobStatus } from './status-schemas.ts'
 import { object, optional, text, whole } from './tracked-fields.ts'
 import { TRACKED_LIMITS as LIMITS, WINDOW_NOTES } from './tracked-limits.ts'
 
@@ -47,4 +47,3 @@ export const Taken = Type.Object(
   { description: 'for `take`. Left out: the queue is not direct' },
 )
 export type Taken = Static<typeof Taken>
-

@@ -2,9 +2,9 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
+import { JobStatus, Priority, Result, ResultError, TrackedId } from './status-schemas.ts'
 import { AnyState, Fields, flag, NoteName, object, optional, time, whole } from './tracked-fields.ts'
 import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
-import { JobStatus, Priority, Result, ResultError, TrackedId } from './status-schemas.ts'
 
 const span = {
   from: optional(whole('the number to skip')),

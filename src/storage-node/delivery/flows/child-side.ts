@@ -1,8 +1,8 @@
 // What the leader of a child does for its parent.
 
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
-import type { ChangeError } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
+import type { ChangeError } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { ChildOrder, Link, Parent, Probe } from '../../queues/tracked/family.ts'
 import { isAddedAgain, mayAdopt, PROBE_HOPS_MAX } from '../../queues/tracked/family.ts'
 import { hasLostChildren } from '../../queues/tracked/parent-steps.ts'

@@ -1,6 +1,6 @@
 import { Semaphore } from '../../../shared/base/semaphore.ts'
-import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
+import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { placingOfUnborn, unbornOf, unbornRowsOf } from '../../queues/table/link-rows.ts'
 import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
 import type { Status } from '../../queues/tracked/status.ts'

@@ -7,13 +7,13 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
+import { OwnSettings } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import {
   ATTEMPTS_MARK,
   FLOW_HEADER,
   NAME_HEADER,
   RUN_HEADER,
 } from '../../../shared/protocol/rest/tracked-limits.ts'
-import { OwnSettings } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import { isInFlow, type Status } from '../../queues/tracked/status.ts'

@@ -1,9 +1,9 @@
 // The statuses of the jobs that dead letters name. A job that has one is retried or dropped there, and its dead letter only follows.
 
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { RUN_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { idAside } from '../../delivery/job-store/changes/set-aside.ts'
 import { runHeaderIn } from '../../delivery/job-store/job-record.ts'

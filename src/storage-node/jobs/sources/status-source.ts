@@ -8,6 +8,7 @@ import type { LeftLetter, ListedStatus } from '../../../shared/protocol/peers/tr
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { phasesInSchedule } from '../../../shared/protocol/rest/queue-counts.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { type AnyJob, foundJobOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import {
   anyStateOf,
@@ -16,7 +17,6 @@ import {
   WAITING_CHILDREN,
 } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { reachError } from '../../delivery/job-store/changes/children.ts'
 import { runHeaderAmong, runHeaderIn } from '../../delivery/job-store/job-record.ts'

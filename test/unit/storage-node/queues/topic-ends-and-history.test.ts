@@ -6,7 +6,7 @@ import { evictionsOf } from '../../../../src/storage-node/delivery/schedule/hist
 import { ConsumerEnds } from '../../../../src/storage-node/queues/consumer-ends.ts'
 import { OffsetRanges, RANGES_MAX } from '../../../../src/storage-node/queues/offset-ranges.ts'
 import { findingOf } from '../../../../src/storage-node/queues/tracked/finding.ts'
-import { type Active } from '../../../../src/storage-node/queues/tracked/status.ts'
+import type { Active } from '../../../../src/storage-node/queues/tracked/status.ts'
 
 test('absence completes a job only where share consumers leave no trace', () => {
   const active = { list: 'active' } as Active

@@ -1,9 +1,9 @@
 // Gives a job children, and takes them away.
 
 import { FLOW_LIMITS, levelsOf, tooManyQueues } from '../../../../shared/protocol/rest/flow-limits.ts'
+import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import type { ChangeError, ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import { isUnborn, linkIndexOf, unbornRowsOf } from '../../../queues/table/link-rows.ts'
 import { branchBelow, childCount, type Family, newFamily } from '../../../queues/tracked/family.ts'
 import { mayWaitForCapacity, rowsBelow } from '../../../queues/tracked/flow-rows-needed.ts'

@@ -1,5 +1,5 @@
-import { WINDOW_NOTES } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { RateWindow } from '../../../../shared/protocol/rest/take-schemas.ts'
+import { WINDOW_NOTES } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { Store } from '../store.ts'
 import type { StoredNote, Transaction } from '../transaction.ts'
 

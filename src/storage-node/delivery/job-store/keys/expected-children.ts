@@ -1,7 +1,7 @@
 // A flow is accepted with its root, and its children are added later. Until then they count towards the limits of their keys here.
 
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
+import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { jobsMaxOf } from '../../../queues/keys/lane.ts'
 import { isLive, isUnborn } from '../../../queues/table/link-rows.ts'
 import { hashOf } from '../../schedule/tracked-keys.ts'

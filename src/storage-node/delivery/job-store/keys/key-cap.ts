@@ -1,10 +1,10 @@
 // The limit for the unfinished jobs of one key. A child is judged with its flow, and never again: its parent would shut it out.
 
 import type { KeyCapacityRequest } from '../../../../shared/protocol/peers/flow-messages.ts'
+import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { NEXT_RUN } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeError, ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import { jobsMaxOf } from '../../../queues/keys/lane.ts'
 import type { Row } from '../../../queues/table/status-table.ts'
 import { isFinished, type Status } from '../../../queues/tracked/status.ts'

@@ -2,6 +2,7 @@
 
 import { headerIn, SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/scheduled-record.ts'
 import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
+import type { JobStatus } from '../../../../shared/protocol/rest/status-schemas.ts'
 import { TRACKED_LIMITS, WAITING_CHILDREN } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type {
   EventsAnswer,
@@ -11,7 +12,6 @@ import type {
   ReadBody,
   TrackedCounts,
 } from '../../../../shared/protocol/rest/tracked-read-schemas.ts'
-import type { JobStatus } from '../../../../shared/protocol/rest/status-schemas.ts'
 import type { List, Row, StatusTable } from '../../../queues/table/status-table.ts'
 import type { ChildName } from '../../../queues/tracked/family.ts'
 import { droppedNotice, shownLineCount } from '../../../queues/tracked/job-log.ts'

@@ -4,10 +4,26 @@ import assert from 'node:assert/strict'
 import { AssertionError } from '../../../../../src/shared/base/assert.ts'
 import { tokenOf } from '../../../../../src/storage-node/queues/tracked/attempt.ts'
 import type { End } from '../../../../../src/storage-node/queues/tracked/attempt-steps.ts'
-import { CHILD_STATES, familyAfter, type IfFailed, type Link, linkAfter, newFamily, type Outcome, retriedLink } from '../../../../../src/storage-node/queues/tracked/family.ts'
+import {
+  CHILD_STATES,
+  familyAfter,
+  type IfFailed,
+  type Link,
+  linkAfter,
+  newFamily,
+  type Outcome,
+  retriedLink,
+} from '../../../../../src/storage-node/queues/tracked/family.ts'
 import type { Finding } from '../../../../../src/storage-node/queues/tracked/finding.ts'
 import { advance, type Command } from '../../../../../src/storage-node/queues/tracked/life.ts'
-import { beginRule, endRule, hasDeadLetter, isCancelled, isRunnable, type Status } from '../../../../../src/storage-node/queues/tracked/status.ts'
+import {
+  beginRule,
+  endRule,
+  hasDeadLetter,
+  isCancelled,
+  isRunnable,
+  type Status,
+} from '../../../../../src/storage-node/queues/tracked/status.ts'
 import type { Moment } from '../../../../../src/storage-node/queues/tracked/step.ts'
 
 type Options = Readonly<Record<string, string>>
@@ -84,12 +100,26 @@ export class Scenario {
     },
     order: () => void this.#lines.push(this.#runnable.map(({ id }) => id).join(', ') || 'no job can begin'),
     take: ([id = this.#runnable[0]!.id]) =>
-      this.#step(id, { type: 'lock', worker: 'w', request: '', offset: 0, lockMin: 1, ms: 30_000, windowEnd: undefined }),
+      this.#step(id, {
+        type: 'lock',
+        worker: 'w',
+        request: '',
+        offset: 0,
+        lockMin: 1,
+        ms: 30_000,
+        windowEnd: undefined,
+      }),
     expire: ([id]) => this.#step(id!, { type: 'expire' }),
     end: ([id, outcome, ...flags], { token, at, lock, delay, reason, result }) => {
-      const name = lock === undefined ? (token === undefined ? undefined : { token: Number(token) }) : { ...positionIn(at), lock: Number(lock) }
+      const name =
+        lock === undefined
+          ? token === undefined
+            ? undefined
+            : { token: Number(token) }
+          : { ...positionIn(at), lock: Number(lock) }
       const rule = endRule(this.#jobs.get(id!)!, name)
-      if (rule !== 'end') return void this.#lines.push(rule === 'repeat' ? 'a repeat: nothing changes' : 'refused: LOCK_LOST')
+      if (rule !== 'end')
+        return void this.#lines.push(rule === 'repeat' ? 'a repeat: nothing changes' : 'refused: LOCK_LOST')
       this.#step(id!, {
         type: 'end',
         outcome: outcome as End['outcome'],
@@ -108,7 +138,11 @@ export class Scenario {
     cancel: ([id]) => this.#step(id!, { type: 'cancel' }),
     child: ([id, outcome], { reason }) => {
       const before = this.#links.get(id!)!
-      const after = linkAfter(before, { outcome: outcome as Outcome, reason }, isCancelled(this.#jobs.get(before.parentId)!))
+      const after = linkAfter(
+        before,
+        { outcome: outcome as Outcome, reason },
+        isCancelled(this.#jobs.get(before.parentId)!),
+      )
       if (after === null) this.#links.delete(id!)
       else this.#links.set(id!, after)
       this.#lines.push(`link to ${id}: ${after?.state ?? 'dropped'}`)
@@ -116,7 +150,12 @@ export class Scenario {
     },
     sent: ([id], { at }) => this.#step(id!, { type: 'sent', position: positionIn(at) }),
     deliver: ([id, ...flags], { at, lock, deliveries = '1' }) => {
-      const claim = { ...positionIn(at), stateEpoch: 0, lock: Number(lock), deliveryCount: Number(deliveries) }
+      const claim = {
+        ...positionIn(at),
+        stateEpoch: 0,
+        lock: Number(lock),
+        deliveryCount: Number(deliveries),
+      }
       const rule = beginRule(this.#jobs.get(id!)!, claim, flags.includes('redriven'))
       if (rule === 'begin') this.#step(id!, { type: 'begin', claim, worker: 'w' })
       else this.#lines.push(`no attempt begins: ${rule}`)
@@ -130,7 +169,9 @@ export class Scenario {
   }
 
   get #runnable(): Status[] {
-    return [...this.#jobs.values()].filter(isRunnable).sort((a, b) => a.priority - b.priority || a.turn - b.turn)
+    return [...this.#jobs.values()]
+      .filter(isRunnable)
+      .sort((a, b) => a.priority - b.priority || a.turn - b.turn)
   }
 
   #reopenLinks(id: string): void {
@@ -154,9 +195,12 @@ export class Scenario {
     if (step.isKept) this.#jobs.set(id, step.status)
     else this.#jobs.delete(id)
     this.#lines.push(`${id}: ${step.isKept ? describe(step.status) : 'deleted'}`)
-    if (step.events.length > 0) this.#lines.push(`  events: ${step.events.map(({ event }) => event).join(', ')}`)
-    for (const { type, partition, offset } of step.followUps) this.#lines.push(`  the topic hears: ${type} ${partition}:${offset}`)
-    if (step.withdrawnRun !== undefined && !this.#rules.isDirect) this.#lines.push('  its record is withdrawn if it is on its way')
+    if (step.events.length > 0)
+      this.#lines.push(`  events: ${step.events.map(({ event }) => event).join(', ')}`)
+    for (const { type, partition, offset } of step.followUps)
+      this.#lines.push(`  the topic hears: ${type} ${partition}:${offset}`)
+    if (step.withdrawnRun !== undefined && !this.#rules.isDirect)
+      this.#lines.push('  its record is withdrawn if it is on its way')
   }
 }
 
@@ -166,7 +210,8 @@ function positionIn(text = '0:0') {
 }
 
 function describe(status: Status): string {
-  const { list, dueAt, firstDueAt, attempts, starts, stalls, claim, result, failures, postponed, children } = status
+  const { list, dueAt, firstDueAt, attempts, starts, stalls, claim, result, failures, postponed, children } =
+    status
   const counts = CHILD_STATES.filter(state => children?.[state]).map(state => `${children![state]} ${state}`)
   return [
     list,
