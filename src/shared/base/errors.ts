@@ -263,6 +263,12 @@ export class DmqError extends Error {
   }
 }
 
+/** For `catch`, where the caller can do without the result. Any error but a {@link DmqError} is a bug, and is thrown on. */
+export function nullIfRefused(error: unknown): null {
+  if (error instanceof DmqError) return null
+  throw error
+}
+
 /**
  * Returns the message and details of an error that has a remedy. The remedy is written for users of REST. It is also in the details,
  * so that a client whose users know other terms (the CLI) can replace it.

@@ -1,6 +1,6 @@
 // The jobs that `dmq explain` names.
 
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError, nullIfRefused } from '../../shared/base/errors.ts'
 import { inParallel } from '../../shared/base/in-parallel.ts'
 import { BLOCKED_MIN } from '../../shared/protocol/rest/job-limits.ts'
 import type { QueuePartition } from '../../shared/protocol/rest/queue-view-schemas.ts'
@@ -28,6 +28,7 @@ export type OldestJobs = {
   readonly unread: string | null
 }
 
+/** A schedule without a leader is a finding of its own, and must not keep the others from being told. */
 export async function oldestJobsOf(topic: TopicSource, statuses: StatusSource): Promise<OldestJobs> {
   let unread: string | null = null
   const request: PageRequest = { phase: 'available', after: null, limit: STATUSES_ASKED, filter: null }
@@ -43,7 +44,7 @@ export async function oldestJobsOf(topic: TopicSource, statuses: StatusSource): 
       }
     })
     // Each attempt at a tracked job has a record of its own, which knows of no other.
-    return (await unlessNotServed(statuses.addedTo({ jobs, next: null }, request)))?.jobs ?? jobs
+    return (await statuses.addedTo({ jobs, next: null }, request).catch(nullIfRefused))?.jobs ?? jobs
   }
 
   const behind = (await topic.count()).partitions
@@ -54,7 +55,9 @@ export async function oldestJobsOf(topic: TopicSource, statuses: StatusSource): 
     .sort((a, b) => b.longestLine!.jobs - a.longestLine!.jobs)
   const firstRecords = await firstIn(behind.slice(0, PARTITIONS_ASKED), () => 0)
   const lineHeads = await firstIn(blocked.slice(0, LINES_TOLD), ({ longestLine }) => longestLine!.offset)
-  const pages = await Promise.all(STATES.map(phase => unlessNotServed(statuses.list({ ...request, phase }))))
+  const pages = await Promise.all(
+    STATES.map(phase => statuses.list({ ...request, phase }).catch(nullIfRefused)),
+  )
 
   const all = [...firstRecords, ...pages.flatMap(page => page?.jobs ?? [])]
   const oldest = all.reduce<Found | null>(
@@ -67,9 +70,4 @@ export async function oldestJobsOf(topic: TopicSource, statuses: StatusSource): 
 
 function sentAt({ job }: Found): number {
   return job.status?.addedAt ?? job.record?.timestamp ?? Number.POSITIVE_INFINITY
-}
-
-/** A schedule without a leader is a finding of its own, and must not keep the others from being told. */
-function unlessNotServed<T>(asking: Promise<T>): Promise<T | null> {
-  return asking.catch(error => (error instanceof DmqError ? null : Promise.reject(error)))
 }

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError, nullIfRefused } from '../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../shared/metadata/share-config.ts'
@@ -263,9 +263,7 @@ export async function dropLeftLetters(
   queue: string,
   all: readonly LeftLetter[],
 ): Promise<void> {
-  try {
-    await (await QueueJobs.open(access, queue)).dropLeftLetters(all)
-  } catch (error) {
-    if (!(error instanceof DmqError)) throw error
-  }
+  await QueueJobs.open(access, queue)
+    .then(jobs => jobs.dropLeftLetters(all))
+    .catch(nullIfRefused)
 }

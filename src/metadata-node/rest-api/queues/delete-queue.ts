@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
@@ -73,14 +73,8 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
 /** Undefined: none is known. A queue whose schedule has no leader can still be deleted, and a coordinator of release 0.7 cannot tell. */
 async function flowsThrough(context: Context, groupId: string): Promise<FlowsTouched | undefined> {
   const body = { action: 'purge', state: 'all', dryRun: true } as const
-  try {
-    return (
-      await askAbout(context, groupId, requestOf(routes.changeJobsAtStorage, { params: { groupId }, body }))
-    ).flows
-  } catch (error) {
-    if (error instanceof DmqError) return undefined
-    throw error
-  }
+  const request = requestOf(routes.changeJobsAtStorage, { params: { groupId }, body })
+  return (await askAbout(context, groupId, request).catch(nullIfRefused))?.flows
 }
 
 /** The schedule comes first: it is found by its target. */

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import type { KEY_ORDERS, KeyList } from '../../../shared/protocol/rest/key-schemas.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
@@ -70,17 +70,13 @@ function refusalIn(error: unknown): DmqError {
   throw error
 }
 
-function unlessRefused<T>(asking: Promise<T>): Promise<T | null> {
-  return asking.catch(error => (error instanceof DmqError ? null : Promise.reject(error)))
-}
-
 async function knownKeysOf(context: Context, queue: QueueView, caller: Caller): Promise<KnownKeys> {
   const none = { keys: [], total: 0 }
   const first = async (by: (typeof KEY_ORDERS)[number]): Promise<KeyList> => {
     if (queue.ofStatuses?.keys === undefined || queue.lag + (queue.schedule?.count ?? 0) === 0) return none
     const query = { by, limit: KEYS_TOLD }
     const request = requestOf(routes.listKeysAtStorage, { params: { groupId: queue.name }, query })
-    return (await unlessRefused(askAbout(context, queue.name, request, caller))) ?? none
+    return (await askAbout(context, queue.name, request, caller).catch(nullIfRefused)) ?? none
   }
   return {
     largest: await first('largest'),
@@ -103,13 +99,13 @@ async function oldestFlowOf(
     params,
     body: { page: { state: WAITING_CHILDREN, limit: 1 } },
   })
-  const id = (await unlessRefused(askAbout(context, queue.name, first, caller)))?.jobs[0]?.id
+  const id = (await askAbout(context, queue.name, first, caller).catch(nullIfRefused))?.jobs[0]?.id
   if (id === undefined) return undefined
   const tree = requestOf(routes.showFlowAtStorage, { params, query: { id } })
-  const { jobs = [] } = (await unlessRefused(askAbout(context, queue.name, tree, caller))) ?? {}
+  const { jobs = [] } = (await askAbout(context, queue.name, tree, caller).catch(nullIfRefused)) ?? {}
   const child = awaitedIn(jobs)
   return {
     jobs,
-    queue: child === undefined ? null : await unlessRefused(queueOf(context, child.queue, caller)),
+    queue: child === undefined ? null : await queueOf(context, child.queue, caller).catch(nullIfRefused),
   }
 }

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { nullIfRefused } from '../../../shared/base/errors.ts'
 import type { RecordFate } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
@@ -121,13 +121,11 @@ export class Reconciler {
     if (rules.consumerEnds === 'stored') return false
     const coordinator = broker.peerClient.coordinatorOf(group)
     if (typeof coordinator !== 'number') return coordinator === 'noPartition' ? false : null
-    try {
-      const checked = await broker.peerClient.askOnce(coordinator, messages.checkQueue, { group })
-      // A coordinator of release 0.6 does not say.
-      return checked === UNKNOWN ? null : (checked.hadConsumers ?? true)
-    } catch (error) {
-      if (error instanceof DmqError) return null
-      throw error
-    }
+    const checked = await broker.peerClient
+      .askOnce(coordinator, messages.checkQueue, { group })
+      .catch(nullIfRefused)
+    if (checked === null || checked === UNKNOWN) return null
+    // A coordinator of release 0.6 does not say.
+    return checked.hadConsumers ?? true
   }
 }

@@ -1,5 +1,5 @@
 import { BoundedMap } from '../../../shared/base/bounded-map.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { timeoutOf } from '../../../shared/io/clock.ts'
 import { isRedriveGroup, redriveGroupOf } from '../../../shared/metadata/share-config.ts'
@@ -78,12 +78,8 @@ export class Queues {
 
   /** Counts the dead letters that were not redriven yet. Null: that is not known now. */
   async countLetters(group: string, topic: string): Promise<LetterCount | null> {
-    const facts = await this.#ask(messages.describeQueue, { group: redriveGroupOf(group), topic }, 0).catch(
-      error => {
-        if (error instanceof DmqError) return null
-        throw error
-      },
-    )
+    const asked = { group: redriveGroupOf(group), topic }
+    const facts = await this.#ask(messages.describeQueue, asked, 0).catch(nullIfRefused)
     if (facts === null) return null
     const ends = facts.partitions.map(({ end }) => end)
     if (ends.includes(null)) return null

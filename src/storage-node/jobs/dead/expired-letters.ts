@@ -1,6 +1,6 @@
 // A failed status may be kept for longer than its dead letter. Its job is still dead then, and is counted and listed by its status.
 
-import { DmqError } from '../../../shared/base/errors.ts'
+import { nullIfRefused } from '../../../shared/base/errors.ts'
 import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { JobView } from '../../../shared/protocol/rest/letter-schemas.ts'
@@ -37,12 +37,7 @@ export class LetterExpiry {
     const { image } = this.#access.node
     const letters = image.topic(shareRulesOf(image.cluster, this.#queue).letterTopic ?? '')
     if (letters === undefined) return null
-    try {
-      return await this.#findIn(letters)
-    } catch (error) {
-      if (error instanceof DmqError) return null
-      throw error
-    }
+    return this.#findIn(letters).catch(nullIfRefused)
   }
 
   async #findIn({ name, rows }: Topic): Promise<ExpiredLetters | null> {

@@ -1,7 +1,7 @@
 // Queues may share a dead-letter queue. The lag of a queue's redrives then has the dead letters of the others too.
 
 import { BoundedMap } from '../../../shared/base/bounded-map.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { nullIfRefused } from '../../../shared/base/errors.ts'
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
@@ -52,34 +52,30 @@ export async function countOwnLetters(
 ): Promise<number | null> {
   const known = knownOf(access, `${access.broker.clusterView.image.topic(letterTopic)?.id} ${queue}`)
   const stopAt = access.broker.clock.monotonic() + READ_MS
-  try {
-    return await known.turns.run(async () => {
-      const states = await access.jobs.queues.unfinished(redriveGroupOf(queue), letterTopic)
-      let count = 0
-      for (const { partition, start, end } of await rangesFrom(access.client, letterTopic, [...ends.keys()], {
-        kind: 'earliest',
-      })) {
-        const state = states[partition]!
-        const first = Math.min(end, Math.max(start, state.ranges[0]?.[0] ?? state.next))
-        const read = keptOf(known.partitions[partition], first, end)
-        known.partitions[partition] = read
-        const range = { partition, start: read.end, end: Math.max(read.end, ends[partition]!) }
-        for await (const chunk of new TopicReader(access.client, letterTopic, [range]).read()) {
-          for (const { offset, headers } of chunk)
-            if (letterIn(queue, headers) !== null) read.offsets.push(offset)
-          read.end = (chunk.at(-1)?.offset ?? read.end - 1) + 1
-          if (read.end < range.end && access.broker.clock.monotonic() >= stopAt) return null
-        }
-        read.end = range.end
-        count += countUnfinished(read.offsets, state, ends[partition]!)
+  const counting = known.turns.run(async () => {
+    const states = await access.jobs.queues.unfinished(redriveGroupOf(queue), letterTopic)
+    let count = 0
+    for (const { partition, start, end } of await rangesFrom(access.client, letterTopic, [...ends.keys()], {
+      kind: 'earliest',
+    })) {
+      const state = states[partition]!
+      const first = Math.min(end, Math.max(start, state.ranges[0]?.[0] ?? state.next))
+      const read = keptOf(known.partitions[partition], first, end)
+      known.partitions[partition] = read
+      const range = { partition, start: read.end, end: Math.max(read.end, ends[partition]!) }
+      for await (const chunk of new TopicReader(access.client, letterTopic, [range]).read()) {
+        for (const { offset, headers } of chunk)
+          if (letterIn(queue, headers) !== null) read.offsets.push(offset)
+        read.end = (chunk.at(-1)?.offset ?? read.end - 1) + 1
+        if (read.end < range.end && access.broker.clock.monotonic() >= stopAt) return null
       }
-      return count
-    })
-  } catch (error) {
-    // The other counts of a queue must not depend on a read of its dead letters.
-    if (error instanceof DmqError) return null
-    throw error
-  }
+      read.end = range.end
+      count += countUnfinished(read.offsets, state, ends[partition]!)
+    }
+    return count
+  })
+  // The other counts of a queue must not depend on a read of its dead letters.
+  return counting.catch(nullIfRefused)
 }
 
 /** Counts the records in these ranges that are no dead letters of a queue. */
