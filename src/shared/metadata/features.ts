@@ -27,6 +27,9 @@
  * | 20 | in a clone, topics that allow unclean elections wait for their longest log too; what share consumers accept is stored; a result may be as large as a job, and has a record of its own; queues can be direct |
  * | 21 | a config says whether a queue is BullMQ's; a job whose result cannot be stored completes, and says why |
  */
+
+import { DmqError } from '../base/errors.ts'
+
 export const FEATURES = {
   'metadata.version': { min: 1, max: 21 },
 } as const satisfies Record<string, FeatureRange>
@@ -163,4 +166,10 @@ export function levelOf({ features }: WithLevels): number {
 /** True if all nodes of a cluster have what came with this level of `metadata.version`. */
 export function supports(cluster: WithLevels, level: number): boolean {
   return levelOf(cluster) >= level
+}
+
+/** Refuses a request that needs a higher level. `what` ends with its verb: "unique jobs need". */
+export function requireSupport(cluster: WithLevels, level: number, what: string): void {
+  if (!supports(cluster, level))
+    throw new DmqError('INVALID_REQUEST', `${what} metadata.version ${level}. Run: dmq features upgrade`)
 }

@@ -3,6 +3,7 @@ import {
   JOBS_CAN_BE_REMOVED,
   PURGES_TAKE_A_STATE,
   PURGES_TAKE_DYING_JOBS,
+  requireSupport,
   supports,
 } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
@@ -55,11 +56,8 @@ export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (c
   const access = context.security.accessOf(call.caller)
   const { filter, drop = false } = call.body
   // A coordinator of an earlier release would redrive all dead jobs.
-  if ((filter !== undefined || drop) && !supports(context.metadata.image.cluster, JOBS_CAN_BE_REMOVED))
-    throw new DmqError(
-      'INVALID_REQUEST',
-      `a filter for dead jobs needs metadata.version ${JOBS_CAN_BE_REMOVED}. Run: dmq features upgrade`,
-    )
+  if (filter !== undefined || drop)
+    requireSupport(context.metadata.image.cluster, JOBS_CAN_BE_REMOVED, 'a filter for dead jobs needs')
   requireAll(access, [
     ...[...topics, ...deadTopics].map(topic => onJobs(access, 'READ', topic)),
     // What a filter finds tells what the dead jobs have.
@@ -77,11 +75,8 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
   if (state !== undefined && call.body.dead === true)
     throw new DmqError('INVALID_REQUEST', 'give either state or dead')
   // A coordinator of an earlier release would purge all jobs.
-  if (state !== undefined && !supports(context.metadata.image.cluster, PURGES_TAKE_A_STATE))
-    throw new DmqError(
-      'INVALID_REQUEST',
-      `to purge one state needs metadata.version ${PURGES_TAKE_A_STATE}. Run: dmq features upgrade`,
-    )
+  if (state !== undefined)
+    requireSupport(context.metadata.image.cluster, PURGES_TAKE_A_STATE, 'to purge one state needs')
   const queue = await queueOf(context, groupId)
   const { topics, letterTopic, schedule } = queue
   const access = context.security.accessOf(call.caller)

@@ -1,5 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
-import { supports } from '../../../shared/metadata/features.ts'
+import { requireSupport } from '../../../shared/metadata/features.ts'
 import type { StorageContext } from '../context.ts'
 
 /** Tells a caller at once that a message cannot be sent yet. `what` ends with its verb: "unique jobs need". */
@@ -8,6 +7,5 @@ export function requireLevel(
   { since: level = 0 }: { readonly since?: number },
   what: string,
 ): void {
-  if (!supports(node.image.cluster, level))
-    throw new DmqError('INVALID_REQUEST', `${what} metadata.version ${level}. Run: dmq features upgrade`)
+  requireSupport(node.image.cluster, level, what)
 }
