@@ -20,7 +20,9 @@ import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { reachError } from '../../delivery/job-store/changes/children.ts'
 import { runHeaderAmong, runHeaderIn } from '../../delivery/job-store/job-record.ts'
+import type { Listed } from '../../delivery/job-store/reads/phases.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/job-store/statuses-of.ts'
+import type { LeaderRequest } from '../../delivery/leader/tracked-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { scheduleOf } from '../../delivery/operators/schedule-side.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
@@ -124,21 +126,28 @@ export class StatusSource implements JobSource {
     )
       return NO_JOBS
     const expired = phase === 'dead' ? await this.#expiredLetters(schedule) : null
-    const listed = await this.#access.jobs.tracked.ask('list', schedule, {
-      which: {
-        phase,
-        after,
-        limit,
-        ...(keyHash !== undefined && { keyHash }),
-        ...(expired !== null && { lettersSince: expired.since }),
-      },
-      valueBytes: valueBytesFor(request),
-    })
-    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    const which = {
+      phase,
+      after,
+      limit,
+      ...(keyHash !== undefined && { keyHash }),
+      ...(expired !== null && { lettersSince: expired.since }),
+    }
+    const listed = await this.#askToList(schedule, which, valueBytesFor(request))
     return {
       jobs: listed.jobs.map(one => ({ ...this.listedOf(schedule, one), cursor: one.cursor })),
       next: listed.next,
     }
+  }
+
+  async #askToList(
+    schedule: Topic,
+    which: LeaderRequest<'list'>['which'],
+    valueBytes: number,
+  ): Promise<Listed> {
+    const listed = await this.#access.jobs.tracked.ask('list', schedule, { which, valueBytes })
+    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    return listed
   }
 
   listedOf(schedule: Topic, listed: ListedStatus): Found {
@@ -168,13 +177,10 @@ export class StatusSource implements JobSource {
     let ids = page.jobs.filter(mayHaveStatus).flatMap(({ job }) => idsOf(job))
     if (schedule === null || this.#topics.topics.length > 1 || ids.length === 0) return page
 
+    const valueBytes = page.isFiltered ? VALUE_BYTES.listed : valueBytesFor(request)
     const known = new Map<string, ListedStatus>()
     while (ids.length > 0) {
-      const listed = await this.#access.jobs.tracked.ask('list', schedule, {
-        which: { ids },
-        valueBytes: page.isFiltered ? VALUE_BYTES.listed : valueBytesFor(request),
-      })
-      if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+      const listed = await this.#askToList(schedule, { ids }, valueBytes)
       for (const one of listed.jobs) known.set(one.status.id, one)
       ids = ids.slice(Number(listed.next ?? ids.length))
     }
@@ -223,11 +229,7 @@ export class StatusSource implements JobSource {
   /** A worker names a job of a direct queue by the position that it has got with it. */
   async #findDirect(schedule: Topic, directOffset: number): Promise<Found[]> {
     if (!supports(this.#access.node.image.cluster, QUEUES_CAN_BE_DIRECT)) return []
-    const listed = await this.#access.jobs.tracked.ask('list', schedule, {
-      which: { directOffset },
-      valueBytes: VALUE_BYTES.found,
-    })
-    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    const listed = await this.#askToList(schedule, { directOffset }, VALUE_BYTES.found)
     return listed.jobs.map(one => this.listedOf(schedule, one))
   }
 
@@ -242,11 +244,7 @@ export class StatusSource implements JobSource {
       one => one !== '' && one.length <= TRACKED_LIMITS.idLength,
     )
     if (schedule === null || ids.length === 0) return undefined
-    const listed = await this.#access.jobs.tracked.ask('list', schedule, {
-      which: { ids },
-      valueBytes: VALUE_BYTES.found,
-    })
-    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    const listed = await this.#askToList(schedule, { ids }, VALUE_BYTES.found)
     const hasOwnRunId =
       id === `${position.partition}-${position.offset}` ||
       record.headers.some(({ name }) => name === SCHEDULE_HEADERS.runId)
@@ -338,11 +336,7 @@ export class StatusSource implements JobSource {
 
   /** The leader would refuse the removal too, but only after the dead letter is dropped. */
   async #requireReach(schedule: Topic, id: string, reach: readonly string[]): Promise<void> {
-    const listed = await this.#access.jobs.tracked.ask('list', schedule, {
-      which: { ids: [id] },
-      valueBytes: 0,
-    })
-    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    const listed = await this.#askToList(schedule, { ids: [id] }, 0)
     const fault = reachError(id, listed.jobs[0]?.childQueues, reach)
     if (fault !== null) throw errorOf(fault.error!)
   }

@@ -79,7 +79,7 @@ function longestWaiting(table: StatusTable): Row | undefined {
 }
 
 type Asked = Omit<RequestIn<typeof messages.listStatuses>, 'topicId'>
-type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
+export type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
 
 /** For those who watch a queue. It writes nothing, so a deposed leader may still answer. */
 export async function listStatuses(store: Store, asked: Asked): Promise<Listed> {
