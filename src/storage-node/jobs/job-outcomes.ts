@@ -12,13 +12,9 @@ import { SKEW_MS, searchDead } from './dead/dead-jobs.ts'
 import { type Letter, type LetterTest, letterIn } from './dead/letter.ts'
 import { runIdIn } from './job-id.ts'
 import type { RecordAccess } from './record-access.ts'
-import type { QueueTopics } from './source.ts'
-import { newLookup, onlyTopicOf } from './source.ts'
-import type { StatusSource } from './sources/status-source.ts'
-import type { TopicSource } from './sources/topic-source.ts'
+import { newLookup, onlyTopicOf, type QueueTopics, type Sources } from './source.ts'
 
 type Outcome = Pick<Outcomes['jobs'][number], 'outcome' | 'reason'>
-type Sources = { readonly topic: TopicSource; readonly statuses: StatusSource }
 
 const AT_ONCE = 8
 

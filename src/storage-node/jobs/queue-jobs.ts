@@ -80,10 +80,7 @@ export class QueueJobs {
     this.#schedule = new ScheduleSource(access, topics)
     this.#letters = new LetterSource(access, topics)
     this.#topic = new TopicSource(access, topics, this.#letters)
-    this.#statuses = new StatusSource(access, topics, {
-      topic: this.#topic,
-      letters: this.#letters,
-    })
+    this.#statuses = new StatusSource(access, topics, { topic: this.#topic, letters: this.#letters })
     this.dead = new DeadSet(access, topics, this.#sources)
   }
 
@@ -137,13 +134,7 @@ export class QueueJobs {
 
   /** `since`: a time before which none of these records was written. */
   outcomes(positions: readonly Position[], since: number): Promise<Outcomes['jobs']> {
-    return outcomesOf(
-      this.#access,
-      this.topics,
-      { topic: this.#topic, statuses: this.#statuses },
-      positions,
-      since,
-    )
+    return outcomesOf(this.#access, this.topics, this.#sources, positions, since)
   }
 
   /** Finds the jobs with an id, or the one at an offset. */
@@ -151,13 +142,13 @@ export class QueueJobs {
     this.#check(which)
     const lookup = newLookup()
     // A status answers at once. Only a job without one is searched for.
-    const tracked = await this.#statuses.find(which, lookup)
+    const tracked = await this.#statuses.find(which)
     if (tracked.length > 0) {
       // It fills in the lookup.
       const all = await this.#withDelayed(tracked[0]!, which, lookup)
       return { ...lookup, all }
     }
-    const all = await this.#statuses.inPlaceOf(await this.#findRecords(which, lookup), which, lookup)
+    const all = await this.#statuses.inPlaceOf(await this.#findRecords(which, lookup), which)
     return { ...lookup, all }
   }
 

@@ -2,7 +2,7 @@ import { DmqError } from '../../shared/base/errors.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import type { ListedStatus } from '../../shared/protocol/peers/tracked-messages.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
-import type { FindJobQuery, FoundJob, FoundJobs } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { FoundJob, FoundJobs } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { PhaseCounts } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import type { AnyJob } from '../../shared/protocol/rest/tracked-as-found.ts'
 import type { JobTest } from '../delivery/job-store/job-filter.ts'
@@ -92,7 +92,6 @@ export type Counted<Facts> = Facts & { readonly phases: PhaseCounts }
 /** No job is counted or listed by two sources, unless it is on its way from one to the other. */
 export type JobSource = {
   list(request: PageRequest): Promise<SourcePage>
-  find(which: FindJobQuery, lookup: Lookup): Promise<Found[]>
   /** `reach` left out: the children of a job that is removed go on without it. */
   act(found: Found, action: JobAction, reach?: Reach): Promise<Acted>
 }

@@ -121,10 +121,7 @@ export const NOTHING_REDRIVEN: Readonly<Redriven> = {
 }
 
 /** Runs a redrive to its end, and resolves with the sums of its steps. */
-export async function redriveAll(
-  step: (next: Redriven['next']) => Promise<Redriven>,
-  onProgress: (sums: Redriven) => void = () => {},
-): Promise<Redriven> {
+export async function redriveAll(step: (next: Redriven['next']) => Promise<Redriven>): Promise<Redriven> {
   const sums = { ...NOTHING_REDRIVEN }
   do {
     const done = await step(sums.next)
@@ -134,7 +131,6 @@ export async function redriveAll(
       if (done[name] !== undefined) sums[name] = (sums[name] ?? 0) + done[name]
     sums.stalled = done.stalled
     sums.next = done.next
-    onProgress({ ...sums })
   } while (sums.next !== null)
   return sums
 }

@@ -14,7 +14,7 @@ import { Walks } from './walks.ts'
 type Asked<Message> = Omit<RequestIn<Message>, 'topicId'>
 type PageAsked = Asked<typeof messages.listUnfinishedStatuses>
 
-export const LIST_REST_MS = 3_600_000
+const LIST_REST_MS = 3_600_000
 /** One request looks at so many jobs, most of which may be gone. */
 const ROWS_MAX = 20_000
 

@@ -23,7 +23,7 @@ export type LeaderPlan = {
  * Shares out `max` among the leaders, beginning at another partition in each `turn`. If the request has got jobs before, it gets only
  * those. Leaders do not know what the others hand out, so only one of them may hand out suspects.
  */
-export function planReceive(
+function planReceive(
   offers: readonly PartitionOffer[],
   max: number,
   turn: number,

@@ -32,26 +32,27 @@ import { type ExpiredLetters, LetterExpiry } from '../dead/expired-letters.ts'
 import { errorOf, statusesNotServed } from '../faults.ts'
 import { runIdIn } from '../job-id.ts'
 import type { JobAccess } from '../record-access.ts'
-import type {
-  Acted,
-  Found,
-  JobSource,
-  Lookup,
-  PageRequest,
-  QueueTopics,
-  Reach,
-  SourcePage,
+import {
+  type Acted,
+  type Counted,
+  type Found,
+  type JobSource,
+  NO_JOBS,
+  newLookup,
+  onlyTopicOf,
+  type PageRequest,
+  type QueueTopics,
+  type Reach,
+  type SourcePage,
+  type Sources,
+  VALUE_BYTES,
+  valueBytesFor,
 } from '../source.ts'
-import { type Counted, NO_JOBS, newLookup, onlyTopicOf, VALUE_BYTES, valueBytesFor } from '../source.ts'
 import { statusesOfRuns } from '../tracked-attempts.ts'
-import type { LetterSource } from './letter-source.ts'
-import type { TopicSource, TrackedRecord } from './topic-source.ts'
+import type { TrackedRecord } from './topic-source.ts'
 
 /** The other sources that have a part of a tracked job. */
-type Others = {
-  readonly topic: TopicSource
-  readonly letters: LetterSource
-}
+type Others = Pick<Sources, 'topic' | 'letters'>
 
 /** The tracked jobs. It counts and lists those that have no record in the topic and no dead letter, and decides on all. */
 export class StatusSource implements JobSource {
@@ -209,7 +210,7 @@ export class StatusSource implements JobSource {
     return { ...page, jobs }
   }
 
-  async find(which: FindJobQuery, _lookup: Lookup, schedule = this.#schedule): Promise<Found[]> {
+  async find(which: FindJobQuery, schedule = this.#schedule): Promise<Found[]> {
     const { id } = which
     if (schedule !== null && which.partition === NO_PARTITION)
       return this.#findDirect(schedule, which.offset!)
@@ -275,7 +276,7 @@ export class StatusSource implements JobSource {
    * Returns a job by its status if other sources have found its records. It may have been added during their search, or this node
    * may not have heard of its schedule. To act on its record alone would leave its status, which runs it again.
    */
-  async inPlaceOf(all: Found[], which: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+  async inPlaceOf(all: Found[], which: FindJobQuery): Promise<Found[]> {
     const { queue } = this.#topics
     if (all.length === 0 || areStatusesCopied(this.#access.node.image, queue)) return all
     const hasRuns = all.some(({ job }) => hasRunHeader(job))
@@ -284,12 +285,12 @@ export class StatusSource implements JobSource {
       throw statusesNotServed({ name: scheduleNameOf(queue) }, 'COORDINATOR_NOT_AVAILABLE')
     if (which.id !== undefined) {
       const { isDirect: mayBeTakenIn } = shareRulesOf(this.#access.node.image.cluster, queue)
-      const late = hasRuns || mayBeTakenIn ? await this.find(which, lookup, schedule) : []
+      const late = hasRuns || mayBeTakenIn ? await this.find(which, schedule) : []
       return late.length === 0 ? all : late
     }
     const { id, partition, offset, phase } = all[0]!.job
     if (phase === 'done') return [(await this.ofRecord(all[0]!.job, schedule)) ?? all[0]!]
-    const [tracked] = id === null ? [] : await this.find({ id }, lookup, schedule)
+    const [tracked] = id === null ? [] : await this.find({ id }, schedule)
     return tracked?.job.partition === partition && tracked.job.offset === offset ? [tracked] : all
   }
 
@@ -325,8 +326,7 @@ export class StatusSource implements JobSource {
     // A direct queue may have written the dead letter since it was looked for.
     if (dead === undefined && changed.leftLetters?.some(isDirect)) await letters.dropLeft(changed.leftLetters)
     // A request that was sent again finds the job gone.
-    if (changed.results.length === 0)
-      return (await this.find({ id }, newLookup())).length === 0 ? 'changed' : 'moved'
+    if (changed.results.length === 0) return (await this.find({ id })).length === 0 ? 'changed' : 'moved'
     const { error } = changed.results[0]!
     if (error?.code === 'UNKNOWN_JOB' && action === 'remove') return 'changed'
     if (error?.code === 'UNKNOWN_JOB' || error?.code === 'WRONG_JOB_STATE') return 'moved'
