@@ -4,26 +4,27 @@ import { NAME_HEADER, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-
 import { idBeside } from '../queues/tracked/status.ts'
 
 type Position = { readonly partition: number; readonly offset: number }
-type Headers = readonly { readonly name: string; readonly value: unknown }[]
+export type Headers = readonly { readonly name: string; readonly value: unknown }[]
 
-function textOf(headers: Headers, name: string): string | undefined {
+/** Returns the last header with a name, as text. */
+export function headerText(headers: Headers, name: string): string | undefined {
   const value = headers.findLast(header => header.name === name)?.value
   return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : undefined
 }
 
 /** Returns the id of a job as its handler sees it. A record that another producer has written is named by its position. */
 export function jobIdOf(headers: Headers, { partition, offset }: Position): string {
-  return textOf(headers, SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`
+  return headerText(headers, SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`
 }
 
 /** All records of one job have the same run id, and so have its status and its dead letters. */
 export function runIdIn(headers: Headers, position: Position): string {
-  const runId = textOf(headers, SCHEDULE_HEADERS.runId) ?? jobIdOf(headers, position)
+  const runId = headerText(headers, SCHEDULE_HEADERS.runId) ?? jobIdOf(headers, position)
   return firstCharacters(runId, TRACKED_LIMITS.runIdLength)
 }
 
 export function jobNameOf(headers: Headers): string | null {
-  return textOf(headers, NAME_HEADER) ?? null
+  return headerText(headers, NAME_HEADER) ?? null
 }
 
 /** True if a status with `id` can be that of the record with `recordId` at this position. */

@@ -14,7 +14,7 @@ import { settingsIn } from '../../delivery/job-store/job-record.ts'
 import { isOwnHeader } from '../../delivery/job-store/own-headers.ts'
 import { statusesOf } from '../../delivery/job-store/statuses-of.ts'
 import { statusesNotServed } from '../faults.ts'
-import { jobIdOf, jobNameOf } from '../job-id.ts'
+import { headerText, jobIdOf, jobNameOf } from '../job-id.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { DeadJob } from './dead-ids.ts'
 import { isOfFlow } from './letter.ts'
@@ -51,8 +51,7 @@ function explained(result: ChangeResult): ChangeResult {
   )
 }
 
-function changeOf({ letter, key, value, headers: stored }: WholeLetter, rules: ShareRules): Change {
-  const all = stored.map(({ name, value }) => ({ name: name.toString(), value }))
+function changeOf({ letter, key, value, headers: all }: WholeLetter, rules: ShareRules): Change {
   if (isOfFlow({ headers: all }))
     return { move: { id: idAside(jobIdOf(all, letter), letter), from: ['failed'], resets: ['attempts'] } }
   const name = jobNameOf(all)
@@ -60,7 +59,7 @@ function changeOf({ letter, key, value, headers: stored }: WholeLetter, rules: S
     .filter(header => !isLetterHeader(header) && !isOwnHeader(header.name))
     .map(({ name, value }) => ({ name, value: contentOf(value) }))
   const job = { id: jobIdOf(all, letter), key: contentOf(key), value: contentOf(value), headers }
-  const text = (name: string): string => all.findLast(one => one.name === name)?.value?.toString() ?? ''
+  const text = (name: string): string => headerText(all, name) ?? ''
   const runId = firstCharacters(text(SCHEDULE_HEADERS.runId), TRACKED_LIMITS.runIdLength)
   const own = {
     ...settingsIn(text(RUN_HEADER), { rules }),

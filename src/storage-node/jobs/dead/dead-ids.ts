@@ -1,18 +1,17 @@
 import { RETRIES_TAKE_THEIR_IDS, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { Header } from '../../../shared/protocol/kafka/records.ts'
+import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Delivered } from '../../delivery/schedule/own-records.ts'
 import { takesIdUntilDone } from '../../delivery/schedule/run-id.ts'
 import type { PutResult } from '../../delivery/schedule/unique-jobs.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
+import { headerText } from '../job-id.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { Letter } from './letter.ts'
 
-export type DeadJob = {
-  readonly letter: Letter
-  readonly headers: readonly { readonly name: string | Buffer; readonly value: Buffer | null }[]
-}
+export type DeadJob = { readonly letter: Letter; readonly headers: readonly Header[] }
 
 /** A dead job that was sent with `unique: 'untilDone'` has freed its id. It must take that again before it is retried. */
 export class DeadIds {
@@ -54,8 +53,8 @@ export class DeadIds {
       if (schedule === undefined || scheduleTargetOf(schedule) !== topic) continue
       const queue = this.#queue === topic ? undefined : this.#queue
       const items = own.flatMap(job => {
-        const id = headerOf(job, SCHEDULE_HEADERS.id)
-        const runId = headerOf(job, SCHEDULE_HEADERS.runId)?.toString() ?? ''
+        const id = headerIn(job, SCHEDULE_HEADERS.id)
+        const runId = headerText(job.headers, SCHEDULE_HEADERS.runId) ?? ''
         if (id === null || !takesIdUntilDone(runId, queue)) return []
         const { partition, offset } = positionOf(job)
         return { topicId: schedule.id, partition: 0, job, id, sendId: runId, position: { partition, offset } }
@@ -70,8 +69,4 @@ export class DeadIds {
     }
     return jobs.map(job => results.get(job) ?? 'stored')
   }
-}
-
-function headerOf({ headers }: DeadJob, name: string): Buffer | null {
-  return headers.findLast(header => header.name.toString() === name)?.value ?? null
 }

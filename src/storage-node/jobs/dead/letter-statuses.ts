@@ -11,7 +11,7 @@ import { areStatusesCopied, statusesOf } from '../../delivery/job-store/statuses
 import { isAt } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import { statusesNotServed } from '../faults.ts'
-import { jobIdOf } from '../job-id.ts'
+import { headerText, jobIdOf } from '../job-id.ts'
 import type { JobAccess } from '../record-access.ts'
 import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { DeadJob } from './dead-ids.ts'
@@ -87,21 +87,15 @@ export class LetterStatuses {
 
 /** True if the status with this id is a dead flow whose own id another job has taken. */
 export function isSetAside(job: DeadJob, id: string): boolean {
-  return isOfFlow(job) && id !== jobIdOf(headersOf(job), job.letter)
-}
-
-function headersOf({ headers }: DeadJob): { readonly name: string; readonly value: Buffer | null }[] {
-  return headers.map(({ name, value }) => ({ name: name.toString(), value }))
+  return isOfFlow(job) && id !== jobIdOf(job.headers, job.letter)
 }
 
 function runHeaderOf(job: DeadJob): string | undefined {
-  return headersOf(job)
-    .findLast(({ name }) => name === RUN_HEADER)
-    ?.value?.toString()
+  return headerText(job.headers, RUN_HEADER)
 }
 
 function idsOf(job: DeadJob): string[] {
-  const id = jobIdOf(headersOf(job), job.letter)
+  const id = jobIdOf(job.headers, job.letter)
   const ids = runHeaderOf(job) === undefined ? [id, idBeside(id, job.letter)] : [id]
   if (isOfFlow(job)) ids.push(idAside(id, job.letter))
   return ids.filter(one => one !== '' && one.length <= TRACKED_LIMITS.idLength)

@@ -4,9 +4,7 @@ import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobView, LetterView } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { FLOW_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobTest } from '../../delivery/job-store/job-filter.ts'
-import { jobIdOf, jobNameOf } from '../job-id.ts'
-
-type Headers = readonly { readonly name: string; readonly value: unknown }[]
+import { type Headers, headerText, jobIdOf, jobNameOf } from '../job-id.ts'
 
 /** What the headers of a dead letter say. Letters that were copied from Kafka lack the last four. */
 export type Letter = {
@@ -23,10 +21,8 @@ export type Letter = {
 
 /** Null: the record is no letter of this queue. Anybody who may write to the topic can have written it. */
 export function letterIn(queue: string, headers: Headers): Letter | null {
-  const text = (name: keyof typeof LETTER_HEADERS): string | null => {
-    const value = headers.findLast(header => header.name === LETTER_HEADERS[name])?.value
-    return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : null
-  }
+  const text = (name: keyof typeof LETTER_HEADERS): string | null =>
+    headerText(headers, LETTER_HEADERS[name]) ?? null
   const number = (name: keyof typeof LETTER_HEADERS, max = 2 ** 31 - 1): number | null =>
     /^\d{1,16}$/.test(text(name) ?? '') && Number(text(name)) <= max ? Number(text(name)) : null
   const topic = text('topic')
@@ -47,12 +43,8 @@ export function letterIn(queue: string, headers: Headers): Letter | null {
 }
 
 /** The dead letter of a parent or a child lacks its flow, so only its status can run the job again. */
-export function isOfFlow({
-  headers,
-}: {
-  readonly headers: readonly { readonly name: string | Buffer }[]
-}): boolean {
-  return headers.some(({ name }) => name.toString() === FLOW_HEADER)
+export function isOfFlow({ headers }: { readonly headers: Headers }): boolean {
+  return headers.some(({ name }) => name === FLOW_HEADER)
 }
 
 /** NaN: the letter does not tell. */

@@ -2,6 +2,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { LOCK_MS_MAX, redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import type { Header } from '../../../shared/protocol/kafka/records.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import { JOBS_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import type {
@@ -31,7 +32,8 @@ import { repeatedIn } from './repeated-letters.ts'
 /** All redrives of a queue are one worker, so each can take over what one that was killed has left locked. */
 const WORKER = 'redrive'
 
-type Taken = DeliveredJob & { readonly letter: Letter }
+type Received = Omit<DeliveredJob, 'headers'> & { readonly headers: Header[] }
+type Taken = Received & { readonly letter: Letter }
 
 /**
  * One request of a redrive. It reads the letters as a share group, and accepts one only when its job is committed. Letters
@@ -121,10 +123,10 @@ export class Redrive {
       return false
     }
     const inTime = all.filter(({ offset }) => offset < end)
-    const letters = inTime.map(job => letterIn(this.#queue, headersOf(job)))
+    const letters = inTime.map(job => letterIn(this.#queue, job.headers))
     const own = inTime
       .flatMap((job, i) => (letters[i] ? { ...job, letter: letters[i] } : []))
-      .filter(job => this.#matches(job.letter, { ...job, headers: headersOf(job) }))
+      .filter(job => this.#matches(job.letter, job))
     const source = { queue: this.#queue, topic: name, partitionCount: rows.length }
     const repeated = await repeatedIn(client, source, own)
     this.#done.repeated += repeated.size
@@ -142,8 +144,8 @@ export class Redrive {
     return inTime.length === all.length || this.#hasMore(name, partition, end)
   }
 
-  #receive(topicId: string, partition: number): Promise<DeliveredJob[]> {
-    return this.#records.jobs.receiver.receive({
+  async #receive(topicId: string, partition: number): Promise<Received[]> {
+    const jobs = await this.#records.jobs.receiver.receive({
       group: this.#group,
       topicId,
       partitions: [partition],
@@ -156,6 +158,10 @@ export class Redrive {
       left: new AbortController().signal,
       checkRights: () => {},
     })
+    return jobs.map(job => ({
+      ...job,
+      headers: job.headers.map(({ name, value }) => ({ name: name.toString(), value })),
+    }))
   }
 
   /** A partition also hands out nothing if it has no leader or is damaged, and it passes over letters that the bucket does not give. */
@@ -294,12 +300,8 @@ export async function firstRedrivePlace(
   return { node: '', letterTopicId: letters?.id ?? '', ends }
 }
 
-function headersOf({ headers }: DeliveredJob): { name: string; value: Buffer | null }[] {
-  return headers.map(({ name, value }) => ({ name: name.toString(), value }))
-}
-
-function recordIn(job: DeliveredJob): object {
-  const headers = headersOf(job).filter(header => !isLetterHeader(header))
+function recordIn(job: Taken): object {
+  const headers = job.headers.filter(header => !isLetterHeader(header))
   return {
     key: contentOf(job.key),
     value: contentOf(job.value),

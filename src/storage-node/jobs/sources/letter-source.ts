@@ -23,7 +23,7 @@ import { deathTimeOf, isOfFlow, type Letter, letterIn, letterTestOf } from '../d
 import { countOwnLetters, isShared } from '../dead/own-letters.ts'
 import { countWrittenLetters } from '../dead/written-letters.ts'
 import { noRoom, unknownOutcome } from '../faults.ts'
-import { isStatusIdOf, jobIdOf } from '../job-id.ts'
+import { headerText, isStatusIdOf, jobIdOf } from '../job-id.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type {
   Acted,
@@ -159,7 +159,7 @@ export class LetterSource implements JobSource {
   /** Drops the dead letters of a tracked job that has been retried since. A redrive that has ended halfway leaves them. */
   async dropEarlier({ id, addedAt }: JobStatus): Promise<void> {
     const isMeant: LetterSearch['isMeant'] = (letter, { headers }) => {
-      const run = headers.findLast(({ name }) => name === RUN_HEADER)?.value?.toString()
+      const run = headerText(headers, RUN_HEADER)
       return run !== undefined && runHeaderIn(run).addedAt === addedAt && jobIdOf(headers, letter) === id
     }
     for (const found of await this.#search(
