@@ -22,6 +22,8 @@ import { serveSingleJobs } from './single-jobs.ts'
 /** `ends`: by partition, the offset before which it has counted. */
 export type LetterCount = { readonly count: number; readonly ends: readonly number[] }
 
+export type PageOfJobs = Pick<RequestIn<typeof messages.listJobs>, 'state' | 'partition' | 'from' | 'limit'>
+
 /** The queues of the cluster, for operators. Any storage node has them: it asks the coordinator, which asks the leaders. */
 export class Queues {
   /** A redrive takes over the letters that an earlier one holds, so their steps must not overlap. */
@@ -94,6 +96,11 @@ export class Queues {
     return this.#ask(messages.listJobs, request)
   }
 
+  /** The same for one topic, with all its records. */
+  jobsIn(group: string, topic: string, asked: PageOfJobs): Promise<ResponseIn<typeof messages.listJobs>> {
+    return this.jobs({ ...asked, group, topic, topics: [topic], readable: [topic] })
+  }
+
   /** Resolves with what a group has not finished in each partition of a topic. All of it, if there is no such group. */
   unfinished(group: string, topic: string): Promise<ResponseIn<typeof messages.listUnfinished>> {
     return this.#ask(messages.listUnfinished, { group, topic })
@@ -109,11 +116,7 @@ export class Queues {
   /** Does the same, and resolves with the ends of their partitions. */
   async beginRedrive(queue: string, topic: string): Promise<number[]> {
     const group = await this.openLetters(queue, topic)
-    const { partitions } = await this.#ask(messages.describeQueue, { group, topic })
-    return partitions.map(({ partition, end }) => {
-      if (end !== null) return end
-      throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
-    })
+    return endsOf((await this.#ask(messages.describeQueue, { group, topic })).partitions)
   }
 
   /** Lets a group go on at the ends of its topics, or of one. Resolves with its partitions, which count the jobs that are dropped. */
@@ -194,4 +197,11 @@ export class Queues {
     )
     return answers.flatMap(answer => answer?.partitions ?? []).length >= rows.length
   }
+}
+
+export function endsOf(partitions: readonly QueuePartition[]): number[] {
+  return partitions.map(({ topic, partition, end }) => {
+    if (end !== null) return end
+    throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
+  })
 }

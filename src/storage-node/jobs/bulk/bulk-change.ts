@@ -9,6 +9,7 @@ import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { ownPhasesOf, previewOf } from '../../../shared/protocol/rest/bulk-counts.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
+import { endsOf } from '../../delivery/operators/queues.ts'
 import { parsedJson } from '../../where/comparison.ts'
 import { firstRedrivePlace } from '../dead/redrive.ts'
 import type { JobAccess } from '../record-access.ts'
@@ -17,7 +18,7 @@ import { type Bulk, type BulkRequest, Cursor, type Done, PAGE, type Stage } from
 import { changeDelayed } from './delayed.ts'
 import { changeLetters } from './letters.ts'
 import { countElsewhere, epochsOf } from './miscounts.ts'
-import { changeRecords, endsOf } from './records.ts'
+import { changeRecords } from './records.ts'
 import { changeAdopted, changeStatuses, purgeLateDead, scheduleFactsOf, selectStatuses } from './statuses.ts'
 
 /** Statuses go before the topic, since a job whose record alone is dropped runs again. */

@@ -9,6 +9,7 @@ import { phasesOfRecords, recordStateOf } from '../../../shared/protocol/rest/ol
 import type { QueuePartition } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { endsOf } from '../../delivery/operators/queues.ts'
 import { searchedOf } from '../searched.ts'
 import type { Found } from '../source.ts'
 import { positionOf, requireDecided } from '../sources/positions.ts'
@@ -27,13 +28,6 @@ export const changeRecords: Stage = async bulk => {
   if (dropsTopicRanges(bulk)) return hasAll(bulk, IN_TOPIC) ? dropAll(bulk) : dropStates(bulk, phases)
   cursor.ends ??= endsOf((await sources.topic.count()).partitions)
   return changePage(bulk, phases)
-}
-
-export function endsOf(partitions: readonly QueuePartition[]): number[] {
-  return partitions.map(({ topic, partition, end }) => {
-    if (end !== null) return end
-    throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
-  })
 }
 
 /** Statuses name only records of the topic with the name of their queue. */

@@ -5,6 +5,7 @@ import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LetterList } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
+import { placeIn } from '../../queues/sorted-offsets.ts'
 import { rangesFrom } from '../../topics/records-from.ts'
 import type { TopicRecord } from '../../topics/topic-record.ts'
 import { NewestRecords, type SearchBudget } from '../newest-records.ts'
@@ -54,7 +55,7 @@ export async function searchDead(
 }
 
 export function isUnfinished({ next, removed, ranges }: Unfinished, offset: number): boolean {
-  if (offset >= next) return removed[lowerBound(removed.length, i => removed[i]! < offset)] !== offset
+  if (offset >= next) return removed[placeIn(removed, offset)] !== offset
   return isInRanges(ranges, offset)
 }
 

@@ -65,14 +65,12 @@ export class DeadSet {
     const { newestFirst = false, before, partition, from, limit } = query
     const filter = jobTestOf(query)
     if (!newestFirst && before === undefined && filter === null) {
-      const topics = [letters.name]
-      const asked = { group: redriveGroupOf(queue), topic: letters.name, topics, readable: topics }
-      const { jobs, hasMore } = await this.#access.jobs.queues.jobs({
-        ...asked,
-        partition,
-        from: from ?? 0,
-        limit,
-      })
+      const page = { partition, from: from ?? 0, limit }
+      const { jobs, hasMore } = await this.#access.jobs.queues.jobsIn(
+        redriveGroupOf(queue),
+        letters.name,
+        page,
+      )
       return { letters: jobs.flatMap(job => letterView(queue, job) ?? []), hasMore }
     }
     if ((from ?? partition) !== undefined)

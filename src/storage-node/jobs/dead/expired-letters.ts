@@ -69,8 +69,8 @@ export class LetterExpiry {
   }
 
   async #oldest(topic: string, partition: number, limit: number): Promise<JobView[]> {
-    const asked = { group: redriveGroupOf(this.#queue), topic, topics: [topic], readable: [topic], partition }
-    return (await this.#access.jobs.queues.jobs({ ...asked, from: 0, limit })).jobs
+    const group = redriveGroupOf(this.#queue)
+    return (await this.#access.jobs.queues.jobsIn(group, topic, { partition, from: 0, limit })).jobs
   }
 
   /** A batch of dead letters is in the order of their records, so the first failure may be that of any in the first batch. */

@@ -2,11 +2,11 @@
 
 import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import { nullIfRefused } from '../../../shared/base/errors.ts'
-import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { placeIn } from '../../queues/sorted-offsets.ts'
 import { type Range, rangesFrom } from '../../topics/records-from.ts'
 import { TopicReader } from '../../topics/topic-reader.ts'
 import type { RecordAccess } from '../record-access.ts'
@@ -103,7 +103,7 @@ function knownOf({ jobs }: RecordAccess, name: string): Known {
 function keptOf(read: Read | undefined, start: number, end: number): Read {
   if (read === undefined || start < read.start || start > read.end || end < read.end)
     return { start, end: start, offsets: [] }
-  read.offsets.splice(0, rankOf(read.offsets, start))
+  read.offsets.splice(0, placeIn(read.offsets, start))
   read.start = start
   return read
 }
@@ -114,11 +114,7 @@ function countUnfinished(
   end: number,
 ): number {
   const between = (first: number, behind: number): number =>
-    Math.max(0, rankOf(offsets, Math.min(behind, end)) - rankOf(offsets, first))
+    Math.max(0, placeIn(offsets, Math.min(behind, end)) - placeIn(offsets, first))
   const met = ranges.reduce((sum, [first, behind]) => sum + between(first, behind), 0)
   return met + between(next, end) - removed.reduce((sum, offset) => sum + between(offset, offset + 1), 0)
-}
-
-function rankOf(offsets: readonly number[], offset: number): number {
-  return lowerBound(offsets.length, i => offsets[i]! < offset)
 }

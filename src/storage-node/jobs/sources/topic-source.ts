@@ -1,6 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { JobView, ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
@@ -8,6 +8,7 @@ import { phaseOf, phasesOfRecords, recordStateOf } from '../../../shared/protoco
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { rangesIn } from '../../delivery/operators/coordinator-side.ts'
+import type { PageOfJobs } from '../../delivery/operators/queues.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
 import type { ChangeResult, JobAction } from '../../delivery/workers/leaders.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
@@ -136,18 +137,8 @@ export class TopicSource implements JobSource {
     return { jobs, next: null, isComplete }
   }
 
-  #views(
-    { name }: Topic,
-    asked: Pick<RequestIn<typeof messages.listJobs>, 'state' | 'partition' | 'from' | 'limit'>,
-  ): Promise<ResponseIn<typeof messages.listJobs>> {
-    const topics = [name]
-    return this.#records.jobs.queues.jobs({
-      ...asked,
-      group: this.#topics.queue,
-      topic: name,
-      topics,
-      readable: topics,
-    })
+  #views({ name }: Topic, asked: PageOfJobs): Promise<ResponseIn<typeof messages.listJobs>> {
+    return this.#records.jobs.queues.jobsIn(this.#topics.queue, name, asked)
   }
 
   /** The coordinator tells only the beginnings of long records. This reads them until they have `room` bytes. */
