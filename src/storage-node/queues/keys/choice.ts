@@ -41,35 +41,20 @@ export class Choice {
   #lookAt(place: number): void {
     const lane: Lane | undefined = this.#lanes.open.all[place]
     if (lane === undefined) return
-    const {
-      keyHash,
-      priority,
-      sequence,
-      running,
-      retrying,
-      weight,
-      used,
-      countedAt,
-      aheadMs,
-      heldUntil,
-      allowedAtUs,
-      own,
-    } = lane
-    const row = this.#lanes.table.ofKey(keyHash, 0)!
     this.#drafts.add({
-      keyHash,
-      priority,
-      sequence,
-      running,
-      retrying,
-      weight,
-      used,
-      countedAt,
-      aheadMs,
-      heldUntil,
-      allowedAtUs,
-      own,
-      row,
+      keyHash: lane.keyHash,
+      priority: lane.priority,
+      sequence: lane.sequence,
+      running: lane.running,
+      retrying: lane.retrying,
+      weight: lane.weight,
+      used: lane.used,
+      countedAt: lane.countedAt,
+      aheadMs: lane.aheadMs,
+      heldUntil: lane.heldUntil,
+      allowedAtUs: lane.allowedAtUs,
+      own: lane.own,
+      row: this.#lanes.table.ofKey(lane.keyHash, 0)!,
       taken: 0,
       place,
     })
