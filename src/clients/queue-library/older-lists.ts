@@ -5,6 +5,7 @@ import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import type { ScheduleView } from '../../shared/protocol/rest/routes/schedules.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
+import { NOTHING_KNOWN } from '../../shared/protocol/rest/tracked-as-found.ts'
 import { textIn } from './attempt.ts'
 import { QueueError } from './errors.ts'
 import { askAboutJobs } from './job-info.ts'
@@ -88,40 +89,18 @@ function scheduledJobOf({
   scheduledAt: timestamp,
   ...content
 }: ScheduleView['jobs'][number]): FoundJob {
-  return {
-    id: textIn(id),
-    state: 'scheduled',
-    partition: null,
-    offset: null,
-    attempts: 0,
-    reason: null,
-    diedAt: null,
-    record: { ...content, timestamp, isCut: false },
-    worker: null,
-    runningSince: null,
-    dueAt,
-  }
+  const record = { ...content, timestamp, isCut: false }
+  return { ...NOTHING_KNOWN, id: textIn(id), state: 'scheduled', dueAt, record }
 }
 
 function deadJobOf({
   id = null,
-  job: { partition, offset },
-  deliveryCount,
+  job,
+  deliveryCount: attempts,
   reason,
   diedAt,
   record,
 }: LetterView): FoundJob {
-  return {
-    id,
-    state: 'dead',
-    partition,
-    offset,
-    attempts: deliveryCount,
-    reason,
-    diedAt,
-    record,
-    worker: null,
-    runningSince: null,
-    dueAt: null,
-  }
+  const { partition, offset } = job
+  return { ...NOTHING_KNOWN, id, state: 'dead', partition, offset, attempts, reason, diedAt, record }
 }

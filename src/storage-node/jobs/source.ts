@@ -110,17 +110,6 @@ export const LOOKUP_BUDGET: SearchBudget = { bytes: 256 * 1024 * 1024, ms: 8_000
 /** A repeating job that allows overlaps may have any number of runs with one id. */
 export const FOUND_MAX = 20
 
-export const NOTHING_KNOWN = {
-  partition: null,
-  offset: null,
-  attempts: 0,
-  worker: null,
-  runningSince: null,
-  dueAt: null,
-  diedAt: null,
-  reason: null,
-}
-
 export function valueBytesFor({ filter }: Pick<PageRequest, 'filter'>): number {
   return filter === null ? VALUE_BYTES.listed : VALUE_BYTES.searched
 }

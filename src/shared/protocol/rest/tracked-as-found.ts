@@ -6,6 +6,18 @@ import type { JobStatus } from './status-schemas.ts'
 /** A job of any kind, as a node has it. Its response gets `state` only at the edge. */
 export type AnyJob = Omit<FoundJob, 'state' | 'phase'> & Standing
 
+/** The fields of a job that not every place knows. */
+export const NOTHING_KNOWN = {
+  partition: null,
+  offset: null,
+  attempts: 0,
+  worker: null,
+  runningSince: null,
+  dueAt: null,
+  diedAt: null,
+  reason: null,
+}
+
 const PHASE_OF = {
   delayed: 'scheduled',
   prioritized: 'available',

@@ -6,6 +6,7 @@ import type { LeftLetter } from '../../../shared/protocol/peers/tracked-messages
 import type { FindJobQuery } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { NO_COUNTS } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
+import { NOTHING_KNOWN } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
@@ -41,7 +42,6 @@ import {
   FOUND_MAX,
   LOOKUP_BUDGET,
   NO_JOBS,
-  NOTHING_KNOWN,
   newLookup,
   noteEnd,
   onlyTopicOf,

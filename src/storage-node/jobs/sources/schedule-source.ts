@@ -3,6 +3,7 @@ import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { NOTHING_KNOWN } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
@@ -10,7 +11,7 @@ import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { scheduleNotServed, unknownOutcome } from '../faults.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { Acted, Found, JobSource, Lookup, PageRequest, QueueTopics, SourcePage } from '../source.ts'
-import { NO_JOBS, NOTHING_KNOWN, VALUE_BYTES, valueBytesFor } from '../source.ts'
+import { NO_JOBS, VALUE_BYTES, valueBytesFor } from '../source.ts'
 
 /** Time enough to write a cancel. */
 const CANCEL_MS = 60_000

@@ -7,6 +7,7 @@ import type { JobView, ShownRecord } from '../../../shared/protocol/rest/letter-
 import { phaseOf, phasesOfRecords, recordStateOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import { NOTHING_KNOWN } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { rangesIn } from '../../delivery/operators/coordinator-side.ts'
 import type { PageOfJobs } from '../../delivery/operators/queues.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
@@ -27,7 +28,6 @@ import {
   FOUND_MAX,
   LOOKUP_BUDGET,
   NO_JOBS,
-  NOTHING_KNOWN,
   newLookup,
   noteEnd,
   onlyTopicOf,
