@@ -1,6 +1,5 @@
 import { JOBS_ARE_TRACKED } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, detached, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { Row } from '../../queues/table/status-table.ts'
@@ -45,7 +44,6 @@ export class RecordSender {
   readonly #withdrawn = new Set<string>()
   /** 1 after a refusal that has named no record. */
   #runsMax = ROUND.runs
-  #turn = 0
 
   constructor(store: Store, writer: TargetWriter) {
     this.#store = store
@@ -64,10 +62,8 @@ export class RecordSender {
   async round(prioritized: number): Promise<SendError> {
     const store = this.#store
     if (!this.#isLoaded) await this.#load()
-    const { target } = store
-    if (target === undefined) return `its target, the topic ${store.queue}, does not exist`
-    if (target.config[COPY_OF])
-      return `its target, ${target.name}, is being copied. Run: dmq topic promote ${target.name}`
+    const target = this.#writer.targetNamed(store.queue)
+    if (typeof target === 'string') return target
     const settling = this.#pending.all.map(async batch =>
       this.#end(
         batch,
@@ -77,11 +73,7 @@ export class RecordSender {
     const faults = settling.length === 0 ? [] : await Promise.all(settling)
     if (store.rules.isDirect) return faults.find(error => error !== null) ?? null
 
-    const { image } = store.broker.clusterView
-    const usable = [...target.rows.keys()].filter(
-      i => image.partition(target.rows[i]!).leader !== null && !this.#pending.has(i),
-    )
-    const anyPartition = usable[this.#turn++ % usable.length] ?? 0
+    const anyPartition = this.#writer.nextPartitionOf(target, this.#pending)
     const byPartition = Map.groupBy(await this.#nextRuns(target, prioritized), ({ record: { key } }) =>
       key === null ? anyPartition : partitionOfKey(key, target.rows.length),
     )
@@ -103,12 +95,7 @@ export class RecordSender {
 
   async #nextRuns(target: Topic, prioritized: number): Promise<Run[]> {
     const store = this.#store
-    const { image, brokerId } = store.broker.clusterView
-    const bytesMax = Math.min(
-      ROUND.bytes,
-      configNumber(image.configOf(target, brokerId), 'max.message.bytes'),
-      store.schedule.batchBytesMax,
-    )
+    const bytesMax = Math.min(ROUND.bytes, this.#writer.bytesMaxOf(target), store.schedule.batchBytesMax)
     const firstOf = (list: 'ready' | 'prioritized', count: number): Row[] =>
       store.table
         .slice(list, 0, count + this.#pending.jobCount)

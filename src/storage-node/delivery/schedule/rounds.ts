@@ -1,6 +1,6 @@
 import { assert } from '../../../shared/base/assert.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -48,8 +48,6 @@ export class Rounds {
     number,
     { readonly job: TableEntry; readonly key: Buffer; readonly reason: string }
   >()
-  /** Records without a key: each round brings them to the next partition. */
-  #turn = 0
 
   constructor(parts: RoundsParts) {
     this.#parts = parts
@@ -88,21 +86,22 @@ export class Rounds {
   }
 
   async #deliverDue(): Promise<Fault> {
+    const { writer } = this.#parts
     const schedule = this.#schedule
-    const before = this.#target()
+    const before = writer.targetNamed(schedule.targetName)
     if (typeof before === 'string') return before
     // The time is taken first. So each cancel that was acknowledged before a job was due lies before the record of its batch.
     const { now } = schedule
-    const { jobs, hasMore, isDamaged } = await readDueJobs(schedule, now, this.#bytesMaxOf(before))
+    const { jobs, hasMore, isDamaged } = await readDueJobs(schedule, now, writer.bytesMaxOf(before))
     if (jobs.length === 0 && !(await schedule.committed())) return CANNOT_COMMIT
     const lastRuns = await this.#lastRunsOf(jobs)
     // It may have been deleted during these waits, and its rows may now be those of another topic.
-    const target = this.#target()
+    const target = writer.targetNamed(schedule.targetName)
     if (typeof target === 'string') return target
 
     const skipped = jobs.filter(job => lastRuns.get(job) === 'unfinished' && schedule.isCurrent(job))
     schedule.appendAll(skipped.map(job => this.#successorOf(job, null)))
-    const anyPartition = this.#anyPartitionOf(target)
+    const anyPartition = writer.nextPartitionOf(target, schedule.pending)
     const byPartition = Map.groupBy(
       jobs.filter(job => !lastRuns.has(job)),
       ({ record: { key } }) => (key === null ? anyPartition : partitionOfKey(key, target.rows.length)),
@@ -132,7 +131,7 @@ export class Rounds {
     const notTaken = (why: string): string => `${target.name} does not take them now: ${why}`
     if (schedule.pending.has(partition))
       return notTaken(`earlier jobs are on their way to partition ${partition}`)
-    const bytesMax = Math.min(BATCH_BYTES, this.#bytesMaxOf(target), schedule.batchBytesMax)
+    const bytesMax = Math.min(BATCH_BYTES, writer.bytesMaxOf(target), schedule.batchBytesMax)
     const left = batchesOf(jobs, bytesMax, ({ record }) => record)
     for (let next = left.shift(); next !== undefined; next = left.shift()) {
       const name = await writer.nameBatch(target, partition)
@@ -205,29 +204,5 @@ export class Rounds {
     const key = Buffer.from(table === 'repeats' ? repeatNameIn(stored.key!) : stored.key!)
     if (this.#refused.size < REFUSED_NAMED || this.refused.length < REFUSED_NAMED)
       this.#refused.set(offset, { job, key, reason })
-  }
-
-  /** A text says why there is none. */
-  #target(): Topic | string {
-    const name = this.#schedule.targetName
-    const target = this.#parts.broker.clusterView.image.topic(name)
-    if (target === undefined) return `its target, the topic ${name}, does not exist`
-    return target.config[COPY_OF]
-      ? `its target, ${name}, is being copied. Run: dmq topic promote ${name}`
-      : target
-  }
-
-  #bytesMaxOf(target: Topic): number {
-    const { image, brokerId } = this.#parts.broker.clusterView
-    return configNumber(image.configOf(target, brokerId), 'max.message.bytes')
-  }
-
-  #anyPartitionOf({ rows }: Topic): number {
-    const { image } = this.#parts.broker.clusterView
-    const usable = [...rows.keys()].filter(
-      partition =>
-        image.partition(rows[partition]!).leader !== null && !this.#schedule.pending.has(partition),
-    )
-    return usable[this.#turn++ % usable.length] ?? 0
   }
 }

@@ -1,6 +1,7 @@
 import { SCHEDULES_DELIVER_ONCE, supports } from '../../../shared/metadata/features.ts'
 import { isUniqueProducerId } from '../../../shared/metadata/producer-id-ranges.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
 import { batchWith, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -29,10 +30,32 @@ export class TargetWriter {
   readonly #ends = new Map<string, { readonly offset: number; readonly at: number }>()
   /** How far the leaders have searched for a batch that is in doubt. */
   readonly #searched = new WeakMap<BatchState, number>()
+  #turn = 0
 
   constructor(broker: Broker, parts: TargetParts) {
     this.#broker = broker
     this.#parts = parts
+  }
+
+  /** A text says why no jobs can go there. */
+  targetNamed(name: string): Topic | string {
+    const target = this.#broker.clusterView.image.topic(name)
+    if (target === undefined) return `its target, the topic ${name}, does not exist`
+    return target.config[COPY_OF]
+      ? `its target, ${name}, is being copied. Run: dmq topic promote ${name}`
+      : target
+  }
+
+  bytesMaxOf(target: Topic): number {
+    const { image, brokerId } = this.#broker.clusterView
+    return configNumber(image.configOf(target, brokerId), 'max.message.bytes')
+  }
+
+  /** For records without a key: each round brings them to the next partition that has a leader, and no batch on its way. */
+  nextPartitionOf({ rows }: Topic, pending: { has(partition: number): boolean }): number {
+    const { image } = this.#broker.clusterView
+    const usable = [...rows.keys()].filter(i => image.partition(rows[i]!).leader !== null && !pending.has(i))
+    return usable[this.#turn++ % usable.length] ?? 0
   }
 
   /** Names the next batch to a partition. `state` null: batches have no names at the level in force. `error`: why it can get none now. */
