@@ -1,12 +1,12 @@
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
+import { closed } from './fields.ts'
 import { JOBS_MAX, QUEUES_MAX } from './job-limits.ts'
 import { recordContent } from './record-schemas.ts'
 import { JobStatus, Result, ResultError } from './status-schemas.ts'
 import { RateWindow } from './take-schemas.ts'
 
 /** What workers and storage nodes say to each other. */
-const closed = { additionalProperties: false }
 
 export const WAIT_MS_MAX = 60_000
 

@@ -8,6 +8,7 @@ import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { NAME_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { FoundScheduler } from '../job-store/reads/job-schedulers.ts'
+import { LISTED_BYTES } from '../job-store/reads/views.ts'
 import { NotLeaderOrNotReady, unlessNotReady } from '../schedule/not-ready.ts'
 import { isSharedRepeatKey, repeatNameIn } from '../schedule/own-records.ts'
 import { nextUnlessPaused } from '../schedule/repeat-rules.ts'
@@ -15,7 +16,6 @@ import type { Repeat } from '../schedule/repeating-jobs.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import { runsFrom } from '../schedule/times/run-times.ts'
 import type { LedSchedule } from './led-schedule.ts'
-import { LISTED_BYTES } from './show-schedule.ts'
 
 const RUNS_SHOWN = 3
 

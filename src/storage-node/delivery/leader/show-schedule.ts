@@ -7,6 +7,7 @@ import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { anyStateOf } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { MARKS } from '../../queues/table/turn.ts'
 import { listStatuses } from '../job-store/reads/phases.ts'
+import { LISTED_BYTES } from '../job-store/reads/views.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import { unlessNotReady } from '../schedule/not-ready.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
@@ -14,9 +15,6 @@ import { shownRecord } from '../shares/shown-record.ts'
 import type { JobLeader } from './job-leader.ts'
 import type { LedSchedule } from './led-schedule.ts'
 import { summaryOf } from './summary.ts'
-
-/** A list ends when its jobs have so many bytes. */
-export const LISTED_BYTES = 4 * 1024 * 1024
 
 export async function show(
   led: LedSchedule,

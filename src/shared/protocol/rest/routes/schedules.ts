@@ -1,7 +1,7 @@
 import Type, { type Static } from 'typebox'
 import type { Access } from '../../../security/access.ts'
 import { type Need, onCluster, onTopic } from '../../../security/acl.ts'
-import { described } from '../fields.ts'
+import { closed, described } from '../fields.ts'
 import { rights, textIn, topicRight } from '../needs.ts'
 import { Content, RecordsParams, recordContent } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
@@ -18,7 +18,6 @@ import {
   UniqueResult,
 } from '../schedule-schemas.ts'
 
-const closed = { additionalProperties: false }
 const Id = Type.String({ description: 'the id of a job, which is the key of its record' })
 const Time = Type.Integer({ description: 'epoch milliseconds' })
 

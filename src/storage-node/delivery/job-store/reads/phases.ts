@@ -12,13 +12,12 @@ import { shownRecord } from '../../shares/shown-record.ts'
 import { keyHashOf } from '../changes/steps.ts'
 import { ageOf, keyCountsOf, oldestAvailableMsOf } from '../keys/key-ages.ts'
 import type { Store } from '../store.ts'
-import { viewWithResult } from './views.ts'
+import { LISTED_BYTES, viewWithResult } from './views.ts'
 
 // The tracked jobs that only their statuses know of, by the phases in which users see them.
 
 /** The oldest job is looked for among so many priorities, the least urgent first. */
 const PRIORITIES_MAX = 1_000
-export const LISTED_BYTES = 4 * 1024 * 1024
 /** Rows that one request looks at. */
 const ROWS_MAX = 20_000
 

@@ -24,7 +24,7 @@ import type { StoredEvents, StoredNote } from '../transaction.ts'
 
 const PAGE = 100
 /** A list ends when it is about this long. */
-const LISTED_BYTES = 4 * 1024 * 1024
+export const LISTED_BYTES = 4 * 1024 * 1024
 const EVENT_RECORDS_AT_ONCE = 256
 const EVENTS_AT_ONCE = 2_000
 
