@@ -10,7 +10,7 @@
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { constants } from 'node:os'
+import { constants, uptime } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -56,7 +56,7 @@ async function alone(work) {
   }
 }
 
-/** The file has the pid of its owner. That of a process that is gone is removed. */
+/** The file has the pid of its owner. That of a process that is gone is removed, and so is one from before the boot, whose pid is anybody's. */
 function takeTurn(turn) {
   try {
     writeFileSync(turn, `${process.pid}`, { flag: 'wx' })
@@ -66,8 +66,9 @@ function takeTurn(turn) {
   }
   try {
     const owner = Number(readFileSync(turn, 'utf8'))
+    const ageMs = Date.now() - lstatSync(turn).mtimeMs
     // The file is empty for a moment after it is made.
-    const isLeft = owner > 0 ? owner === process.pid : Date.now() - lstatSync(turn).mtimeMs > 10_000
+    const isLeft = owner > 0 ? owner === process.pid || ageMs > uptime() * 1_000 : ageMs > 10_000
     if (isLeft) rmSync(turn, { force: true })
     else if (owner > 0) process.kill(owner, 0)
   } catch (error) {

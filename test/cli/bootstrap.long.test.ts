@@ -8,9 +8,10 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { tmpdir, uptime } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { freePorts } from '../../harness/ports.ts'
@@ -73,6 +74,15 @@ test('of two first commands, one installs and the other waits', async context =>
   writeFileSync(join(clone, 'go'), '')
   assert.match(await first.output, /the script runs/)
   assert.match(await second.output, /^Waiting.*\nthe script runs\n$/)
+})
+
+test('an install that a loss of power has ended holds up nobody, although its pid is taken', async context => {
+  const clone = freshClone(context)
+  writeFileSync(join(clone, '.installing'), `${process.pid}`)
+  const beforeBoot = Date.now() / 1_000 - uptime() - 60
+  utimesSync(join(clone, '.installing'), beforeBoot, beforeBoot)
+  writeFileSync(join(clone, 'go'), '')
+  await start(clone).printed(/the script runs/)
 })
 
 for (const [signal, code] of Object.entries({ SIGHUP: 129, SIGINT: 130, SIGTERM: 143 }))

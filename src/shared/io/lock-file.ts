@@ -10,7 +10,7 @@ import { isRunning, nameOfProcess, type ProcessName } from './running-process.ts
  * | file | what it is |
  * |---|---|
  * | `lock.held` | Empty. The process that has the folder holds a lock of the operating system on it ({@link KernelLock}), which ends with it. |
- * | `lock` | Names that process. Earlier releases have no other lock, and a process of theirs that lives is respected. |
+ * | `lock` | Names that process, for people and for release 0.1, which has no other lock. After a crash the pid in it may be anybody's. |
  */
 export class LockFile {
   readonly #disk: Disk
@@ -24,9 +24,9 @@ export class LockFile {
     const held = take(`${path}.held`)
     const holder = holderIn(disk, path)
     if (held === null) throw inUse(path, holder)
-    if (holder !== null && holder.pid !== process.pid && isRunning(holder)) {
+    if (holder !== null && !takesKernelLock(holder) && holder.pid !== process.pid && isRunning(holder)) {
       held.release()
-      throw inUse(path, holder)
+      throw inUseByFirstRelease(path, holder)
     }
     disk.replaceFile(path, Buffer.from(JSON.stringify(nameOfProcess(process.pid))))
     return new LockFile(disk, path, held)
@@ -52,6 +52,17 @@ function take(path: string): KernelLock | null {
       `${path}: cannot be locked (${messageOf(error)}). A data directory needs a file system that this user may write to, and that keeps file locks.`,
     )
   }
+}
+
+/** The host name came into the file with the kernel's lock. Such a holder has ended if that lock is free, whoever has its pid now. */
+function takesKernelLock(holder: ProcessName): boolean {
+  return holder.host !== undefined
+}
+
+function inUseByFirstRelease(path: string, { pid }: ProcessName): FatalError {
+  return new FatalError(
+    `${path}: the folder is in use by process ${pid}, of DMQ 0.1. Stop that node, or give this one its own data directory. If process ${pid} is another program, the node has crashed: delete this file.`,
+  )
 }
 
 function inUse(path: string, holder: ProcessName | null): FatalError {

@@ -76,19 +76,43 @@ test('the lock of a process that was killed is taken over', async () => {
   assertFree(folder)
 })
 
-test('the lock of a dead process whose pid was given to another one is taken over', async t => {
-  if (process.platform !== 'linux') return t.skip('only Linux tells when a process started')
+/** Returns a folder whose file `lock` has this content, and which nobody holds. */
+function leftBy(holder: object): string {
   const folder = newFolder()
-  const { child } = await start(folder)
-  const holder = JSON.parse(fs.readFileSync(lockIn(folder), 'utf8'))
-  assert.equal(holder.pid, child.pid)
-  for (const change of [{ startedAt: `${Number(holder.startedAt) - 1}` }, { bootId: 'an earlier boot' }]) {
-    const other = newFolder()
-    fs.mkdirSync(other)
-    fs.writeFileSync(lockIn(other), JSON.stringify({ ...holder, ...change }))
-    assertFree(other)
-  }
-  await end(child, 'kill')
+  fs.mkdirSync(folder)
+  fs.writeFileSync(lockIn(folder), JSON.stringify(holder))
+  return folder
+}
+
+/** The name of a process, as release 0.1 wrote it. */
+function oldNameOf(pid: number) {
+  const { host: _, ...name } = nameOfProcess(pid)
+  return name
+}
+
+test('a holder that took the lock of the system has ended if that is free, whoever has its pid', () => {
+  const living = nameOfProcess(process.ppid)
+  assertFree(leftBy(living))
+  // As macOS and Windows write it.
+  assertFree(leftBy({ ...living, bootId: 'unknown', startedAt: 'unknown' }))
+})
+
+test('a holder of 0.1 has ended if the boot or the start time differs, also if another user has its pid', t => {
+  if (process.platform !== 'linux') return t.skip('only Linux tells when a process started')
+  const holder = oldNameOf(process.ppid)
+  const earlier = [{ startedAt: `${Number(holder.startedAt) - 1}` }, { bootId: 'an earlier boot' }]
+  for (const change of earlier) assertFree(leftBy({ ...holder, ...change }))
+
+  t.mock.method(process, 'kill', () => {
+    throw Object.assign(new Error('kill EPERM'), { code: 'EPERM' })
+  })
+  for (const change of earlier) assertFree(leftBy({ ...holder, ...change }))
+  assert.throws(() => LockFile.acquire(nodeDisk, leftBy(holder)), /in use by process \d+, of DMQ 0\.1/)
+})
+
+test('a holder of 0.1 of which only the pid is known is respected, and the error says how to tell', () => {
+  const folder = leftBy({ pid: process.ppid, bootId: 'unknown', startedAt: 'unknown' })
+  assert.throws(() => LockFile.acquire(nodeDisk, folder), /is another program, .*: delete this file/)
 })
 
 test('a lock file of garbage is taken over', () => {
@@ -141,11 +165,9 @@ test('a process in another container is refused, and told where the first one is
   assertFree(folder)
 })
 
-test('a process of an earlier release, which holds no lock of the system, is respected', async () => {
-  const folder = newFolder()
+test('a process of 0.1, which holds no lock of the system, is respected', async () => {
   const { child } = await start(newFolder())
-  fs.mkdirSync(folder)
-  fs.writeFileSync(lockIn(folder), JSON.stringify(nameOfProcess(child.pid!)))
+  const folder = leftBy(oldNameOf(child.pid!))
   assert.throws(() => LockFile.acquire(nodeDisk, folder), new RegExp(`in use by process ${child.pid}`))
   await end(child, 'kill')
   assertFree(folder)
