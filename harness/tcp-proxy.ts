@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { type AddressInfo, createConnection, createServer, type Server, type Socket } from 'node:net'
 
@@ -51,6 +52,21 @@ export class TcpProxy {
     this.#way = OPEN
     this.#refusing = false
     if (lossy) this.#closeAll()
+  }
+
+  /** Forgets all connections without a word to the target, as a machine does that loses power and boots. Needs root on Linux, and Python. */
+  async reboot(): Promise<void> {
+    // A socket in this mode sends nothing when it is closed. Node cannot set the option.
+    const repair =
+      'import socket; TCP_REPAIR = 19; socket.socket(fileno=0).setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)'
+    for (const [, target] of this.#pairs) {
+      const [code] = await once(
+        spawn('python3', ['-c', repair], { stdio: [target, 'ignore', 'inherit'] }),
+        'exit',
+      )
+      if (code !== 0) throw new Error('a connection cannot be dropped in silence')
+    }
+    this.#closeAll()
   }
 
   close(): void {

@@ -21,6 +21,11 @@ const SCHEMA = `
   )`
 /** Key of the lock under which tables are made: two nodes that start at once both find none, and one of them makes them. */
 const SCHEMA_LOCK = 0x446d51
+/** The server probes an idle connection this often. A machine that has booted since answers with a reset, which frees its old lock. */
+const PROBE_SECONDS = 2
+/** The server ends the connection of a machine that does not answer at all after this time. Its own default is over two hours. */
+const SILENCE_SECONDS = 60
+const LOCK_NOT_AVAILABLE = '55P03'
 
 /**
  * The log in a PostgreSQL table that all nodes may share; each has its own rows. One connection does everything, in order,
@@ -46,6 +51,7 @@ export class PostgresTable implements LogTable {
 
     try {
       const sql = await pool.reserve()
+      await askForProbes(sql)
       await makeTables(sql)
       await takeLock(sql, nodeUuid)
       return new PostgresTable(pool, sql, nodeUuid, lost)
@@ -129,6 +135,18 @@ export class PostgresTable implements LogTable {
 
 type Query = PendingQuery<AnyRow[]>
 
+/** A node that loses power closes no connection, so its lock lasts until the server notices. Old servers lack some of the settings. */
+async function askForProbes(sql: ReservedSql): Promise<void> {
+  const settings = {
+    tcp_keepalives_idle: PROBE_SECONDS,
+    tcp_keepalives_interval: PROBE_SECONDS,
+    tcp_keepalives_count: SILENCE_SECONDS / PROBE_SECONDS,
+    tcp_user_timeout: SILENCE_SECONDS * 1_000,
+  }
+  for (const [name, value] of Object.entries(settings))
+    await sql`SELECT set_config(name, ${`${value}`}, false) FROM pg_settings WHERE name = ${name}`
+}
+
 async function makeTables(sql: ReservedSql): Promise<void> {
   await sql`SELECT pg_advisory_lock(${SCHEMA_LOCK})`
   try {
@@ -138,14 +156,19 @@ async function makeTables(sql: ReservedSql): Promise<void> {
   }
 }
 
+/** Waits for two probes, since the holder may be this node before its machine booted. */
 async function takeLock(sql: ReservedSql, nodeUuid: string): Promise<void> {
-  const [row] = await sql<
-    { taken: boolean }[]
-  >`SELECT pg_try_advisory_lock(hashtextextended(${nodeUuid}, 0)) AS taken`
-  if (row?.taken !== true)
+  try {
+    // The timeout holds for this statement only.
+    await sql`
+      SELECT pg_advisory_lock(hashtextextended(${nodeUuid}, 0))
+      FROM set_config('lock_timeout', ${`${2 * PROBE_SECONDS}s`}, true)`
+  } catch (error) {
+    if ((error as { code?: string }).code !== LOCK_NOT_AVAILABLE) throw error
     throw new FatalError(
-      `the log of data directory ${nodeUuid} is in use by another process; stop that process`,
+      `the log of data directory ${nodeUuid} is in use by another process; stop that process. If its machine has failed, PostgreSQL frees the log after ${SILENCE_SECONDS} s`,
     )
+  }
 }
 
 type Row = { log_index: string; term: string; command_type: string; command_data: Uint8Array }
