@@ -2,6 +2,7 @@ import type { Cluster } from '../harness/cluster.ts'
 import { startKafkaCluster } from '../harness/kafka-cluster.ts'
 import type { NodeProcess } from '../harness/node-process.ts'
 import { until } from '../harness/until.ts'
+import { startAsAfterBoot } from './boots.ts'
 
 /** Number of partitions of each topic. */
 export const PARTITIONS = 3
@@ -21,7 +22,10 @@ export async function startWithTopics(
   const cutOff = import.meta.resolve('./cut-off.ts')
   const disks = losesPower ? [import.meta.resolve('./volatile-disk.ts')] : []
   const preloaded = { metadata: [cutOff], storage: [cutOff, ...disks, import.meta.resolve('./strained.ts')] }
-  const cluster = await startKafkaCluster(STORAGE_NODES, QUICK, 3, preloaded, beforeStart)
+  const cluster = await startKafkaCluster(STORAGE_NODES, QUICK, 3, preloaded, async prepared => {
+    await beforeStart?.(prepared)
+    if (losesPower) startAsAfterBoot(prepared)
+  })
   for (const [topicName, config] of Object.entries(topics)) {
     const body = { topicName, numPartitions: PARTITIONS, replicationFactor: REPLICAS, config }
     await cluster.write('POST', '/topics', body)

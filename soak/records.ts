@@ -7,6 +7,7 @@ import { readAll } from '../harness/kafka/read-all.ts'
 import { kafkaPort } from '../harness/kafka-cluster.ts'
 import { EVICTING } from '../harness/tiers.ts'
 import { until } from '../harness/until.ts'
+import { CANNOT_BOOT, startsWithTakenPid } from './boots.ts'
 import { serversOf } from './copiers.ts'
 import { type StrikeOptions, strike } from './faults.ts'
 import { flood } from './flood.ts'
@@ -37,6 +38,7 @@ export async function records(options: RecordsOptions): Promise<Report> {
     losesPower,
     tier?.prepare,
   )
+  if (losesPower && CANNOT_BOOT) tell(`nodes start with free process ids: it ${CANNOT_BOOT}`)
   const flooded = CONFLUENT.isInstalled() ? await flood(cluster) : []
   const kafka = await patientClient(cluster)
   const step = clients + 1
@@ -70,7 +72,8 @@ export async function records(options: RecordsOptions): Promise<Report> {
     violations.push(...(await verdicts(cluster, id, expected, step)), ...(await differences(cluster, id)))
   }
   violations.push(...(await following.finish(acknowledged)))
-  return { figures: { seed, acknowledged: acknowledged.length, faults }, violations }
+  const takenPids = startsWithTakenPid(cluster)
+  return { figures: { seed, acknowledged: acknowledged.length, faults, takenPids }, violations }
 }
 
 /** Compares a partition with the numbers that each producer was acknowledged there. Producer i writes the numbers n with n % step === i. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { CANNOT_BOOT } from '../../soak/boots.ts'
 import { FAULTS } from '../../soak/faults.ts'
 import { records } from '../../soak/records.ts'
 
@@ -15,4 +16,8 @@ test('storage nodes lose power, are cut off and wiped, and so on: acknowledged r
   })
   assert.deepEqual(violations, [])
   assert.equal(Object.keys(figures.faults as object).length, FAULTS.length)
+  // One of the faults kills all seven nodes.
+  await t.test('they start although their old process ids are taken', { skip: CANNOT_BOOT }, () =>
+    assert.ok((figures.takenPids as number) >= 7, `${figures.takenPids} were taken`),
+  )
 })
