@@ -3,14 +3,14 @@
 // reach each other, since each derives the same cluster id from the old one and a name.
 
 import { hash } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { decodeHardState } from '../../metadata-node/consensus/entry-codec.ts'
 import { cloneIdFrom } from '../../shared/base/clone-id.ts'
 import { FatalError } from '../../shared/base/errors.ts'
 import { LockFile } from '../../shared/io/lock-file.ts'
 import { nodeClock } from '../../shared/io/node-clock.ts'
-import { nodeDisk } from '../../shared/io/node-disk.ts'
+import { nodeDisk, removeFile, removeTree, renameEntry } from '../../shared/io/node-disk.ts'
 import { nodeRandom } from '../../shared/io/node-random.ts'
 import { CLONES_KEEP_THEIR_TIERS } from '../../shared/metadata/features.ts'
 import { LEARNED_URLS_FILE } from '../../storage-node/node/learned-urls.ts'
@@ -109,7 +109,7 @@ export async function clone(folders: readonly string[], options: CloneOptions): 
       existsSync(services) &&
       ['metadata', 'storage'].some(node => existsSync(join(folder, node, CLONE_FILE)))
     )
-      renameSync(services, `${services}.${SET_ASIDE}`)
+      renameEntry(services, `${services}.${SET_ASIDE}`)
   }
   return result
 }
@@ -183,7 +183,7 @@ async function noting(
   try {
     write(false)
     await work(folder)
-    for (const name of [ADDRESS_FILE, LEARNED_URLS_FILE]) rmSync(join(folder, name), { force: true })
+    for (const name of [ADDRESS_FILE, LEARNED_URLS_FILE]) removeFile(join(folder, name))
     write(true)
   } finally {
     giveToOwner(folder)
@@ -214,8 +214,8 @@ function setContentsAside(folder: string): void {
   const aside = join(folder, SET_ASIDE)
   mkdirSync(aside, { recursive: true })
   for (const name of readdirSync(folder).filter(one => !STAYS.includes(one))) {
-    rmSync(join(aside, name), { recursive: true, force: true })
-    renameSync(join(folder, name), join(aside, name))
+    removeTree(join(aside, name))
+    renameEntry(join(folder, name), join(aside, name))
   }
   nodeDisk.syncFolder(aside)
 }

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { FatalError } from '../../shared/base/errors.ts'
 import { LockFile } from '../../shared/io/lock-file.ts'
-import { nodeDisk } from '../../shared/io/node-disk.ts'
+import { nodeDisk, removeFile, removeTree } from '../../shared/io/node-disk.ts'
 import type { Service, Services } from '../../shared/io/services.ts'
 import { readServices } from '../../shared/io/services.ts'
 
@@ -36,7 +36,7 @@ export function prepareFolder(
       )
     if (fresh === null) return
     for (const node of nodes) deleteData(node)
-    for (const path of fresh.also) rmSync(path, { force: true })
+    for (const path of fresh.also) removeFile(path)
   })
   if (fresh !== null) for (const node of nodes) removeIfEmpty(node)
 
@@ -64,11 +64,11 @@ function whileLocked(nodes: readonly string[], work: () => void): void {
 /** The identity goes last. If the process ends in between, the next one still knows the folder as a node's. */
 function deleteData(node: string): void {
   const names = readdirSync(node).filter(name => OF_NODES.test(name) && name !== 'identity.json')
-  for (const name of [...names, 'identity.json']) rmSync(join(node, name), { recursive: true, force: true })
+  for (const name of [...names, 'identity.json']) removeTree(join(node, name))
 }
 
 function removeIfEmpty(node: string): void {
-  if (readdirSync(node).every(name => name === 'lock.held')) rmSync(node, { recursive: true })
+  if (readdirSync(node).every(name => name === 'lock.held')) removeTree(node)
 }
 
 /** Returns the nodes of the last run; null: there was none. Throws if somebody else has written the file. */

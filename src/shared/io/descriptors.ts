@@ -1,4 +1,5 @@
 import fs from 'node:fs'
+import { retryIfBusySync } from './busy-files.ts'
 
 /**
  * File descriptors. A process has a limited number of them (`ulimit -n`), and connections take as many as they get. So some
@@ -11,7 +12,7 @@ const spare: number[] = []
 export function openKept(path: string, flags: string | number, mode?: number): number {
   for (;;) {
     try {
-      const descriptor = fs.openSync(path, flags, mode)
+      const descriptor = retryIfBusySync(() => fs.openSync(path, flags, mode))
       keepBack()
       return descriptor
     } catch (error) {

@@ -1,5 +1,6 @@
 import fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { retryIfBusySync } from './busy-files.ts'
 import { openKept } from './descriptors.ts'
 import type { Disk, DiskFile } from './disk.ts'
 import { diskSpace } from './disk-space.ts'
@@ -25,7 +26,7 @@ export const nodeDisk: Disk = {
   },
   open: (path, mode) => new NodeDiskFile(path, mode),
   rename,
-  remove: path => fs.unlinkSync(path),
+  remove: path => retryIfBusySync(() => fs.unlinkSync(path)),
   syncFolder,
   freeBytes: path => diskSpace(path).diskBytesFree,
 }
@@ -44,11 +45,26 @@ function writeSynced(path: string, bytes: Uint8Array): void {
   }
 }
 
+/** Renames a file or a folder, and syncs nothing. */
+export function renameEntry(from: string, to: string): void {
+  retryIfBusySync(() => fs.renameSync(from, to))
+}
+
+/** Deletes a file, if it is there. */
+export function removeFile(path: string): void {
+  retryIfBusySync(() => fs.rmSync(path, { force: true }))
+}
+
+/** Deletes a file, or a folder with all that it has, if it is there. */
+export function removeTree(path: string): void {
+  retryIfBusySync(() => fs.rmSync(path, { recursive: true, force: true }))
+}
+
 /** Windows cannot sync a folder, and Node does not write a rename through. A sync of the file takes its new name along. */
 function rename(from: string, to: string): void {
-  fs.renameSync(from, to)
+  renameEntry(from, to)
   if (process.platform !== 'win32') return
-  const descriptor = fs.openSync(to, 'r+')
+  const descriptor = openKept(to, 'r+')
   try {
     fs.fsyncSync(descriptor)
   } finally {

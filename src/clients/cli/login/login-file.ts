@@ -1,9 +1,9 @@
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { FatalError, lineOf } from '../../../shared/base/errors.ts'
 import { LOCAL_KEY_FILE } from '../../../shared/io/cluster-key-file.ts'
-import { nodeDisk } from '../../../shared/io/node-disk.ts'
+import { nodeDisk, removeFile } from '../../../shared/io/node-disk.ts'
 import { readTextFile, withHome } from '../../../shared/io/text-file.ts'
 
 /** File in which `dmq up --secure` leaves the login of its administrator. */
@@ -82,5 +82,5 @@ export function saveOwnLogin(login: SavedLogin): void {
 }
 
 export function forgetLogin(path: string): void {
-  rmSync(path, { force: true })
+  removeFile(path)
 }
