@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import { parseEnv } from 'node:util'
-import { build } from 'esbuild'
+import { type BuildOptions, build } from 'esbuild'
 import { root } from '../../harness/program.ts'
 import { oldestNode, peerClient, peerModules } from '../../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../../harness/redis.ts'
@@ -85,6 +85,7 @@ before(async () => {
     cpSync(join(root, 'packages/dmq-bullmq/package.json'), join(one, 'node_modules/dmq-bullmq/package.json'))
     install(one === project ? 'bullmq' : 'bullmq-5', one)
   }
+  symlinkSync(join(peerModules(), 'ioredis'), join(project, 'node_modules/ioredis'))
   for (const [name, text] of Object.entries(FILES)) write(join(project, name), text)
   for (const [name, client] of Object.entries({ plugin: 'bullmq-oldest', legacy: 'bullmq-5' })) {
     mkdirSync(join(project, 'node_modules', name, 'node_modules'))
@@ -191,21 +192,126 @@ for (const [onNode, node] of Object.entries(NODES)) {
   })
 }
 
-for (const field of ['module', 'main'])
-  test(`register in a bundle: serves the build of BullMQ that its field ${field} names`, async () => {
-    const contents = `import '${REGISTER}'; import { queue } from './queues.mjs'; queue.add('bundled', {}).then(() => queue.close())`
-    const { outputFiles } = await build({
-      stdin: { contents, resolveDir: project },
-      bundle: true,
-      write: false,
-      platform: 'node',
-      mainFields: [field, 'main'],
-      logLevel: 'error',
-    })
-    assert.equal(outputFiles[0]!.text.includes('bullmq/dist/esm/classes/queue.js'), field === 'module')
-    const ran = await run('cjs', outputFiles[0]!.text, { cwd: join(folder, 'bundled') })
-    assert.deepEqual([ran.printed, await jobsOf(ran)], ['', { dmq: ['bundled'], redis: [] }])
+async function bundled(contents: string, options: BuildOptions = {}): Promise<string> {
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: project },
+    bundle: true,
+    platform: 'node',
+    logLevel: 'error',
+    ...options,
+    write: false,
   })
+  return outputFiles[0]!.text
+}
+
+const QUEUES = "import { queue } from './queues.mjs'"
+const SENDS = "queue.add('bundled', {}).then(() => queue.close())"
+const FLAG = ['--import', REGISTER]
+const OUT_OF_REACH =
+  /^dmq-bullmq\/register: BullMQ 6\.\d+\.\d+ in .*program-\d+\.cjs .* ARE ON REDIS, .*serverExternalPackages: \['bullmq'\].*--external:bullmq.*\n$/
+
+for (const field of ['module', 'main']) {
+  const mainFields = [field, 'main']
+
+  test(`register in a bundle: serves the build of BullMQ that its field ${field} names`, async () => {
+    const code = await bundled(`import '${REGISTER}'; ${QUEUES}; ${SENDS}`, { mainFields })
+    assert.equal(code.includes('bullmq/dist/esm/classes/queue.js'), field === 'module')
+    for (const options of [{ cwd: join(folder, 'bundled') }, { flags: FLAG }]) {
+      const ran = await run('cjs', code, options)
+      assert.deepEqual([ran.printed, await jobsOf(ran)], ['', { dmq: ['bundled'], redis: [] }])
+    }
+  })
+
+  for (const [onNode, node] of Object.entries(NODES))
+    test(`register beside a minified bundle of BullMQ's ${field}, on ${onNode}: says once that its queues are on Redis`, async () => {
+      const second = "import { add } from './adder.cjs'"
+      const code = await bundled(`${QUEUES}; ${second}; ${SENDS}.then(() => add('second'))`, {
+        mainFields,
+        minify: true,
+      })
+      const ran = await run('cjs', code, { node, flags: [...FLAG, '--no-warnings'] })
+      assert.match(ran.printed, OUT_OF_REACH)
+      assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['bundled', 'second'] })
+    })
+}
+
+test('register beside a bundle: the setting that it names brings the jobs to DMQ', async () => {
+  const ran = await run('cjs', await bundled(`${QUEUES}; ${SENDS}`, { external: ['bullmq'] }), {
+    flags: FLAG,
+  })
+  assert.deepEqual([ran.printed, await jobsOf(ran)], ['', { dmq: ['bundled'], redis: [] }])
+})
+
+test('register beside a bundle: a worker, a reader of events and a producer of flows are told too', async () => {
+  for (const made of ['Worker(NAME, null, OPTIONS)', 'QueueEvents(NAME, OPTIONS)', 'FlowProducer(OPTIONS)']) {
+    const code = `${PRELUDE}; const made = new (require('bullmq')).${made}; made.waitUntilReady().then(() => made.close())`
+    assert.match((await run('cjs', await bundled(code), { flags: FLAG })).printed, OUT_OF_REACH, made)
+  }
+})
+
+test('register in a bundle: tells of a second copy, of BullMQ 5, and of a queue that was made before it', async () => {
+  const first = `require('${REGISTER}')`
+  for (const [code, message] of [
+    [`${first}; require('plugin').add('bundled')`, OUT_OF_REACH],
+    [
+      `${first}; require('legacy').add('bundled')`,
+      /^[^\n]*BullMQ 5\.\S+ in .* stay on Redis\. .*"overrides".*\n$/,
+    ],
+    [
+      `const { queue } = require('./queues.cjs'); ${first}; ${SENDS}`,
+      /^[^\n]*BullMQ was loaded first, .*--import .*\n$/,
+    ],
+  ] as const) {
+    const ran = await run('cjs', await bundled(code), { cwd: join(folder, 'bundled') })
+    assert.match(ran.printed, message)
+    assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['bundled'] })
+  }
+})
+
+test('register beside another loader: tells of the copy that it has loaded', async () => {
+  // As the runners of tests and the servers for development do, it evaluates the files itself.
+  const loader = `const fs = require('node:fs'), { createRequire } = require('node:module'), loaded = new Map()
+    function load(file) {
+      if (!file.includes('/bullmq/dist/')) return require(file)
+      if (!loaded.has(file)) {
+        loaded.set(file, {})
+        const evaluated = require('node:vm').compileFunction(fs.readFileSync(file, 'utf8'), ['exports', 'require'], { filename: file })
+        evaluated(loaded.get(file), name => load(createRequire(file).resolve(name)))
+      }
+      return loaded.get(file)
+    }
+    const { Queue } = load(require.resolve('bullmq')); ${PRELUDE}; (${ADD})('loaded')`
+  const ran = await run('cjs', loader, { flags: FLAG })
+  assert.match(
+    ran.printed,
+    /^dmq-bullmq\/register: BullMQ 6\S+ in .*redis-connection\.js .* another loader, .*\n$/,
+  )
+  assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['loaded'] })
+})
+
+test('register: is silent for a cache, for a queue that is kept on Redis, for a Relay, and for other emitters', async () => {
+  const code = `require('${REGISTER}'); ${PRELUDE}
+    const { Queue, Relay, createRedisBackend } = require('bullmq'), Redis = require('ioredis')
+    const emitter = Object.assign(new (require('node:events'))(), { handleClientClose: 1 })
+    emitter.handleClientClose++
+    require('node:assert').equal({ ...emitter }.handleClientClose, 2)
+    const [cache, relay] = [new Redis(OPTIONS.connection), new Relay(OPTIONS)]
+    const queues = { served: new Queue(NAME, OPTIONS), kept: new Queue(NAME, OPTIONS, createRedisBackend) }
+    const added = Object.entries(queues).map(([name, queue]) => queue.add(name, {}).then(() => queue.close()))
+    Promise.all([...added, cache.set('cached', 1).then(() => cache.quit()), relay.waitUntilReady().then(() => relay.close())])`
+  for (const program of [code, await bundled(code)])
+    for (const flags of [[], FLAG]) {
+      const ran = await run('cjs', program, { flags })
+      assert.deepEqual([ran.printed, await jobsOf(ran)], ['', { dmq: ['served'], redis: ['kept'] }])
+    }
+})
+
+test('register: is silent for a queue that a second copy keeps on Redis', async () => {
+  const code = `${PRELUDE}; const { Queue, createRedisBackend } = require('plugin').bullmq
+    const queue = new Queue(NAME, OPTIONS, createRedisBackend); ${SENDS}`
+  const ran = await run('cjs', code, { flags: FLAG })
+  assert.deepEqual([ran.printed, await jobsOf(ran)], ['', { dmq: [], redis: ['bundled'] }])
+})
 
 const ADDS_ONE = `require('${REGISTER}'); require('./adder.cjs').add('one')`
 

@@ -1,5 +1,6 @@
 // BullMQ keeps its default backend in a variable of each loaded copy. So each copy is served when Node has loaded that file, before any
-// program can make a queue with it. Node loads BullMQ as CommonJS also for `import`, so one hook sees all copies.
+// program can make a queue with it. Node loads BullMQ as CommonJS also for `import`, so one hook sees all copies that Node loads.
+// `redis-watch.ts` tells of the others.
 
 import { readFileSync } from 'node:fs'
 import Module, { createRequire } from 'node:module'
@@ -8,24 +9,28 @@ import type { BackendFactory } from 'bullmq'
 import { invalid } from '../../queue-library/errors.ts'
 import { dmqBackend } from '../index.ts'
 import { optionsIn } from './environment.ts'
+import { markAsKnown, watchConnections, watchEarlierConnections } from './redis-watch.ts'
 import { preloadInSandboxes, type Sandbox } from './sandboxes.ts'
+import { LOAD_FIRST, UPGRADE, warn } from './warn.ts'
 
 /** `queue-base` is in every version, and each class that makes a queue loads it. */
-const FILE = /^(.*)[\\/]dist[\\/](?:cjs|esm)[\\/](?:utils|classes)[\\/](create-backend|child|queue-base)\.js$/
+const FILE =
+  /^(.*)[\\/]dist[\\/](?:cjs|esm)[\\/](?:utils|classes)[\\/](create-backend|child|queue-base|redis-connection)\.js$/
 /** A process may load this file twice: by `import` and by `require`, or from two copies of the package. */
 const FACTORY = Symbol.for('dmq.bullmq.register')
-const UPGRADE = 'Upgrade it to version 6; for the copy of a dependency, use "overrides" in package.json'
 
 /** Of the whole package, or of one of its files. */
 type Exports = {
   readonly setDefaultBackendFactory?: (factory: BackendFactory) => void
   readonly Child?: { readonly prototype: object }
+  readonly RedisConnection?: { readonly prototype: object }
 }
 type Loadable = Pick<NodeJS.Module, 'filename' | 'exports'> & { load(filename: string): void }
 
 const shared = globalThis as { [FACTORY]?: BackendFactory }
 if (shared[FACTORY] === undefined) {
   shared[FACTORY] = dmqBackend(optionsIn(process.env))
+  watchConnections()
   // Bun loads all imported CommonJS before it runs any ES module, so there the order of the imports cannot be told.
   for (const loaded of Object.values(createRequire(process.execPath).cache ?? {}))
     if (loaded?.loaded) serveFile(loaded, process.versions.bun === undefined)
@@ -38,6 +43,9 @@ export function serveImported(bullmq: Exports): void {
       `dmq-bullmq/register has found BullMQ 5 or older, which can keep its jobs only in Redis. ${UPGRADE}`,
     )
   serve(bullmq)
+  const { prototype } = bullmq.RedisConnection!
+  markAsKnown(prototype, false)
+  watchEarlierConnections(prototype)
 }
 
 function serve({ setDefaultBackendFactory, Child }: Exports): void {
@@ -51,12 +59,13 @@ function serveFile({ filename, exports }: Omit<Loadable, 'load'>, isLate: boolea
   if (version === null) return
   const takesBackends = Number.parseInt(version, 10) >= 6
   if (takesBackends) serve(exports)
+  if (exports.RedisConnection !== undefined) markAsKnown(exports.RedisConnection.prototype, isLate)
   if (file !== 'queue-base') return
   if (!takesBackends)
     warn(`BullMQ ${version} in ${folder} takes no backend, so its queues stay on Redis. ${UPGRADE}`)
   else if (isLate)
     warn(
-      `BullMQ in ${folder} was loaded first, so the queues and workers that were made until now are on Redis. Make this the first import, or start with: node --import dmq-bullmq/register`,
+      `BullMQ in ${folder} was loaded first, so the queues and workers that were made until now are on Redis. ${LOAD_FIRST}`,
     )
 }
 
@@ -78,9 +87,4 @@ function afterEachLoad(listener: (loaded: Loadable) => void): void {
     load.apply(this, given)
     listener(this)
   }
-}
-
-/** Not a warning of Node, because many deployments switch those off. */
-function warn(message: string): void {
-  console.warn(`dmq-bullmq/register: ${message}`)
 }
