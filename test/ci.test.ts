@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { parse } from 'yaml'
 import { projectFiles } from '../harness/files.ts'
 import { root } from '../harness/program.ts'
 import { nightlyJobs } from '../scripts/ci/nightly-jobs.ts'
@@ -57,6 +58,32 @@ test('CI: a part that needs a special runner gets the one of its variable, or is
 
   const workflow = readFileSync(join(root, '.github', 'workflows', 'nightly.yml'), 'utf8')
   for (const { runner } of PARTS) if (runner) assert.ok(workflow.includes(`vars.${runner.variable} `))
+})
+
+/** The first major version of each action whose `action.yml` says `using: node24`. GitHub's runners no longer have Node 20. */
+const ON_NODE_24: Record<string, number> = {
+  'actions/checkout': 5,
+  'actions/setup-go': 6,
+  'actions/setup-node': 5,
+  'actions/upload-artifact': 6,
+  'mamba-org/setup-micromamba': 3,
+}
+
+test('CI: the workflows use only actions that run on Node 24', () => {
+  const texts = projectFiles('.github/workflows/*.yml').map(file => readFileSync(join(root, file), 'utf8'))
+  const used = [...texts.join('\n').matchAll(/uses: ([^.\s]\S*)@v?(\S+)/g)]
+  assert.deepEqual([...new Set(used.map(([, action]) => action))].sort(), Object.keys(ON_NODE_24))
+  for (const [line, action, version] of used) assert.ok(Number(version) >= ON_NODE_24[action!]!, line)
+})
+
+test('CI: only npm test on Windows may fail without blocking the gate, and a warning says so', () => {
+  const { jobs } = parse(readFileSync(join(root, '.github', 'workflows', 'gate.yml'), 'utf8'))
+  const all = Object.values<any>(jobs).flatMap(job => [job, ...(job.steps ?? [])])
+  const [lenient, ...others] = all.filter(one => 'continue-on-error' in one)
+  assert.deepEqual([lenient.run, others], ['npm test', []])
+  assert.match(lenient['continue-on-error'], /^\$\{\{ runner\.os == 'Windows' \}\}$/)
+  const warning = all.find(one => one.run?.includes('::warning::'))
+  assert.ok(warning.if.includes(`steps.${lenient.id}.outcome == 'failure'`))
 })
 
 test('npm test: the kept processor time of its files leaves it within 150 s on two cores', () => {

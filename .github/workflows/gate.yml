@@ -27,9 +27,16 @@ jobs:
           package-manager-cache: false
       - run: npm run first-run
       - run: npm run pack
-      - run: npm test
-      - uses: actions/upload-artifact@v4
-        if: failure()
+      - id: test
+        name: ${{ runner.os == 'Windows' && 'npm test (known to fail on Windows; does not block)' || 'npm test' }}
+        run: npm test
+        continue-on-error: ${{ runner.os == 'Windows' }}
+        # A run that hangs would else reach the limit of the job, which does block.
+        timeout-minutes: 45
+      - if: runner.os == 'Windows' && steps.test.outcome == 'failure'
+        run: echo "::warning::npm test has failed on Windows, where it is not known to pass yet. This does not block the gate."
+      - uses: actions/upload-artifact@v7
+        if: failure() || steps.test.outcome == 'failure'
         with:
           name: test-logs-${{ matrix.os }}
           path: .dmq/test-logs

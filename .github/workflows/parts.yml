@@ -33,7 +33,7 @@ jobs:
         with:
           go-version-file: harness/clients/franz-go/go.mod
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Install Java and Python
@@ -50,7 +50,7 @@ jobs:
         run: |
           read -ra parts <<<"$PARTS"
           .ci/run "${parts[@]}"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: test-logs-${{ inputs.parts || 'gate' }}
