@@ -114,6 +114,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     where: [{ steps: /Produce \d+: repeated late$/ }],
   },
   {
+    what: 'A marker of WriteTxnMarkers for a producer that has no transaction open is checked and answered, and not stored',
+    why: 'Kafka stores it, where it ends nothing. DMQ has logs that only its nodes may write',
+    where: [{ steps: /markers that end nothing$/, paths: /offset$/ }],
+  },
+  {
     what: 'What a request names twice is answered twice. A partition twice in ListOffsets is served, a type twice in a quota is refused, and Metadata serves names beside ids',
     why: 'Kafka answers once, refuses, or drops one, by the API. Clients send each thing once',
     where: [
@@ -225,7 +230,6 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     what: 'There are no groups of Streams (KIP-1071), client telemetry, UnregisterController, or APIs that only the nodes of Kafka use among themselves. The features are `dmq.metadata.version`, `group.version` 1, `share.version` 2 and `transaction.version` 2, of which the last three cannot be lowered',
     why: 'They are not built. Kafka Streams works with classic groups, which is its default',
     where: [
-      { steps: /ApiVersions \d: ordinary$/, paths: /^apiKeys\[27\]/ },
       {
         steps: /ApiVersions \d: ordinary$/,
         paths: /Features\[((dmq\.)?metadata|kraft|streams|eligible\.leader\.replicas)\.version\]/,

@@ -8,6 +8,7 @@ type Asked = {
   readonly resources?: readonly { readonly resourceType: number }[]
   readonly subscribedTopicNames?: readonly string[] | null
   readonly transactions?: readonly object[]
+  readonly markers?: readonly { readonly transactionResult: boolean }[]
 }
 /** A right that an API needs: always, or for some requests. */
 type Needed = Right | readonly [Right, (request: Asked) => unknown]
@@ -60,6 +61,11 @@ const NEEDED: Readonly<Record<string, readonly Needed[]>> = {
   AddOffsetsToTxn: ['TRANSACTIONAL_ID.WRITE', 'GROUP.READ'],
   TxnOffsetCommit: ['TRANSACTIONAL_ID.WRITE', 'GROUP.READ', 'TOPIC.READ'],
   EndTxn: ['TRANSACTIONAL_ID.WRITE'],
+  // Either will do for any marker. So that both are tried, each goes with one outcome.
+  WriteTxnMarkers: [
+    ['CLUSTER.ALTER', ({ markers }) => !markers?.[0]?.transactionResult],
+    ['CLUSTER.CLUSTER_ACTION', ({ markers }) => markers?.[0]?.transactionResult],
+  ],
   DescribeTransactions: ['TRANSACTIONAL_ID.DESCRIBE', 'TOPIC.DESCRIBE'],
   ListTransactions: ['TRANSACTIONAL_ID.DESCRIBE'],
 

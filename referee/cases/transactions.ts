@@ -15,6 +15,7 @@ import {
   offsetFetch,
   produce,
   txnOffsetCommit,
+  writeTxnMarkers,
 } from '../../harness/kafka/apis.ts'
 import type { Topic } from '../../harness/kafka/requests.ts'
 import {
@@ -249,6 +250,47 @@ const deletions: Case = {
   },
 }
 
+const markers = inVersions(writeTxnMarkers, [], 'requests', async (stage, version) => {
+  const [owner, topic] = [await ownerOf(stage), await stage.topic('a', {}, 2)]
+  const { producerId, producerEpoch } = owner
+  const mark = (what: string, more: object = {}, topics = [{ name: topic.name, partitionIndexes: [0] }]) =>
+    stage.ask(what, writeTxnMarkers, version, {
+      markers: [
+        { producerId, producerEpoch, coordinatorEpoch: 5, transactionResult: false, topics, ...more },
+      ],
+    })
+  const producers = (what: string) =>
+    stage.ask(what, describeProducers, 0, { topics: [{ name: topic.name, partitionIndexes: [0] }] })
+  await stage.prepare(addPartitionsToTxn, 3, adding(owner, topic))
+  await stage.prepare(produce, 9, writing(owner, topic, 0))
+
+  await mark('an unknown topic', {}, [{ name: NO_TOPIC.name, partitionIndexes: [0] }])
+  await mark('an unknown partition', {}, [{ name: topic.name, partitionIndexes: [2, -1] }])
+  await mark('an older epoch', { producerEpoch: 0 })
+  if (version >= 2) await mark('the same epoch, where it must rise', { transactionVersion: 2 })
+  await readAll(stage, topic, 'still open', 1)
+  await mark('an abort')
+  await readAll(stage, topic, 'aborted', 1)
+  await producers('aborted')
+
+  await stage.prepare(produce, 9, writing(owner, topic, 1))
+  await mark('an older coordinator', { coordinatorEpoch: 4 })
+  await mark('both are older', { producerEpoch: 0, coordinatorEpoch: 4 })
+  await mark('a commit, with a later epoch', {
+    transactionResult: true,
+    producerEpoch: producerEpoch + 1,
+    transactionVersion: 2,
+  })
+  await readAll(stage, topic, 'committed', 1)
+  await producers('committed')
+  await stage.ask('the earlier epoch is fenced', produce, 9, writing(owner, topic, 2))
+  await mark('an older epoch, after the end')
+
+  await mark('repeated', { transactionResult: true, producerEpoch: producerEpoch + 1, transactionVersion: 2 })
+  await mark('an unknown producer', { producerId: 987_654_321 })
+  await stage.ask('markers that end nothing', listOffsets, 7, offsetRequest(topic))
+})
+
 const lists = inVersions(listTransactions, [1], 'requests', async (stage, version) => {
   const [idle, open] = [await ownerOf(stage, 'idle'), await ownerOf(stage, 'open')]
   await stage.prepare(addPartitionsToTxn, 3, adding(open, await stage.topic('a')))
@@ -284,6 +326,7 @@ export const TRANSACTION_CASES: Case[] = [
   ends,
   commits,
   deletions,
+  markers,
   lists,
 ]
   .flat()

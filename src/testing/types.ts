@@ -214,6 +214,7 @@ export type ApiName =
   | 'AddOffsetsToTxn'
   | 'EndTxn'
   | 'TxnOffsetCommit'
+  | 'WriteTxnMarkers'
   | 'CreateTopics'
   | 'DeleteTopics'
   | 'CreatePartitions'

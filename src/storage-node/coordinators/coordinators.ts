@@ -48,6 +48,7 @@ export type Coordinators = {
   readonly groups: GroupCoordinator
   readonly transactions: TransactionCoordinator
   readonly writeCheck: WriteCheck
+  readonly markers: MarkerWriter
   readonly lostTransactions: LostTransactions
   stop(): void
 }
@@ -94,6 +95,7 @@ export function startCoordinators(options: CoordinatorsOptions, parts: Coordinat
     producerIds,
     groups,
     transactions,
+    markers,
     lostTransactions,
     writeCheck: new WriteCheck(broker),
     stop() {

@@ -9,6 +9,7 @@ import type { Broker } from '../broker/broker.ts'
 import type { LedFigures } from '../broker/led-figures.ts'
 import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
 import type { ProducerIds } from '../coordinators/producer-ids.ts'
+import type { MarkerWriter } from '../coordinators/transactions/marker-writer.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/transaction-coordinator.ts'
 import type { WriteCheck } from '../coordinators/transactions/write-check.ts'
 import type { Schedules } from '../delivery/leader/schedules.ts'
@@ -33,6 +34,7 @@ export type KafkaContext = {
   readonly schedules: Schedules
   readonly transactions: TransactionCoordinator
   readonly writeCheck: WriteCheck
+  readonly markers: Pick<MarkerWriter, 'write'>
   /** Takes changes that clients want. */
   readonly controller: Pick<ControllerRequests, 'change'>
   /** True if a topic is made when a client names it and it is not there. */

@@ -66,6 +66,7 @@ import { handleDescribeTransactions, handleListTransactions } from './transactio
 import { handleEndTxn } from './transactions/end-txn.ts'
 import { handleInitProducerId } from './transactions/init-producer-id.ts'
 import { handleTxnOffsetCommit } from './transactions/txn-offset-commit.ts'
+import { handleWriteTxnMarkers } from './transactions/write-txn-markers.ts'
 
 const handleApiVersions = handler(
   apiVersions,
@@ -133,6 +134,7 @@ export const SERVED: readonly KafkaHandler[] = [
   handleAddOffsetsToTxn,
   handleEndTxn,
   handleTxnOffsetCommit,
+  handleWriteTxnMarkers,
   handleDescribeTransactions,
   handleListTransactions,
 

@@ -53,7 +53,7 @@ export class MarkerSender {
       name,
       partitionIndexes: some.map(({ partition }) => partition),
     }))
-    const request = { ...marker, transactionResult: marker.isCommitted, topics }
+    const request = { ...marker, transactionResult: marker.isCommitted, transactionVersion: 0, topics }
     const answer = await this.#broker.peerClient.ask(leader, messages.writeMarkers, { markers: [request] })
 
     if (answer === null) return targets

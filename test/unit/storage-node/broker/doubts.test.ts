@@ -3,10 +3,12 @@ import { test } from 'node:test'
 import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
 import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { readMarker } from '../../../../src/shared/protocol/kafka/end-marker.ts'
+import { KAFKA_ERRORS } from '../../../../src/shared/protocol/kafka/error-codes.ts'
 import { baseOffsetOf } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
 import type { HeldPartition } from '../../../../src/storage-node/broker/held-partition.ts'
 import { isVisible } from '../../../../src/storage-node/broker/partition-reads.ts'
+import { handleWriteTxnMarkers } from '../../../../src/storage-node/kafka-api/transactions/write-txn-markers.ts'
 import { segmentName } from '../../../../src/storage-node/records/segments/segment.ts'
 import { Machine } from '../../shared/metadata/machine.ts'
 import { RULES, said } from '../records/compacted.ts'
@@ -69,6 +71,51 @@ for (const [outcome, keys] of [
     assert.deepEqual(await visibleKeys(held.log), keys)
   })
 }
+
+test('doubts: WriteTxnMarkers aborts the transaction in doubt, and not the later one of its producer', async () => {
+  await using brokers = new Brokers(new Machine().withBrokers(1))
+  brokers.createTopic('t', 1, { 'cleanup.policy': 'compact' }, [1])
+  await brokers.start(1)
+  const held = brokers.held(1)
+  for (const batch of [
+    inTransaction('first', 0),
+    await lostMarker(1, held.replica.epoch),
+    inTransaction('second', 1),
+  ])
+    appendTo(held, batch)
+  await until(
+    () => 'all is committed',
+    () => held.highWatermark === 3,
+  )
+  const { producerId, producerEpoch, currentTxnStartOffset } = held.activeProducers()[0]!
+  assert.equal(currentTxnStartOffset, 0)
+
+  const topics = [{ name: 't', partitionIndexes: [0] }]
+  const abort = {
+    producerId,
+    producerEpoch,
+    coordinatorEpoch: 0,
+    transactionResult: false,
+    transactionVersion: 0,
+    topics,
+  }
+  const codes = new Set<number>()
+  await resolved(held, async () => {
+    const answer: any = await handleWriteTxnMarkers.handle(
+      { broker: brokers.broker(1) } as any,
+      { markers: [abort] },
+      {} as any,
+    )
+    codes.add(answer.markers[0].topics[0].partitions[0].errorCode)
+  })
+  assert.deepEqual([...codes], [KAFKA_ERRORS.REPLICA_NOT_AVAILABLE, KAFKA_ERRORS.NONE])
+  appendTo(held, marker('commit'))
+  await until(
+    () => 'the marker is committed',
+    () => held.highWatermark === 4,
+  )
+  assert.deepEqual(await visibleKeys(held.log), ['second'])
+})
 
 test('giving up damaged records keeps the marker of a transaction that is known as aborted', async () => {
   await using brokers = new Brokers(new Machine().withBrokers(1))

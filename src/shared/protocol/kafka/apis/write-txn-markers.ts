@@ -1,11 +1,11 @@
-import { bool, i16, i32, i64, list, struct, text } from '../fields.ts'
+import { bool, i8, i16, i32, i64, list, struct, text } from '../fields.ts'
 import { api } from './api.ts'
 
-/** Tells the leaders of partitions how a transaction has ended. Coordinators send it; clients do not speak it. */
+/** Tells the leaders of partitions how a transaction has ended. Coordinators send it, and so does `kafka-transactions.sh abort`. */
 export const writeTxnMarkers = api({
   key: 27,
   name: 'WriteTxnMarkers',
-  versions: [1, 1],
+  versions: [1, 2],
   flexible: 1,
   request: {
     markers: list(
@@ -15,6 +15,7 @@ export const writeTxnMarkers = api({
         transactionResult: bool,
         topics: list(struct({ name: text, partitionIndexes: list(i32) })),
         coordinatorEpoch: i32,
+        transactionVersion: i8.since(2),
       }),
     ),
   },
