@@ -297,12 +297,26 @@ groups:
           summary: Storage node {{ $labels.instance }} has records of partitions that the metadata has lost.
           runbook: dmq broker kept-logs shows them. Recover the metadata that has them, or delete them.
       - alert: DmqGroupBehind
-        expr: sum by (group, topic) (dmq_partition_end_offset - on (topic, partition) group_right () dmq_group_committed_offset) > 100000
+        expr: max by (group, topic) (dmq_group_lag_records) > 100000
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: The consumer group {{ $labels.group }} is {{ $value }} records of {{ $labels.topic }} behind.
           runbook: dmq group describe {{ $labels.group }} shows its members, and how old the oldest record is that it has not read.
+      - alert: DmqGroupNearsRetention
+        expr: max by (group, topic) (dmq_group_retention_used_ratio) >= 0.75 unless on (group, topic) dmq_group_lost_offsets > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Retention is about to delete records of {{ $labels.topic }} that the consumer group {{ $labels.group }} has not read.
+          runbook: Let its consumers catch up, or raise the topic's retention. dmq explain group {{ $labels.group }} says why it lags.
+      - alert: DmqGroupLostRecords
+        expr: max by (group, topic) (dmq_group_lost_offsets) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} offsets of {{ $labels.topic }} were deleted before the consumer group {{ $labels.group }} had read them."
+          runbook: dmq explain group {{ $labels.group }} names the partitions, and what to do. Delete a group that nobody needs.
       - alert: DmqMirrorBehind
         expr: dmq_mirror_lag_seconds > 60 or dmq_mirror_connected == 0
         for: 5m

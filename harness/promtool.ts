@@ -17,11 +17,12 @@ function labelsText(labels: Sample['labels']): string {
   return `{${Object.entries(labels).map(([name, value]) => `${name}=${JSON.stringify(value)}`)}}`
 }
 
-/** Has Prometheus run our rules over these scrapes. Exactly the `expected` alerts of queues must have fired at some time. */
-export function assertQueueAlerts(
+/** Has Prometheus run our rules over these scrapes. Of the alerts with this label, exactly the `expected` must have fired at some time. */
+export function assertAlerts<Label extends 'queue' | 'group'>(
+  label: Label,
   scrapes: readonly (readonly Sample[])[],
   stepMinutes: number,
-  expected: readonly { readonly alertname: string; readonly queue: string }[],
+  expected: readonly Readonly<Record<'alertname' | Label, string>>[],
 ): void {
   const series = new Map<string, (number | '_')[]>()
   for (const [i, samples] of scrapes.entries())
@@ -40,7 +41,7 @@ export function assertQueueAlerts(
     input_series: Array.from(series, ([key, values]) => ({ series: key, values: values.join(' ') })),
     promql_expr_test: [
       {
-        expr: `max by (alertname, queue) (max_over_time(ALERTS{alertstate="firing", queue!=""}[${end}]))`,
+        expr: `max by (alertname, ${label}) (max_over_time(ALERTS{alertstate="firing", ${label}!=""}[${end}]))`,
         eval_time: end,
         exp_samples: expected.map(labels => ({ labels: labelsText(labels), value: 1 })),
       },

@@ -72,6 +72,7 @@ test('every process serves what docs/reference/metrics.md lists, and nothing els
       ...documented('Every process'),
       ...documented('Metadata nodes'),
       ...documented('Session links'),
+      ...documented('Consumer lag'),
       ...documented('Queues'),
     ])
   for (const node of cluster.storage)

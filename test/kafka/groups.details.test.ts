@@ -139,7 +139,7 @@ describe('consumer groups', () => {
     assert.ok(!(await cluster.dmq('group', 'list')).includes('lagging'))
   })
 
-  /** Computes the lag as docs/reference/metrics.md describes. */
+  /** Computes the lag as Kafka's tools do, from the metrics of the storage nodes. */
   async function lagInMetrics(group: string, topic: string): Promise<number> {
     const pages = await Promise.all(cluster.storage.map(scrape))
     const rows = documented('Consumer groups')

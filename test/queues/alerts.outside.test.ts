@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { type Sample, scrape } from '../../harness/exposition-format.ts'
 import { ask } from '../../harness/http.ts'
 import { unlessInstalled } from '../../harness/installed.ts'
-import { assertQueueAlerts, PROMTOOL } from '../../harness/promtool.ts'
+import { assertAlerts, PROMTOOL } from '../../harness/promtool.ts'
 import { until } from '../../harness/until.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { startCluster } from '../../src/testing/index.ts'
@@ -83,7 +83,8 @@ test(
     }
 
     const all = Object.entries(QUEUES)
-    assertQueueAlerts(
+    assertAlerts(
+      'queue',
       scrapes,
       STEP_MINUTES,
       all.flatMap(([queue, { alert }]) => (alert ? { alertname: `DmqQueue${alert}`, queue } : [])),
@@ -109,6 +110,6 @@ test(
         ],
       ),
     )
-    assertQueueAlerts(scrapes, 1, [{ alertname: 'DmqQueueBehind', queue: 'starved' }])
+    assertAlerts('queue', scrapes, 1, [{ alertname: 'DmqQueueBehind', queue: 'starved' }])
   },
 )

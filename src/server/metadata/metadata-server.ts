@@ -34,6 +34,7 @@ import { front } from '../front.ts'
 import { CATCH_UP_MS, groupRoleWatch } from '../group-role-watch.ts'
 import { listeningAt, tellIfAlone } from '../listening.ts'
 import type { Log } from '../log/logger.ts'
+import { groupLagMetrics } from '../metrics/groups.ts'
 import { LeadershipWatch } from '../metrics/leadership-watch.ts'
 import { metadataMetrics } from '../metrics/metadata-metrics.ts'
 import { mirrorMetrics } from '../metrics/mirror.ts'
@@ -54,6 +55,7 @@ import { loggedStrangers, strangerMetrics } from '../strangers.ts'
 import { VERSION } from '../version.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import { FoundingWatch } from './founding.ts'
+import { retentionLogger } from './group-events.ts'
 import { logStore } from './log-store.ts'
 import { MetadataAddresses } from './metadata-addresses.ts'
 import {
@@ -215,6 +217,9 @@ export async function startMetadataServer(
     common.onBug(error, { method: 'SURVEY', url: '/figures' }),
   )
   listeners.push(now => lookout.leadershipChanged(now))
+  const logRetention = retentionLogger(log, clock)
+  lookout.survey.onRound = ({ groups }) =>
+    logRetention(context.controller.dutiesOrNull === null ? [] : groups)
 
   const facts: ReadinessFacts = {
     consensus,
@@ -379,7 +384,11 @@ async function apiOf(
   const isReady = (): Readiness => readiness(facts)
   const scrape = metadataMetrics({ id, node, controller, leaderships, requests, readiness: isReady })
   sessionLinkMetrics(scrape, links)
-  queueMetrics(scrape, () => (controller.dutiesOrNull === null ? [] : context.lookout.survey.peek().queues))
+  const surveyed = scrape.once(() =>
+    controller.dutiesOrNull === null ? null : context.lookout.survey.peek(),
+  )
+  queueMetrics(scrape, () => surveyed()?.queues ?? [])
+  groupLagMetrics(scrape, () => surveyed()?.groups ?? [])
   serverMetrics(scrape, context.lookout)
   securityMetrics(scrape, nodeSecurity)
   strangerMetrics(scrape, context.strangers)

@@ -200,10 +200,20 @@ export const LOG_EVENTS = {
     'metadata',
     'A new cluster waits for metadata nodes that have not started yet, or this node waits to join the quorum.',
   ),
+  'group.nearsRetention': event(
+    'warn',
+    'metadata',
+    'The lag of a consumer group has reached three quarters of the retention of a topic. The controller says it once an hour for a group and topic.',
+  ),
   'group.rebalance': event(
     'info',
     'storage',
     'A consumer group has begun a rebalance, for the `cause` in the line. A group gets 20 such lines a minute, and a node 600; `untold` counts the others.',
+  ),
+  'group.recordsLost': event(
+    'warn',
+    'metadata',
+    'Records of a topic were deleted before a consumer group had read them. The controller says it once an hour for a group and topic.',
   ),
   'kafka.open': event(
     'warn',

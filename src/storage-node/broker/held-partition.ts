@@ -28,6 +28,7 @@ import { UnreadableRecords } from '../records/unreadable-records.ts'
 import { Arrivals } from './arrivals.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { AppendOptions, AppendResult, LocalPartition, Reached } from './local-partition.ts'
+import { type MissedRead, MissedReads } from './missed-reads.ts'
 import {
   ANY_SEARCHER,
   type Later,
@@ -109,6 +110,8 @@ export class HeldPartition implements LocalPartition, LogEnds {
   #isTruncating = false
   /** Only a leader with records has them. */
   #arrivals: Arrivals | null = null
+  /** Most partitions never have any. */
+  #missedReads: MissedReads | null = null
 
   /** `log` null: there has been no record yet. */
   constructor(parts: HeldPartitionParts, partition: Partition, log: PartitionLog | null) {
@@ -441,6 +444,16 @@ export class HeldPartition implements LocalPartition, LogEnds {
 
   heldForMs(offset: number): number {
     return Math.floor(this.#arrivals?.ageOf(offset, this.#parts.expiryClock.monotonic()) ?? 0)
+  }
+
+  noteMissedRead(from: number): void {
+    if (from < 0 || from >= this.start) return
+    this.#missedReads ??= new MissedReads()
+    this.#missedReads.note({ from, to: this.start }, this.#parts.clock.monotonic())
+  }
+
+  get missedReads(): MissedRead[] {
+    return this.#missedReads?.recent(this.#parts.clock.monotonic()) ?? []
   }
 
   whenSynced(offset: number, done: Reached): void {

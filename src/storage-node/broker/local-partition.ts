@@ -4,6 +4,7 @@ import type { EpochEnd } from '../records/leader-epochs.ts'
 import type { SequenceVerdict } from '../records/producers/producers.ts'
 import type { Aborted } from '../records/producers/transactions.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
+import type { MissedRead } from './missed-reads.ts'
 import type { Later, ReadLimit, ReadRequest, ReadResult, Searcher, TimeResult } from './partition-reads.ts'
 import type {
   ActiveProducer,
@@ -92,6 +93,9 @@ export type LocalPartition = {
   countRecords(from?: number): Promise<number | null>
   /** Returns the milliseconds for which this leader has had a record at least, whatever its timestamp says. */
   heldForMs(offset: number): number
+  /** Notes that a consumer was told that this offset is out of range. Only one before the log start offset is kept. */
+  noteMissedRead(from: number): void
+  readonly missedReads: MissedRead[]
 
   /** Waits for the bucket if the records are only there. */
   read(request: ReadRequest): Promise<ReadResult>

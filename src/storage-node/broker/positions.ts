@@ -1,7 +1,10 @@
 import { DmqError } from '../../shared/base/errors.ts'
+import type { Topic } from '../../shared/metadata/topic.ts'
+import { configNumber } from '../../shared/metadata/topic-config.ts'
 import { decompressed } from '../../shared/protocol/kafka/compression.ts'
 import { headerOf, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../shared/protocol/kafka/records.ts'
+import { isDeleting } from './cleanup/cleanup-policy.ts'
 import type { LocalPartition } from './local-partition.ts'
 import { isUnreadable, isVisible } from './partition-reads.ts'
 
@@ -57,6 +60,28 @@ export async function nextRecord(
 export async function lagFrom(held: LocalPartition, next: NextRecord | null): Promise<number> {
   if (next === null) return 0
   return Math.max(1, (await held.countRecords(next.offset)) ?? held.highWatermark - next.offset)
+}
+
+/** Returns the limits at which retention deletes the record at an offset: its age, and the share of `retention.bytes` that lies behind it. */
+export function retentionAt(
+  held: LocalPartition,
+  offset: number,
+  config: Topic['config'],
+): { readonly retentionMs?: number; readonly retentionBytesUsed?: number } {
+  if (!isDeleting(config)) return {}
+  const [ms, bytes] = [configNumber(config, 'retention.ms'), configNumber(config, 'retention.bytes')]
+  return {
+    ...(ms >= 0 && { retentionMs: ms }),
+    ...(bytes >= 0 && { retentionBytesUsed: bytesInBothTiers(held, offset) / Math.max(1, bytes) }),
+  }
+}
+
+/** Of records that only the bucket has, the size is estimated from their number. */
+function bytesInBothTiers(held: LocalPartition, from: number): number {
+  const row = held.tierRow
+  const evicted = Math.max(0, held.localStart - from)
+  const remote = row === null ? 0 : (row.bytes * evicted) / Math.max(1, row.end - row.start)
+  return remote + held.bytesFrom(from)
 }
 
 /** Returns the time of the first record of a batch from an offset on. If the batch cannot be read, the time of its first record. */

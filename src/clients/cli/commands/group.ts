@@ -8,6 +8,7 @@ import type {
   ResetAnswer,
   ResetBody,
 } from '../../../shared/protocol/rest/group-schemas.ts'
+import { isNearRetention } from '../../../shared/protocol/rest/near-retention.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName, withName } from '../arguments.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
@@ -52,7 +53,7 @@ export function group(program: Command): void {
           uncounted === 0
             ? ''
             : `\n\nThe lag does not count ${counted(uncounted, 'partition')} without a commit.`
-        print(view, () => `${groupText(view)}${rest}`)
+        print(view, () => `${groupText(view)}${rest}${retentionText(view)}`)
       })
     })
 
@@ -80,7 +81,7 @@ function reset(group: Command): void {
     .option('--shift <n>', 'shift the offsets by this number of records; -10 goes ten back', shiftOf)
     .option(
       '--topic <topic...>',
-      'these topics, or partitions as orders:0,3, if not all that the group has read',
+      'these topics, or partitions as orders:0,3, if not all that the group has read. With them, a new group is created',
     )
     .option('--yes', 'do it')
     .description('preview new committed offsets for a group without members, and reset them with --yes')
@@ -103,7 +104,9 @@ function reset(group: Command): void {
       await inSession(command, async ({ client, print }) => {
         const answer = await client.call(routes.resetGroup, { params: { groupId }, body })
         const note = yes === true ? '' : '\n\nnothing was changed; the same command with --yes does it'
-        print(answer.offsets, () => `${resetText(answer)}${note}`)
+        const created = yes === true ? 'is created' : 'does not exist yet, and would be created'
+        const head = answer.isNew === true ? `group ${printable(groupId)} ${created}\n\n` : ''
+        print(answer.offsets, () => `${head}${resetText(answer)}${note}`)
       })
     })
 }
@@ -176,6 +179,27 @@ function groupText({ groupId, state, protocol, members, offsets, coordinator, la
 
   if (rows.length === 0) return `${head}\n\nit has committed nothing`
   return `${head}\n\n${table(['PARTITION', 'COMMITTED', 'END', 'LAG', 'BEHIND', 'MEMBER'], rows)}`
+}
+
+function retentionText({ losses = [], offsets }: GroupView): string {
+  const lost = losses.map(({ topic, partition, offsets }) => [`${topic}-${partition}`, offsets])
+  const near = offsets
+    .filter(({ retentionUsed }) => isNearRetention(retentionUsed))
+    .map(({ topic, partition, retentionUsed }) => [
+      `${topic}-${partition}`,
+      `${Math.floor(100 * retentionUsed!)} %`,
+    ])
+  const parts = [
+    ['Records were deleted before the group had read them.', 'LOST OFFSETS', lost],
+    ['Retention is about to delete records that the group has not read.', 'RETENTION USED', near],
+  ] as const
+  return parts
+    .filter(([, , rows]) => rows.length > 0)
+    .map(
+      ([fact, column, rows]) =>
+        `\n\n${fact} dmq explain group says what to do.\n${table(['PARTITION', column], rows)}`,
+    )
+    .join('')
 }
 
 function resetText({ offsets }: ResetAnswer): string {

@@ -20,6 +20,7 @@ import { listenerFindings } from './listener-findings.ts'
 import { whyDiskMissing } from './missing-disk.ts'
 import { joins, missingVoters } from './missing-voters.ts'
 import { type RecoveryVerdicts, recordsMissing } from './restore-findings.ts'
+import { retentionFindingsOfAll } from './retention-findings.ts'
 import { storageFindings } from './storage-findings.ts'
 import { strangerFindings } from './stranger-findings.ts'
 import { keptObjects } from './tier-findings.ts'
@@ -76,6 +77,9 @@ export function explainCluster(facts: ClusterFacts): Verdict {
     ...partitionsWith('underReplicated', facts),
     ...sharedHosts(facts.image).map(found => ranked('AT_RISK', 'broker', null, found)),
     ...tierFindings(facts),
+    ...retentionFindingsOfAll(facts.round.groups).map(({ name, found }) =>
+      ranked('AT_RISK', 'group', name, found),
+    ),
     ...groupFindings(facts),
     ...queueFindings(facts.round.queues, facts.image),
     ...moveFindings(facts),

@@ -1,7 +1,9 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
+import type { Loss } from '../../../shared/protocol/rest/group-schemas.ts'
 import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
+import { retentionFindings } from './retention-findings.ts'
 
 /** A partition lags when a record has waited for longer than this. Consumers take many records at a time, and commit now and then. */
 const PATIENCE_MS = 60_000
@@ -16,6 +18,7 @@ export type KnownGroup = {
   readonly state: string
   readonly members: readonly KnownMember[]
   readonly offsets: readonly KnownOffset[]
+  readonly losses?: readonly Loss[]
   /** Partitions of its topics for which it has no offset. Their lag is not known. */
   readonly uncommitted: number
 }
@@ -37,6 +40,7 @@ type KnownOffset = {
   readonly lag: number | null
   /** Age of the first record after the committed offset, in milliseconds; null: no leader has told. */
   readonly lagMs: number | null
+  readonly retentionUsed?: number | null
   readonly waitsForTransaction?: boolean
 }
 
@@ -54,6 +58,8 @@ export function explainGroup(
       .filter(({ code }) => code !== 'HEALTHY'),
     ...(group.members.length === 0 ? [] : lagging(group)),
   ]
+  const ofRetention = retentionFindings(group.groupId, group.losses ?? [], group.offsets)
+  if (ofRetention.length > 0) return [...ofRetention, ...findings.filter(({ code }) => code !== 'HEALTHY')]
   return findings.length > 0 ? findings : [keepsUp(group)]
 }
 

@@ -43,6 +43,8 @@ export type FindingCode =
   | 'REBALANCING'
   | 'MEMBER_AWAITED'
   | 'LAGS'
+  | 'NEARS_RETENTION'
+  | 'DELETED_UNREAD'
   | 'COMMITTED_LAST'
   | 'QUEUE_PAUSED'
   | 'QUEUE_LAGS'

@@ -1,65 +1,102 @@
 import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { CoordinatedGroups } from '../../../shared/protocol/rest/figure-schemas.ts'
-import { type Lag, recordsBehind, totalLag, UNKNOWN_LAG } from './lag.ts'
+import { type Committed, GroupLosses, nameOf, totalLoss } from './group-losses.ts'
+import {
+  type Lag,
+  type RetentionLimits,
+  recordsBehind,
+  retentionUsedBy,
+  totalLag,
+  UNKNOWN_LAG,
+} from './lag.ts'
 import type { CommittedAt, GroupLag, Position, StorageNodes } from './round.ts'
 
-/** A count costs the leader a read. So it is asked for in so many partitions of a group, the worst first. In others, offsets stand in for records. */
+/** A count costs the leader a read. So a round asks for it in so many partitions of a group. In others, offsets stand in for records until their turn. */
 const COUNTED_MAX = 1_000
 /** While a group stands still and its partition grows, new offsets stand in for records for so long. */
 const RECOUNT_MS = 60_000
 const GROUPS_PER_STEP = 500
 
 type Group = CoordinatedGroups['groups'][number]
-type Committed = Required<CommittedAt>
 type Ends = ReadonlyMap<string, Position>
 
 /** What a leader has said of the records behind an offset. Times are on the monotonic clock. */
-type Count = {
-  readonly records: number
-  readonly start: number
-  readonly end: number
-  readonly countedAt: number
-  /** When the first of the records was made. */
-  readonly madeAt: number
+type Count = RetentionLimits &
+  Pick<Position, 'next'> & {
+    readonly records: number
+    readonly start: number
+    readonly end: number
+    readonly countedAt: number
+    /** When the first of the records was made. */
+    readonly madeAt: number
+  }
+
+type Parts = {
+  readonly storage: StorageNodes
+  readonly clock: Clock
+  readonly hasTransactions: () => boolean
 }
 
 /** Finds how far groups lag, in records and in time. */
 export class GroupLags {
-  readonly #parts: { readonly storage: StorageNodes; readonly clock: Clock }
+  readonly losses: GroupLosses
+  readonly #parts: Parts
   /** Counts by committed offset. They are kept, so that a group which stands still costs few reads. */
   #counts = new Map<string, Count>()
   #endsBefore: Ends = new Map()
 
-  constructor(parts: { readonly storage: StorageNodes; readonly clock: Clock }) {
+  constructor(parts: Parts) {
     this.#parts = parts
+    this.losses = new GroupLosses({ now: () => parts.clock.epoch(), hasTransactions: parts.hasTransactions })
   }
 
   async of(groups: readonly Group[]): Promise<GroupLag[]> {
     const { storage, clock } = this.#parts
     const read = new Map<string, CommittedAt>()
-    await this.#each(groups, ({ offsets }) => {
-      for (const { topic, partition } of offsets) read.set(nameOf({ topic, partition }), { topic, partition })
+    await this.#each(groups, ({ groupId, offsets }) => {
+      for (const { topic, partition } of [...offsets, ...this.losses.placesOf(groupId)])
+        read.set(nameOf({ topic, partition }), { topic, partition })
     })
     const ends: Ends = new Map((await storage.positions([...read.values()])).map(one => [nameOf(one), one]))
     await this.#count(groups, ends)
-    this.#endsBefore = ends
 
     const now = clock.monotonic()
-    return this.#each(groups, ({ groupId: name, offsets, ...group }) => ({
-      name,
-      ...group,
-      ...totalLag(offsets.map(one => this.#lagAt(one, ends.get(nameOf(one)), now))),
-    }))
+    const lags = await this.#each(groups, group => this.#lagOf(group, ends, now))
+    this.#endsBefore = ends
+    this.losses.forgetOld()
+    return lags
+  }
+
+  #lagOf({ groupId: name, offsets, ...group }: Group, ends: Ends, now: number): GroupLag {
+    this.losses.observe(name, offsets, {
+      missedReadsIn: place => ends.get(nameOf(place))?.missedReads,
+      countAt: committed => this.#counts.get(keyOf(committed)),
+    })
+    // The starts of this round were read after the offsets.
+    const losses = this.losses.of(name, offsets, place => this.#endsBefore.get(nameOf(place))?.start)
+    const lags = offsets.map(one => ({ topic: one.topic, ...this.#lagAt(one, ends.get(nameOf(one)), now) }))
+
+    const [lagsIn, lossesIn] = [
+      Map.groupBy(lags, ({ topic }) => topic),
+      Map.groupBy(losses, ({ topic }) => topic),
+    ]
+    const byTopic = Array.from(new Set([...lagsIn.keys(), ...lossesIn.keys()]), topic => {
+      const { lag, retentionUsed } = totalLag(lagsIn.get(topic) ?? [])
+      return { topic, lag, retentionUsed, lostOffsets: totalLoss(lossesIn.get(topic) ?? []) }
+    })
+    return { name, ...group, ...totalLag(lags), lostOffsets: totalLoss(losses), byTopic }
   }
 
   #lagAt(committed: Committed, position: Position | undefined, now: number): Lag {
     if (position === undefined) return UNKNOWN_LAG
     const count = this.#counts.get(keyOf(committed))
-    if (count === undefined) return { lag: Math.max(0, position.end - committed.offset), lagMs: 0 }
+    if (count === undefined) return { lag: offsetsLeft(committed, position), lagMs: 0, retentionUsed: 0 }
+    const lagMs = count.records === 0 ? 0 : Math.round(now - count.madeAt)
     return {
       lag: count.records + Math.max(0, position.end - count.end),
-      lagMs: count.records === 0 ? 0 : Math.round(now - count.madeAt),
+      lagMs,
+      retentionUsed: retentionUsedBy(lagMs, count),
     }
   }
 
@@ -68,19 +105,22 @@ export class GroupLags {
     const counts = new Map<string, Count>()
     const due = new Map<string, Committed>()
     await this.#each(groups, group => {
+      const [uncounted, stale]: [Committed[], Committed[]] = [[], []]
       for (const one of behindOf(group, ends)) {
         const count = this.#counts.get(keyOf(one))
-        if (count !== undefined) counts.set(keyOf(one), count)
-        if (count === undefined || this.#isStale(count, ends.get(nameOf(one))!)) due.set(keyOf(one), one)
+        if (count === undefined) uncounted.push(one)
+        else counts.set(keyOf(one), count)
+        if (count !== undefined && this.#isStale(count, ends.get(nameOf(one))!)) stale.push(one)
       }
+      stale.sort((a, b) => counts.get(keyOf(a))!.countedAt - counts.get(keyOf(b))!.countedAt)
+      for (const one of [...uncounted, ...stale].slice(0, COUNTED_MAX)) due.set(keyOf(one), one)
     })
     for (const one of await storage.positions([...due.values()])) {
-      const { start, end, ageMs, offset = end } = one
+      const { ageMs, offset = one.end } = one
       const countedAt = clock.monotonic()
       counts.set(keyOf(one), {
+        ...one,
         records: recordsBehind(one, offset),
-        start,
-        end,
         countedAt,
         madeAt: countedAt - ageMs,
       })
@@ -107,18 +147,17 @@ export class GroupLags {
   }
 }
 
-/** Returns the offsets of a group that are to be counted from: those before the end of their partition. */
+/** Returns the offsets of a group that are to be counted from: those before the end of their partition, the worst first. */
 function behindOf({ offsets }: Group, ends: Ends): Committed[] {
   return offsets
     .map(committed => ({ committed, left: (ends.get(nameOf(committed))?.end ?? 0) - committed.offset }))
     .filter(({ left }) => left > 0)
     .sort((a, b) => b.left - a.left)
-    .slice(0, COUNTED_MAX)
     .map(({ committed }) => committed)
 }
 
-function nameOf({ topic, partition }: CommittedAt): string {
-  return `${topic} ${partition}`
+function offsetsLeft({ offset }: Committed, { start, end }: Position): number {
+  return Math.max(0, end - Math.max(offset, start))
 }
 
 function keyOf({ topic, partition, offset }: CommittedAt): string {

@@ -4,6 +4,7 @@ import type {
   LedTopics,
   TimeSums,
 } from '../../../shared/protocol/rest/figure-schemas.ts'
+import type { PositionsAnswer } from '../../../shared/protocol/rest/group-schemas.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 
 export type CommittedAt = { readonly topic: string; readonly partition: number; readonly offset?: number }
@@ -12,7 +13,7 @@ export type Position = CommittedAt & {
   readonly end: number
   readonly ageMs: number
   readonly lag?: number
-}
+} & Pick<PositionsAnswer['positions'][number], 'next' | 'retentionMs' | 'retentionBytesUsed' | 'missedReads'>
 
 /** What the storage nodes are asked. Null, or a position that is left out: there was no answer. */
 export type StorageNodes = {
@@ -30,7 +31,13 @@ export type Flow = {
   readonly bytes: number | null
 }
 export type TopicSize = Flow & { readonly records: number | null; readonly lastRecordAt: number | null }
-export type GroupLag = Omit<GroupFigures, 'lagRate'>
+/** How far a group lags in one topic, and what it has lost there. */
+export type TopicLag = Pick<GroupFigures, 'lag'> & {
+  readonly topic: string
+  readonly retentionUsed: number | null
+  readonly lostOffsets: number
+}
+export type GroupLag = Omit<GroupFigures, 'lagRate'> & { readonly byTopic: readonly TopicLag[] }
 
 /** What the storage nodes have said at one time. A topic is left out unless all its leaders have answered. */
 export type Round = {

@@ -3,7 +3,9 @@ import { within } from '../../../shared/io/clock.ts'
 import { inSteps, nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { TRANSACTIONS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { GroupLags } from './group-lags.ts'
+import type { GroupLosses } from './group-losses.ts'
 import type { Round, StorageNodes } from './round.ts'
 import { NO_ROUND } from './round.ts'
 import { TimeTally } from './time-tally.ts'
@@ -27,6 +29,8 @@ export type SurveyParts = {
 export class Survey {
   readonly trends = new Trends()
   readonly trendsOfDay = new Trends(DAY)
+  /** Called with each round. */
+  onRound: (round: Round) => void = () => {}
   readonly #parts: SurveyParts
   readonly #topics = new TopicTally()
   readonly #times = new TimeTally()
@@ -41,8 +45,15 @@ export class Survey {
 
   constructor(parts: SurveyParts) {
     this.#parts = parts
-    this.#lags = new GroupLags(parts)
+    this.#lags = new GroupLags({
+      ...parts,
+      hasTransactions: () => parts.image().topic(TRANSACTIONS_TOPIC) !== undefined,
+    })
     this.#plan()
+  }
+
+  get losses(): GroupLosses {
+    return this.#lags.losses
   }
 
   /** Returns the newest round at once, and begins the next if it is due. */
@@ -122,6 +133,7 @@ export class Survey {
     this.trends.add(round)
     await nextTurn(clock)
     this.trendsOfDay.add(round)
+    this.onRound(round)
     return round
   }
 }

@@ -6,6 +6,7 @@ import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import type {
   GroupAnswer,
   GroupView,
+  Loss,
   Place,
   PositionsAnswer,
   ResetAnswer,
@@ -18,7 +19,8 @@ import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { visibleGroup } from '../../../shared/rest/rights/visible.ts'
 import { onCluster, onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
-import { recordsBehind, totalLag, UNKNOWN_LAG } from '../../insight/figures/lag.ts'
+import { totalLoss } from '../../insight/figures/group-losses.ts'
+import { recordsBehind, retentionUsedBy, totalLag, UNKNOWN_LAG } from '../../insight/figures/lag.ts'
 import {
   askAll,
   askCoordinator,
@@ -26,7 +28,7 @@ import {
   askStorage,
   type Coordinated,
 } from '../../node/storage-requests.ts'
-import { type Context, metadataEndpoint } from '../context.ts'
+import { type Context, type LookoutContext, lookoutEndpoint, metadataEndpoint } from '../context.ts'
 import { knownPartition } from '../topics/known-partition.ts'
 
 type Position = PositionsAnswer['positions'][number]
@@ -42,13 +44,17 @@ export const handleListGroups = metadataEndpoint(routes.listGroups, async (conte
   return { groups: groups.toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1)), silent }
 })
 
-export const handleDescribeGroup = metadataEndpoint(
+export const handleDescribeGroup = lookoutEndpoint(
   routes.describeGroup,
   (context, { params, query, caller }) => groupWithLag(context, nameIn(params.groupId, query), caller),
 )
 
 /** Returns a group as its coordinator knows it, with its lag on each partition. Throws UNKNOWN_GROUP. */
-export async function groupWithLag(context: Context, groupId: string, caller: Caller): Promise<GroupView> {
+export async function groupWithLag(
+  context: LookoutContext,
+  groupId: string,
+  caller: Caller,
+): Promise<GroupView> {
   const group = await groupOf(context, groupId, caller)
   const found = await positionsOf(
     context,
@@ -59,9 +65,34 @@ export async function groupWithLag(context: Context, groupId: string, caller: Ca
     const at = found.get(nameOf(each))
     if (at === undefined) return { ...each, end: null, ...UNKNOWN_LAG }
     const waits = at.waitsForTransaction ? { waitsForTransaction: true } : {}
-    return { ...each, end: at.end, lag: recordsBehind(at, each.offset), lagMs: at.ageMs, ...waits }
+    const lag = {
+      lag: recordsBehind(at, each.offset),
+      lagMs: at.ageMs,
+      retentionUsed: retentionUsedBy(at.ageMs, at),
+    }
+    return { ...each, end: at.end, ...lag, ...waits }
   })
-  return { ...group, ...totalLag(offsets), offsets }
+  const losses = await lossesOf(context, group, found, caller)
+  return { ...group, ...totalLag(offsets), offsets, lostOffsets: totalLoss(losses), losses }
+}
+
+async function lossesOf(
+  context: LookoutContext,
+  group: GroupAnswer,
+  positions: ReadonlyMap<string, Position>,
+  caller: Caller,
+): Promise<Loss[]> {
+  const { survey } = context.lookout
+  const startOf = (place: TopicPartition): number | undefined => positions.get(nameOf(place))?.start
+  const isPassed = group.offsets.some(one => one.offset < (startOf(one) ?? 0))
+  // The starts were read after these offsets, and the group may have committed in between.
+  const { offsets } = isPassed ? await groupOf(context, group.groupId, caller) : group
+  await survey.fresh()
+  const access = context.security.accessOf(caller)
+  return survey.losses
+    .of(group.groupId, offsets, startOf)
+    .filter(({ topic }) => access.sees(onTopic('DESCRIBE', topic)))
+    .sort(byPartition)
 }
 
 function byPartition(a: TopicPartition, b: TopicPartition): number {
@@ -72,7 +103,8 @@ export const handleResetGroup = metadataEndpoint(
   routes.resetGroup,
   async (context, { params, query, body, caller }) => {
     const groupId = nameIn(params.groupId, query)
-    const { offsets } = await groupOf(context, groupId, caller)
+    const group = await groupToReset(context, groupId, body, caller)
+    const offsets = group?.offsets ?? []
     const access = context.security.accessOf(caller)
     // Kafka demands READ of who commits. An operator may not read, and resets all the same.
     const operation = access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : 'READ'
@@ -89,24 +121,55 @@ export const handleResetGroup = metadataEndpoint(
         : exactPlan(context, body, before)
     if (body.dryRun !== true) {
       const offsets = plan.map(({ after: offset, before: _, ...where }) => ({ ...where, offset }))
-      await askCoordinator(
-        context,
-        coordinated(groupId),
-        requestOf(routes.commitForGroup, { params: { groupId }, body: { offsets } }),
-      )
+      await commit(context, groupId, offsets)
     }
-    return { offsets: plan }
+    return { offsets: plan, ...(group === null && { isNew: true }) }
   },
 )
+
+/** Null: there is no such group yet. As in Kafka, a reset creates it, if it says which topics the group is to read. */
+async function groupToReset(
+  context: Context,
+  groupId: string,
+  { topics = [], offsets }: ResetBody,
+  caller: Caller,
+): Promise<GroupAnswer | null> {
+  try {
+    return await groupOf(context, groupId, caller)
+  } catch (error) {
+    if (!(error instanceof DmqError) || error.code !== 'UNKNOWN_GROUP' || error.details?.isQueue === true)
+      throw error
+    if (topics.length > 0 || offsets !== undefined) return null
+    throw new DmqError(
+      'UNKNOWN_GROUP',
+      `${error.message}. To prepare it for its first start, name its topics: --topic, or \`topics\``,
+    )
+  }
+}
+
+async function commit(
+  context: Context,
+  groupId: string,
+  offsets: (TopicPartition & { offset: number })[],
+): Promise<void> {
+  const request = requestOf(routes.commitForGroup, { params: { groupId }, body: { offsets } })
+  const { image } = context.metadata
+  // The first group of a cluster has no coordinator yet. Any storage node creates the topic, and then says to ask again if another leads.
+  const first = image.topic(GROUPS_TOPIC)
+    ? undefined
+    : image.brokers().find(({ brokerId }) => image.isActive(brokerId))
+  if (first === undefined) await askCoordinator(context, coordinated(groupId), request)
+  else await askStorage(context, first.brokerId, request)
+}
 
 /** Says for each partition where the group goes on now, and where it will. `before`: committed offsets by {@link nameOf}. */
 async function resetPlan(
   context: Context,
-  { to, shift = 0 }: ResetBody,
+  { to, shift }: ResetBody,
   wanted: readonly TopicPartition[],
   before: ReadonlyMap<string, number>,
 ): Promise<ResetAnswer['offsets']> {
-  if (to === undefined && shift === 0)
+  if (to === undefined && shift === undefined)
     throw new DmqError('INVALID_REQUEST', 'neither `to` nor `shift` says where the group is to go on')
 
   const place = typeof to === 'string' ? placeOf(to) : undefined
@@ -121,7 +184,8 @@ async function resetPlan(
 
   const end = [...found.values()].reduce((last, at) => Math.max(last, at.end), 0)
   const time = typeof to === 'number' && found.size > 0 ? timeMeantBy(to, end) : null
-  if (time !== null) return resetPlan(context, { to: new Date(time).toISOString(), shift }, wanted, before)
+  if (time !== null)
+    return resetPlan(context, { to: new Date(time).toISOString(), shift: shift ?? 0 }, wanted, before)
 
   return wanted.map(({ topic, partition }) => {
     const name = nameOf({ topic, partition })
@@ -136,7 +200,12 @@ async function resetPlan(
         'INVALID_REQUEST',
         `the group has committed nothing for ${name}, so there is no offset to shift; \`to\` says one`,
       )
-    return { topic, partition, before: known, after: Math.min(Math.max(from + shift, at.start), at.end) }
+    return {
+      topic,
+      partition,
+      before: known,
+      after: Math.min(Math.max(from + (shift ?? 0), at.start), at.end),
+    }
   })
 }
 

@@ -1,5 +1,6 @@
 import Type, { type Static } from 'typebox'
 import { closed, Id, Nullable, Text, Time } from './fields.ts'
+import { LostOffsets, RetentionUsed } from './group-schemas.ts'
 
 /** Sizes, rates and lag. Storage nodes know them; each metadata node collects them, and keeps the last day. */
 
@@ -82,6 +83,8 @@ const GroupFigures = Type.Object({
   lag: Unknown('records'),
   lagMs: Unknown('age of the oldest record that is not committed'),
   lagRate: Unknown('records a second by which the lag has grown in the last minutes'),
+  retentionUsed: RetentionUsed,
+  lostOffsets: LostOffsets,
 })
 export type GroupFigures = Static<typeof GroupFigures>
 

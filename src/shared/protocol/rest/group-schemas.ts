@@ -95,11 +95,48 @@ export const PositionsAnswer = Type.Object({
       lag: Type.Optional(
         Type.Integer({ description: 'records that a consumer at that offset has still to get' }),
       ),
+      next: Type.Optional(
+        Type.Integer({ description: 'the offset of the first of them; the end if there is none' }),
+      ),
+      retentionMs: Type.Optional(Type.Number({ description: 'the age at which that record may be deleted' })),
+      retentionBytesUsed: Type.Optional(
+        Type.Number({ description: 'the bytes from that record on, as a share of retention.bytes' }),
+      ),
+      missedReads: Type.Optional(
+        Type.Array(Type.Object({ from: Type.Integer(), to: Type.Integer() }), {
+          description: 'recent fetches from an offset, at a time when the log began only at a later one',
+        }),
+      ),
       waitsForTransaction: WaitsForTransaction,
     }),
   ),
 })
 export type PositionsAnswer = Static<typeof PositionsAnswer>
+
+export const RetentionUsed = Type.Optional(
+  Nullable(
+    Type.Number({
+      description:
+        'how near the oldest unread record is to its deletion: the larger share of retention.ms or retention.bytes. From 1 on it may be deleted',
+    }),
+  ),
+)
+export const LostOffsets = Type.Optional(
+  Nullable(Type.Integer({ description: 'offsets that were deleted before the group had read them' })),
+)
+
+const Loss = Type.Object({
+  topic: Type.String(),
+  partition: Type.Integer(),
+  offsets: Type.Integer({ description: 'that were deleted before the group had read them' }),
+  skippedAt: Nullable(
+    Type.Integer({
+      description:
+        'when its consumers last went on behind them, within the last hour; null: its committed offset is still before the first record',
+    }),
+  ),
+})
+export type Loss = Static<typeof Loss>
 
 /** A group, and how far it lags behind. The end of a partition without a leader is not known. */
 export const GroupView = Type.Object({
@@ -108,6 +145,9 @@ export const GroupView = Type.Object({
     Nullable(Type.Integer({ description: 'of all its offsets; null: it has none, or one is not known' })),
   ),
   lagMs: Type.Optional(Nullable(Type.Integer({ description: 'the largest of all its offsets' }))),
+  retentionUsed: RetentionUsed,
+  lostOffsets: LostOffsets,
+  losses: Type.Optional(Type.Array(Loss, { description: 'the partitions of `lostOffsets`' })),
   offsets: Type.Array(
     Type.Object({
       ...GroupAnswer.properties.offsets.items.properties,
@@ -116,6 +156,7 @@ export const GroupView = Type.Object({
         Type.Integer({ description: 'records that are not committed, without markers and aborted records' }),
       ),
       lagMs: Nullable(Type.Integer({ description: 'since the first of them was made' })),
+      retentionUsed: RetentionUsed,
       waitsForTransaction: WaitsForTransaction,
     }),
   ),
@@ -158,7 +199,8 @@ export const ResetBody = Type.Object(
     topics: Type.Optional(
       Type.Array(Topic, {
         maxItems: 1_000,
-        description: 'names, or some partitions as orders:0,3; default: all that it has read',
+        description:
+          'names, or some partitions as orders:0,3; default: all that it has read. A new group needs them',
       }),
     ),
     offsets: Type.Optional(
@@ -182,5 +224,6 @@ export const ResetAnswer = Type.Object({
       after: Type.Integer(),
     }),
   ),
+  isNew: Type.Optional(Type.Boolean({ description: 'the group did not exist, and the reset creates it' })),
 })
 export type ResetAnswer = Static<typeof ResetAnswer>

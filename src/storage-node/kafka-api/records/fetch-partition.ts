@@ -111,8 +111,10 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
       return NO_RECORDS
     })
   if (found.kind === 'later') return { ...nothing, loaded: found.loaded }
-  if (found.kind === 'outOfRange')
+  if (found.kind === 'outOfRange') {
+    held.noteMissedRead(offset)
     return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, { ...state, logStartOffset: held.start })
+  }
   if (isUnreadable(found)) return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)
 
   const bytes = bytesOf(found.batches) + (found.inFile?.length ?? 0)

@@ -37,15 +37,24 @@ export const handleCommitForGroup = storageEndpoint(
   routes.commitForGroup,
   async (context, { params, query, body }) => {
     const groupId = nameIn(params.groupId, query)
-    const { shard, kept } = await found(context, groupId)
-    refuseMembers(kept)
+    const { groups } = context.coordinators
+    if (groups.partitionOf(groupId) === undefined) await groups.createTopic()
+    const shard = await shardOf(context, groupId)
+    const kept = shard.group(groupId)
+    if (kept !== undefined) refuseMembers(kept)
     const { image } = context.node
     const time = context.clock.epoch()
     const offsets = body.offsets.map(each => {
       const topicId = image.topic(each.topic)?.id ?? null
       return { ...each, leaderEpoch: -1, metadata: '', time, topicId }
     })
-    check(await shard.commit(groupId, { memberId: '', instanceId: null, generation: -1 }, offsets))
+    const error = await shard.commit(groupId, { memberId: '', instanceId: null, generation: -1 }, offsets)
+    if (error === 'POLICY_VIOLATION')
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `group ${groupId} cannot be created, because its coordinator has as many groups as it may. Delete groups that nobody needs, or give the node more --memory`,
+      )
+    check(error)
     return new Answer(204)
   },
 )
@@ -65,12 +74,17 @@ async function found(
   context: StorageContext,
   groupId: string,
 ): Promise<{ readonly shard: GroupShard; readonly kept: KeptGroup }> {
+  const shard = await shardOf(context, groupId)
+  const kept = shard.group(groupId)
+  if (kept === undefined) throw new DmqError('UNKNOWN_GROUP', `there is no consumer group ${groupId}`)
+  return { shard, kept }
+}
+
+/** Throws if the id is that of a queue. */
+async function shardOf(context: StorageContext, groupId: string): Promise<GroupShard> {
   const shard = await context.coordinators.groups.shardOf(groupId)
   if (typeof shard === 'string') throw unavailable(`this node cannot tell of group ${groupId}: ${shard}`)
-  const kept = shard.group(groupId)
-  if (kept !== undefined) return { shard, kept }
-  if (shard.shares.group(groupId) === undefined)
-    throw new DmqError('UNKNOWN_GROUP', `there is no consumer group ${groupId}`)
+  if (shard.group(groupId) !== undefined || shard.shares.group(groupId) === undefined) return shard
   throw new DmqError(
     'UNKNOWN_GROUP',
     `${groupId} is a queue (a share group), and no consumer group. dmq queue describes, purges and deletes it`,

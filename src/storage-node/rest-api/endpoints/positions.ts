@@ -1,7 +1,7 @@
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { Place } from '../../../shared/protocol/rest/group-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { lagFrom, nextRecord, offsetAt } from '../../broker/positions.ts'
+import { lagFrom, nextRecord, offsetAt, retentionAt } from '../../broker/positions.ts'
 import { ledHere, type StorageContext, storageEndpoint } from '../context.ts'
 
 type Wanted = {
@@ -26,12 +26,16 @@ export const handlePositions = storageEndpoint(routes.positions, async (context,
 async function positionOf(context: StorageContext, { topic, partition, offset, to }: Wanted) {
   const held = ledHere(context, { topic, partition })
   if (held === null) return []
-  const { start, highWatermark: end } = held
+  const { start, highWatermark: end, missedReads } = held
   const next = offset === undefined ? null : await nextRecord(held, offset, context.clock.epoch())
   // A consumer that has passed the last stable offset does not read with read_committed.
   const waits = next !== null && offset! <= held.lastStableOffset && held.lastStableOffset <= next.offset
   const places = { earliest: start, latest: end }
   const at = to === undefined ? null : typeof to === 'number' ? await offsetAt(held, to) : places[to]
+  const { image, brokerId } = context.node
+  // The topic may have been deleted during the reads.
+  const known = image.topicById(held.topicId)
+  if (known === undefined) return []
   return [
     {
       topic,
@@ -40,7 +44,9 @@ async function positionOf(context: StorageContext, { topic, partition, offset, t
       end,
       ageMs: next?.ageMs ?? 0,
       to: at,
-      ...(offset === undefined ? {} : { offset, lag: await lagFrom(held, next) }),
+      ...(offset === undefined ? {} : { offset, next: next?.offset ?? end, lag: await lagFrom(held, next) }),
+      ...(next === null ? {} : retentionAt(held, next.offset, image.configOf(known, brokerId))),
+      ...(missedReads.length === 0 ? {} : { missedReads }),
       ...(waits ? { waitsForTransaction: true } : {}),
     },
   ]

@@ -82,6 +82,7 @@ test('trends keep an hour in points of 15 s, however often there is a round', ()
         committedAt: null,
         lag: 20_000 - 2 * second,
         lagMs: 1,
+        byTopic: [],
       },
     ]
     const topics = new Map([
@@ -114,9 +115,9 @@ test('lag leaves out the end of a transaction, is unknown without a leader, and 
     reads.push(...wanted.flatMap(({ offset }) => offset ?? []))
     return wanted
       .filter(({ partition }) => partition < 2)
-      .map(one => ({ ...one, end: 10, ageMs: one.offset === 9 ? 0 : 5_000 }))
+      .map(one => ({ ...one, start: 0, end: 10, ageMs: one.offset === 9 ? 0 : 5_000 }))
   }
-  const lags = new GroupLags({ clock, storage: { positions } as any })
+  const lags = new GroupLags({ clock, storage: { positions } as any, hasTransactions: () => true })
   const groups = [
     [4, 9],
     [10, 10],
@@ -148,6 +149,7 @@ test('lag: new offsets stand in for records while a partition grows, and are cou
   const lags = new GroupLags({
     clock,
     storage: { positions, topics: async () => null, groups: async () => null, queues: async () => null },
+    hasTransactions: () => true,
   })
   const offsets = Array.from({ length: 100 }, (_, partition) => ({ topic: 't', partition, offset: 0 }))
   const group = { groupId: 'g', state: 'Empty', members: 0, topics: ['t'], committedAt: null, offsets }

@@ -57,7 +57,7 @@ export function GroupPage({ group }: { readonly group: string }): VNode {
 }
 
 function Group({ group }: { readonly group: GroupView }): VNode {
-  const { groupId, state, members, offsets, coordinator, lag, lagMs = null } = group
+  const { groupId, members, offsets, coordinator, lag, lagMs = null, lostOffsets } = group
   const skip = useSkip()
   const committed = new Set(offsets.map(({ topic, partition }) => `${topic}-${partition}`))
   const uncommitted = members
@@ -75,9 +75,10 @@ function Group({ group }: { readonly group: GroupView }): VNode {
       <div class="summary">
         <Facts
           of={{
-            State: <GroupMark state={state} members={members.length} lagMs={lagMs} />,
+            State: <GroupMark {...group} members={members.length} lagMs={lagMs} />,
             Lag: count(lag),
             Behind: span(lagMs),
+            ...(lostOffsets ? { 'Lost offsets': count(lostOffsets) } : {}),
             Members: count(members.length),
             Coordinator: `broker ${coordinator}`,
           }}

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { GroupFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
+import { isNearRetention } from '../../../../shared/protocol/rest/near-retention.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { typedRequest } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
@@ -17,13 +18,18 @@ export function GroupMark({
   state,
   members,
   lagMs,
-}: Pick<GroupFigures, 'state' | 'members' | 'lagMs'>): VNode {
+  lostOffsets,
+  retentionUsed,
+}: Pick<GroupFigures, 'state' | 'members' | 'lagMs' | 'lostOffsets' | 'retentionUsed'>): VNode {
+  if (lostOffsets) return <Mark look="AT_RISK">has lost records</Mark>
+  if (isNearRetention(retentionUsed)) return <Mark look="AT_RISK">nears the retention</Mark>
   if (members === 0) return <Mark look={(lagMs ?? 0) > 0 ? 'AT_RISK' : 'UNKNOWN'}>no members</Mark>
   if (state !== 'Stable') return <Mark look="MOVING">rebalancing</Mark>
   return (lagMs ?? 0) > LAGS_MS ? <Mark look="AT_RISK">lags</Mark> : <Mark look="SERVED">reads</Mark>
 }
 
-function trendOf({ lag, lagRate, committedAt }: GroupFigures): string {
+function trendOf({ lag, lagRate, committedAt, lostOffsets }: GroupFigures): string {
+  if (lostOffsets) return `${count(lostOffsets)} deleted unread`
   if (committedAt === null) return 'has committed nothing'
   if (lag === 0) return 'caught up'
   if (lag === null || lagRate === null) return UNKNOWN
