@@ -30,6 +30,10 @@ export class CopyLimit {
     this.#wake()
   }
 
+  get isSet(): boolean {
+    return this.#bytesPerSecond !== null
+  }
+
   get isReached(): boolean {
     return this.#usedUntil > this.#clock.monotonic()
   }

@@ -31,6 +31,11 @@ const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 1_000
 /** Time until the leader is asked again for a partition that could not be copied. */
 const AGAIN_MS = 1_000
+/**
+ * A replica outside the ISR asks for so many times the bytes of a member. Under overload producers write exactly as fast as the members
+ * copy, which is one full answer for each round trip. With the same size, and reads from the leader's disk, it would fall behind for ever.
+ */
+const CATCH_UP_FACTOR = 8
 
 export type FetcherParts = {
   readonly dialer: SessionDialer
@@ -75,6 +80,8 @@ export class ReplicaFetcher implements Fetcher {
   /** Requests that the leader has not answered. */
   #asked = 0
   #isDue = false
+  /** Falls to 1 when an answer does not come in time, as on a slow link, and doubles with each that takes less than half of that time. */
+  #catchUpFactor = CATCH_UP_FACTOR
   #retryMs = RETRY_MS_MIN
   #retry: Timer | null = null
   #isStopped = false
@@ -220,22 +227,34 @@ export class ReplicaFetcher implements Fetcher {
   async #ask(session: Session, named: readonly Followed[]): Promise<void> {
     this.#asked += 1
     for (const followed of named) followed.told = { epoch: followed.epoch, offset: followed.held.end }
+    const { clock, limits } = this.#parts
+    const [askedAt, timeoutMs] = [clock.monotonic(), timeoutOf(clock, TIMEOUT_MS)]
     try {
-      const { body } = await session.request(
-        REPLICA_FETCH,
-        requestOf(named, this.#parts.limits),
-        timeoutOf(this.#parts.clock, TIMEOUT_MS),
-      )
+      const request = requestOf(named, limits.fetchBytes, this.#bytesFor)
+      const { body } = await session.request(REPLICA_FETCH, request, timeoutMs)
       if (this.#session !== session) return
       this.#asked -= 1
+      if (clock.monotonic() - askedAt < timeoutMs / 2)
+        this.#catchUpFactor = Math.min(2 * this.#catchUpFactor, CATCH_UP_FACTOR)
       // Not when the session opens: a leader that refuses this node closes it only then.
       this.#retryMs = RETRY_MS_MIN
       this.#took(readAnswer(body as Buffer))
       pool.release(body as Buffer)
       this.#sendSoon()
     } catch (error) {
-      if (this.#session === session) this.#dialled!.close(messageOf(error))
+      if (this.#session !== session) return
+      this.#catchUpFactor = 1
+      this.#dialled!.close(messageOf(error))
     }
+  }
+
+  readonly #bytesFor = (held: HeldPartition): number => {
+    const { limits, limit } = this.#parts
+    const { replicas, isr } = held.replica.partition
+    const isInSync = membersOf(replicas, isr).includes(held.replica.brokerId)
+    // A throttled move is meant to be slow, and even.
+    const catchesUp = !isInSync && !(limit.isSet && isMovedHere(held))
+    return limits.fetchPartitionBytes * (catchesUp ? this.#catchUpFactor : 1)
   }
 
   // Records.
@@ -412,7 +431,11 @@ function replicate(held: HeldPartition, records: Buffer, epoch: number): string 
   return null
 }
 
-function requestOf(named: readonly Followed[], limits: BrokerLimits): Buffer {
+function requestOf(
+  named: readonly Followed[],
+  maxBytes: number,
+  bytesFor: (held: HeldPartition) => number,
+): Buffer {
   const topics = new Map<string, Followed[]>()
   for (const followed of named) {
     const { topicId } = followed.held
@@ -427,24 +450,24 @@ function requestOf(named: readonly Followed[], limits: BrokerLimits): Buffer {
     sessionEpoch: 0,
     maxWaitMs: WAIT_MS,
     minBytes: 1,
-    maxBytes: limits.fetchBytes,
+    maxBytes,
     topics: Array.from(topics, ([topicId, partitions]) => ({
       name: '',
       topicId,
-      partitions: partitions.map(followed => wantedOf(followed, limits)),
+      partitions: partitions.map(followed => wantedOf(followed, bytesFor(followed.held))),
     })),
   })
   return Buffer.concat(writer.finish())
 }
 
-function wantedOf({ held, told }: Followed, limits: BrokerLimits) {
+function wantedOf({ held, told }: Followed, partitionMaxBytes: number) {
   return {
     partition: held.id,
     currentLeaderEpoch: told.epoch,
     fetchOffset: told.offset,
     lastFetchedEpoch: held.lastEpoch ?? -1,
     logStartOffset: held.durableStart,
-    partitionMaxBytes: limits.fetchPartitionBytes,
+    partitionMaxBytes,
   }
 }
 

@@ -281,3 +281,43 @@ test('a broker that is stopping ends a session that begins: its records are bein
   assert.equal(await brokers.broker(1).peerClient.ask(2, echo, [Buffer.from('anybody?')]), null)
   await stopped
 })
+
+test('a follower outside the ISR catches up while the leader takes one full answer of a member in each round trip', async () => {
+  await using brokers = new Brokers()
+  brokers.limits = { fetchPartitionBytes: LARGE.length }
+  brokers.createTopic('t')
+  await brokers.start(1)
+  brokers.setStatus(2, 'OFFLINE')
+  await written(brokers, 40)
+  let [rounds, lag] = [0, 40]
+  brokers.answering = async () => {
+    if (rounds === 30) return
+    rounds += 1
+    lag = Math.min(lag, brokers.held(1).end - brokers.held(2).end)
+    await written(brokers, 1)
+  }
+  await brokers.start(2)
+  brokers.setStatus(2, 'ONLINE')
+  await until(
+    () => 'thirty answers have come',
+    () => rounds === 30,
+  )
+  assert.ok(lag <= 2, `it has stayed ${lag} batches behind`)
+})
+
+test('a follower whose large answer has timed out asks for the usual size, and then for more again', async () => {
+  await using brokers = new Brokers()
+  brokers.limits = { fetchPartitionBytes: LARGE.length }
+  brokers.createTopic('t')
+  await brokers.start(1)
+  brokers.setStatus(2, 'OFFLINE')
+  await written(brokers, 40)
+  const ends: number[] = []
+  brokers.answering = async () => {
+    if (ends.push(brokers.held(2).end) === 1) throw new Error('no answer in time')
+  }
+  await brokers.start(2)
+  brokers.setStatus(2, 'ONLINE')
+  await copied(brokers)
+  assert.deepEqual(ends.slice(0, 4), [0, 0, 1, 3])
+})
