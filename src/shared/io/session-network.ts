@@ -74,12 +74,21 @@ export class SessionNetwork implements SessionDialer {
       return { close: finish }
     }
 
+    const { answerMs } = this.#kind
     const dial = request(`${url}${this.#kind.path}`, {
       headers: requestHeaders(this.#kind, hello, dialerNonce),
       timeout: CONNECT_TIMEOUT_MS,
-      ...ownConnection(this.#dial, { kind: this.#kind === CONTROLLER_SESSION ? 'metadata' : 'storage' }),
+      ...ownConnection(
+        this.#dial,
+        { kind: this.#kind === CONTROLLER_SESSION ? 'metadata' : 'storage' },
+        answerMs,
+      ),
     })
-    dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
+    // This takes the place of the first timeout when the socket has connected.
+    dial.setTimeout(answerMs)
+    dial.on('timeout', () =>
+      dial.destroy(new Error(`no answer in ${dial.socket?.connecting ? CONNECT_TIMEOUT_MS : answerMs} ms`)),
+    )
     dial.on('error', error =>
       finish(messageOf(error), (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'),
     )
@@ -193,7 +202,8 @@ export class SessionNetwork implements SessionDialer {
       },
     )
     stream.frameBytesMax = PROOF_BYTES_MAX
-    const deadline = setTimeout(() => stream.close(), PROOF_TIMEOUT_MS)
+    // After a long turn the timer comes before the proof is read, however long that has been here.
+    const deadline = setTimeout(() => setImmediate(() => open ?? stream.close()), PROOF_TIMEOUT_MS)
     stream.accept(head)
   }
 }

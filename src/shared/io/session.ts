@@ -65,6 +65,8 @@ export type SessionKind = {
   readonly frameBytesMax: number
   /** Bodies are bytes, else JSON. */
   readonly isBinary: boolean
+  /** How long a dialer waits for the other process, once that one's system has taken the connection. */
+  readonly answerMs: number
 }
 
 /** Session between a storage node and the controller. */
@@ -73,6 +75,8 @@ export const CONTROLLER_SESSION: SessionKind = {
   path: '/api/v1/metadata/session',
   frameBytesMax: MIB,
   isBinary: false,
+  // Another metadata node may be the controller by now.
+  answerMs: 2_000,
 }
 
 /** Session in which a storage node copies records from another one. A frame has space for the longest batch of a client. */
@@ -81,6 +85,9 @@ export const REPLICATION_SESSION: SessionKind = {
   path: '/api/v1/storage/replication',
   frameBytesMax: 128 * MIB,
   isBinary: true,
+  // Node accepts one connection in each turn of its loop, and a turn of an overloaded leader takes seconds. A dialer that gave up would go
+  // to the end of the line each time, and leave a dead connection in it. A dial to a node that is fenced ends sooner.
+  answerMs: 90_000,
 }
 
 /** Longest body that fits in a frame beside its head, in bytes. */

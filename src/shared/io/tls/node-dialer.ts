@@ -13,8 +13,8 @@ import { chainOf, namesOf } from './peer.ts'
 /** The node that is to be at the other end. `id` left out: any of that kind. */
 export type Expected = { readonly kind: 'metadata' | 'storage'; readonly id?: number }
 
-/** Opens a connection to another node. If it rejects, nothing was sent. */
-export type Dial = (address: NodeAddress, expected: Expected) => Promise<Socket>
+/** Opens a connection to another node. If it rejects, nothing was sent. `patienceMs`: gives the handshake more time than usual. */
+export type Dial = (address: NodeAddress, expected: Expected, patienceMs?: number) => Promise<Socket>
 
 const CONNECT_MS = 2_000
 const HANDSHAKE_MS = 5_000
@@ -30,7 +30,12 @@ export type NodeDialerParts = {
 export function nodeDialer({ certificates, isExpected, mayBePlain }: NodeDialerParts): Dial {
   const contexts = new WeakMap<CertificateSet, SecureContext>()
 
-  async function secured(plain: Socket, { host }: NodeAddress, expected: Expected): Promise<Socket> {
+  async function secured(
+    plain: Socket,
+    { host }: NodeAddress,
+    expected: Expected,
+    ms: number,
+  ): Promise<Socket> {
     const { current } = certificates
     if (!contexts.has(current))
       contexts.set(current, createSecureContext({ ...current.options, minVersion: 'TLSv1.3' }))
@@ -43,7 +48,7 @@ export function nodeDialer({ certificates, isExpected, mayBePlain }: NodeDialerP
       secureContext: contexts.get(current)!,
       rejectUnauthorized: true,
     })
-    await within(socket, 'secureConnect', HANDSHAKE_MS)
+    await within(socket, 'secureConnect', ms)
     const chain = chainOf(socket)
     if (current.trusts(chain) && isExpected(namesOf(chain[0]!), expected)) return socket
     socket.destroy()
@@ -52,10 +57,10 @@ export function nodeDialer({ certificates, isExpected, mayBePlain }: NodeDialerP
     )
   }
 
-  return async (address, expected) => {
+  return async (address, expected, patienceMs = 0) => {
     const plain = await opened(address)
     try {
-      return await secured(plain, address, expected)
+      return await secured(plain, address, expected, Math.max(HANDSHAKE_MS, patienceMs))
     } catch (error) {
       plain.destroy()
       if ((error as NodeJS.ErrnoException).code === CONNECT_TIMEOUT) throw error
@@ -67,8 +72,14 @@ export function nodeDialer({ certificates, isExpected, mayBePlain }: NodeDialerP
 }
 
 /** Returns the options with which a request of `node:http` gets a connection of its own. `dial` null: a plain one. */
-export function ownConnection(dial: Dial | null, expected: Expected): ClientRequestArgs {
-  return dial === null ? { agent: false } : { createConnection: connectionBy(dial, () => expected) }
+export function ownConnection(dial: Dial | null, expected: Expected, patienceMs = 0): ClientRequestArgs {
+  if (dial === null) return { agent: false }
+  return {
+    createConnection: connectionBy(
+      (address, who) => dial(address, who, patienceMs),
+      () => expected,
+    ),
+  }
 }
 
 export function connectionBy(

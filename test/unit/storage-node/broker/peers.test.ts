@@ -5,6 +5,7 @@ import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import { NO_UUID } from '../../../../src/shared/protocol/kafka/fields.ts'
 import * as messages from '../../../../src/shared/protocol/peers/messages.ts'
 import { Peers } from '../../../../src/storage-node/broker/peers.ts'
+import { FakeClock } from '../../metadata-node/consensus/fake-clock.ts'
 
 /** Node 1, whose peers all respond with these bytes. */
 function peersWith(
@@ -97,4 +98,44 @@ test('peers: the session with a node is closed once for each time that it is fen
     counts.push(closes)
   }
   assert.deepEqual(counts, [0, 1, 1, 1, 2])
+})
+
+test('peers: a request gives up on a slow dial, which goes on for the next one, and ends when the node is fenced or this one stops', async () => {
+  const clock = new FakeClock()
+  const dials: any[] = []
+  const closed: string[] = []
+  const dial = (_url: string, _hello: object, events: any) => {
+    dials.push(events)
+    return { close: (reason: string) => closed.push(reason) }
+  }
+  const peers = new Peers({
+    clock,
+    dialer: { dial },
+    requestsMax: 1,
+    supports: () => true,
+    hello: () => ({ brokerId: 1 }),
+    url: () => '',
+  } as any)
+  const askInVain = async (brokerId: number): Promise<void> => {
+    const asked = peers.ask(brokerId, messages.listQueueTopics, { group: 'q' })
+    await new Promise(setImmediate)
+    await clock.pass(2_000)
+    assert.equal(await asked, null)
+  }
+  await askInVain(2)
+  await askInVain(2)
+  assert.deepEqual([dials.length, closed], [1, []])
+  dials[0].opened({
+    request: async () => ({ status: 200, body: Buffer.from('{"response":["t"]}') }),
+    close: () => {},
+  })
+  assert.deepEqual(await peers.ask(2, messages.listQueueTopics, { group: 'q' }), ['t'])
+
+  await askInVain(3)
+  peers.dropFenced(brokerId => brokerId === 3)
+  assert.deepEqual(closed.splice(0), ['the node is fenced'])
+  dials[1].closed()
+  await askInVain(4)
+  peers.stop('it stops')
+  assert.deepEqual(closed, ['it stops'])
 })
