@@ -69,7 +69,8 @@ export function retentionAt(
   config: Topic['config'],
 ): { readonly retentionMs?: number; readonly retentionBytesUsed?: number } {
   if (!isDeleting(config)) return {}
-  const [ms, bytes] = [configNumber(config, 'retention.ms'), configNumber(config, 'retention.bytes')]
+  const ms = configNumber(config, 'retention.ms')
+  const bytes = configNumber(config, 'retention.bytes')
   return {
     ...(ms >= 0 && { retentionMs: ms }),
     ...(bytes >= 0 && { retentionBytesUsed: bytesInBothTiers(held, offset) / Math.max(1, bytes) }),

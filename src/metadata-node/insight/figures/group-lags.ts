@@ -77,10 +77,8 @@ export class GroupLags {
     const losses = this.losses.of(name, offsets, place => this.#endsBefore.get(nameOf(place))?.start)
     const lags = offsets.map(one => ({ topic: one.topic, ...this.#lagAt(one, ends.get(nameOf(one)), now) }))
 
-    const [lagsIn, lossesIn] = [
-      Map.groupBy(lags, ({ topic }) => topic),
-      Map.groupBy(losses, ({ topic }) => topic),
-    ]
+    const lagsIn = Map.groupBy(lags, ({ topic }) => topic)
+    const lossesIn = Map.groupBy(losses, ({ topic }) => topic)
     const byTopic = Array.from(new Set([...lagsIn.keys(), ...lossesIn.keys()]), topic => {
       const { lag, retentionUsed } = totalLag(lagsIn.get(topic) ?? [])
       return { topic, lag, retentionUsed, lostOffsets: totalLoss(lossesIn.get(topic) ?? []) }
@@ -105,7 +103,8 @@ export class GroupLags {
     const counts = new Map<string, Count>()
     const due = new Map<string, Committed>()
     await this.#each(groups, group => {
-      const [uncounted, stale]: [Committed[], Committed[]] = [[], []]
+      const uncounted: Committed[] = []
+      const stale: Committed[] = []
       for (const one of behindOf(group, ends)) {
         const count = this.#counts.get(keyOf(one))
         if (count === undefined) uncounted.push(one)

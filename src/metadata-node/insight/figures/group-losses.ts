@@ -122,7 +122,8 @@ export class GroupLosses {
   }
 
   #skipped(from: Standing, to: number, missedReads: Position['missedReads'] = []): number {
-    let [count, reached] = [0, from.offset]
+    let count = 0
+    let reached = from.offset
     for (const missed of missedReads.toSorted((a, b) => a.from - b.from)) {
       if (missed.from < reached || missed.from >= to) continue
       reached = Math.min(missed.to, to)

@@ -228,7 +228,8 @@ export class ReplicaFetcher implements Fetcher {
     this.#asked += 1
     for (const followed of named) followed.told = { epoch: followed.epoch, offset: followed.held.end }
     const { clock, limits } = this.#parts
-    const [askedAt, timeoutMs] = [clock.monotonic(), timeoutOf(clock, TIMEOUT_MS)]
+    const askedAt = clock.monotonic()
+    const timeoutMs = timeoutOf(clock, TIMEOUT_MS)
     try {
       const request = requestOf(named, limits.fetchBytes, this.#bytesFor)
       const { body } = await session.request(REPLICA_FETCH, request, timeoutMs)
