@@ -26,8 +26,10 @@ export const handlePositions = storageEndpoint(routes.positions, async (context,
 async function positionOf(context: StorageContext, { topic, partition, offset, to }: Wanted) {
   const held = ledHere(context, { topic, partition })
   if (held === null) return []
-  const { start, highWatermark: end, missedReads } = held
+  const { highWatermark: end, missedReads } = held
   const next = offset === undefined ? null : await nextRecord(held, offset, context.clock.epoch())
+  // After the read: records that were deleted during it must not pass for offsets that never had any.
+  const start = Math.min(held.start, end)
   // A consumer that has passed the last stable offset does not read with read_committed.
   const waits = next !== null && offset! <= held.lastStableOffset && held.lastStableOffset <= next.offset
   const places = { earliest: start, latest: end }
