@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { fetch } from '../../harness/kafka/apis.ts'
+import { fetchRequest } from '../../harness/kafka/requests.ts'
 import { SecureCluster } from '../../harness/secure-cluster.ts'
 import { until } from '../../harness/until.ts'
 
@@ -24,6 +26,15 @@ test('lost records: a user sees those of the topics that it may describe, and no
     'the administrator sees both',
     async () => (await read('/figures/groups', cluster.admin)).groups[0].lostOffsets === 5,
   )
+  // What was skipped is told without an offset of the group, so hiding those is not enough.
+  const consumer = await cluster.connect(cluster.admin)
+  await consumer.ask(fetch, 12, fetchRequest({ name: 'secret', topicId: '' })).finally(() => consumer.close())
+  await asAdmin(['group', 'reset-offsets', 'team', '--topic', 'secret', '--shift', '0', '--yes'])
+  await until(
+    'the skip is known',
+    async () => (await read('/consumer-groups/team', cluster.admin)).losses[1].skippedAt > 0,
+  )
+
   const { lostOffsets, losses } = await read('/consumer-groups/team')
   assert.deepEqual([lostOffsets, losses], [2, [{ topic: 'own', partition: 0, offsets: 2, skippedAt: null }]])
   const [figures] = (await read('/figures/groups')).groups

@@ -176,3 +176,33 @@ test('what was reserved under one limit is not given back under the next', () =>
   settle(0)
   assert.equal(limit.isReached, true)
 })
+
+test('a throttled move takes no larger answers than a member of the ISR', async () => {
+  const machine = new Machine().withBrokers(1, 2)
+  machine.accept({
+    type: 'UpdateFeaturesCommand',
+    levels: { 'metadata.version': FEATURES['metadata.version'].max },
+  })
+  await using brokers = new Brokers(machine)
+  brokers.limits = { fetchPartitionBytes: batchOf().length }
+  brokers.createTopic('t', 1, {}, [1])
+  await brokers.start(1)
+  for (let i = 0; i < 10; i++) appendTo(brokers.held(1), batchOf())
+  await until(
+    () => 'it is committed',
+    () => brokers.held(1).highWatermark === brokers.held(1).end,
+  )
+
+  machine.accept({ type: 'ThrottleMovesCommand', moveBytesPerSecond: 1 })
+  machine.accept({
+    type: 'AlterReplicasCommand',
+    cause: 'MANUAL',
+    changes: [{ topic: 't', partition: 0, replicas: [2] }],
+  })
+  await brokers.start(2)
+  await until(
+    () => 'the first answer is copied',
+    () => brokers.held(2).end > 0,
+  )
+  assert.equal(brokers.held(2).end, 1)
+})
