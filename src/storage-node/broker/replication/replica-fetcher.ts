@@ -2,6 +2,7 @@ import { messageOf } from '../../../shared/base/errors.ts'
 import { pool } from '../../../shared/base/memory-pool.ts'
 import { type Clock, type Timer, timeoutOf } from '../../../shared/io/clock.ts'
 import type { Hello, Session, SessionDialer } from '../../../shared/io/session.ts'
+import { awaitedReplicas } from '../../../shared/metadata/reassignment.ts'
 import { membersOf } from '../../../shared/metadata/replication.ts'
 import { fetch, plainFetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
@@ -251,10 +252,10 @@ export class ReplicaFetcher implements Fetcher {
 
   readonly #bytesFor = (held: HeldPartition): number => {
     const { limits, limit } = this.#parts
-    const { replicas, isr } = held.replica.partition
-    const isInSync = membersOf(replicas, isr).includes(held.replica.brokerId)
+    const { partition, brokerId } = held.replica
+    const isInSync = membersOf(partition.replicas, partition.isr).includes(brokerId)
     // A throttled move is meant to be slow, and even.
-    const catchesUp = !isInSync && !(limit.isSet && isMovedHere(held))
+    const catchesUp = !isInSync && !(limit.isSet && awaitedReplicas(partition).includes(brokerId))
     return limits.fetchPartitionBytes * (catchesUp ? this.#catchUpFactor : 1)
   }
 
