@@ -28,7 +28,9 @@ test('lost records: a user sees those of the topics that it may describe, and no
   )
   // What was skipped is told without an offset of the group, so hiding those is not enough.
   const consumer = await cluster.connect(cluster.admin)
-  await consumer.ask(fetch, 12, fetchRequest({ name: 'secret', topicId: '' })).finally(() => consumer.close())
+  await consumer
+    .ask(fetch, 12, fetchRequest({ name: 'secret', topicId: '' }) as any)
+    .finally(() => consumer.close())
   await asAdmin(['group', 'reset-offsets', 'team', '--topic', 'secret', '--shift', '0', '--yes'])
   await until(
     'the skip is known',
