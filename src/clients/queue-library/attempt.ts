@@ -63,7 +63,7 @@ export class Attempt<Value> {
       value = parse === undefined ? (json as Value) : await parse(json)
     } catch (cause) {
       const reason = messageOf(cause)
-      const message = `job ${this.#position} is rejected: ${reason}`
+      const message = `job ${this.#id} is rejected: ${reason}`
       if (this.#end({ type: 'reject', reason })) report(new QueueError('INVALID_VALUE', message, { cause }))
       return
     }
@@ -120,15 +120,15 @@ export class Attempt<Value> {
     }
   }
 
-  get #position(): string {
-    return `${this.record.partition}-${this.record.offset}`
+  get #id(): string {
+    return idOf(this.record)
   }
 
   /** The handler keeps its slot until it ends: a late acceptance still finishes the job. */
   lose(why: string): void {
     if (this.#isLost) return
     this.#isLost = true
-    const error = new QueueError('LOCK_LOST', `the lock of job ${this.#position} is lost: ${why}`)
+    const error = new QueueError('LOCK_LOST', `the lock of job ${this.#id} is lost: ${why}`)
     if (!this.#isOver) this.#abort.abort(error)
     this.#parts.report(error, this.#job)
   }
@@ -176,6 +176,14 @@ export function textIn(content: Content): string | null {
   return content === null || typeof content === 'string' ? content : bytesOf(content)!.toString()
 }
 
+function headerOf({ headers }: ReceivedJob, name: string): string | null {
+  return textIn(headers.findLast(header => header.name === name)?.value ?? null)
+}
+
+function idOf(record: ReceivedJob): string {
+  return record.status?.id ?? headerOf(record, SCHEDULE_HEADERS.id) ?? `${record.partition}-${record.offset}`
+}
+
 function jobOf<Value>(
   queue: string,
   record: ReceivedJob,
@@ -185,10 +193,9 @@ function jobOf<Value>(
   children: OwnChildren,
 ): Job<Value> {
   const { partition, offset, timestamp, deliveryCount } = record
-  const own = (name: string): string | null =>
-    textIn(record.headers.findLast(header => header.name === name)?.value ?? null)
+  const own = (name: string): string | null => headerOf(record, name)
   const others = record.headers.filter(({ name }) => !OWN_HEADERS.includes(name))
-  const id = record.status?.id ?? own(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`
+  const id = idOf(record)
   const parent = record.status?.parent
   const dueAt = Number(own(SCHEDULE_HEADERS.dueAt) ?? timestamp)
   return {
