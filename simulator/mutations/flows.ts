@@ -33,10 +33,22 @@ export const FLOWS_BUGS: readonly Mutation[] = [
     TEST,
     mutation(
       'a report is taken for a link that is not confirmed',
-      'delivery/flows/inbox.ts',
-      "if (!this.#parts.isConfirmed(link, transaction)) return 'later'",
+      'delivery/flows/take-report.ts',
+      "if (!isConfirmed(link, transaction)) return 'later'",
       "if (false) return 'later'",
     ),
+  ),
+  mutation(
+    'the short way drops a report that its parent has not taken',
+    'delivery/flows/short-way.ts',
+    "return result === 'done'",
+    'return true',
+  ),
+  mutation(
+    'the short way counts a link as delivered without its child',
+    'delivery/flows/short-way.ts',
+    "if (link?.jobs?.length !== 1 || store.rules.isOrdered || (link.jobs[0]!.reserves ?? 'no') !== 'no')\n    return false",
+    'if (link?.jobs?.length !== 1) return true',
   ),
   mutation(
     'a repeated add brings back a child that has reported',
