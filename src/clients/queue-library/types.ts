@@ -46,7 +46,7 @@ export interface Connection extends AsyncDisposable {
 }
 
 export type QueueOptions<Value> = {
-  /** For a queue that was created with `--topic`. Default: the name of the queue. */
+  /** The topic of a further queue, which `createQueue` then puts on it. Default: the name of the queue. */
   readonly topic?: string | undefined
   /** Checks the parsed JSON of each job before its handler runs. If it throws, the job is rejected with that message. */
   readonly parse?: ((json: unknown) => Value | Promise<Value>) | undefined
@@ -57,7 +57,7 @@ export type QueueOptions<Value> = {
 }
 
 export type QueueSettings = {
-  /** True: jobs are handed out without the topic, which is faster. All are tracked, and Kafka's consumers do not see them. */
+  /** True: each job has a status, as results, priorities, flows and fairness need. Records of the topic become jobs, and sent jobs do not enter it. */
   readonly direct?: boolean | undefined
   /** Of a new queue. Default: `num.partitions` of the cluster, or 1. */
   readonly partitions?: number | undefined

@@ -53,9 +53,9 @@ function create(group: Command): void {
     group,
     'create',
     'create a queue, or change the given settings of an existing one',
-    'emails',
-    'webhooks -p 6 --attempts 10 --backoff-max 1h --order key',
-    'crm --rate 100/1m --max-running 5',
+    'emails --direct',
+    'webhooks --direct --attempts 10 --backoff-max 1h --order key',
+    'crm --direct --rate 100/1m --max-running 5',
     'exports --direct --fair --rate-per-key 10/s',
     'invoices --topic orders --from latest',
   )
@@ -102,7 +102,7 @@ function create(group: Command): void {
     .addOption(new Option('--order <order>', 'key: one job at a time for each key').choices(['none', 'key']))
     .option(
       '--direct',
-      'hand out jobs without the topic: faster, and all are tracked, but Kafka consumers do not see them',
+      'give each job a status, as results, priorities, flows and fairness need. Records of the topic become jobs; sent jobs do not enter it',
     )
     .option('--no-direct', 'send jobs through the topic (the default)')
     .option('--fair', "in a direct queue: keys share the workers' slots")

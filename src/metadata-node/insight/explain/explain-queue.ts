@@ -475,11 +475,11 @@ export function withOtherReaders(
   }
   if (readers.length === 0) return [...findings]
   const names = readers.slice(0, PARTITIONS_TOLD).map(contentText).join(', ')
-  const what = `the jobs that are sent to the direct queue ${shownName(queue)} never enter its topic, which ${many(readers.length, 'other group')} ${readers.length === 1 ? 'reads' : 'read'}: ${names}`
+  const what = `the events in the topic of ${shownName(queue)} become its jobs. Jobs that are sent to this direct queue do not enter that topic, which ${many(readers.length, 'other group')} ${readers.length === 1 ? 'reads' : 'read'}: ${names}`
   return [
     ...findings,
     finding('READERS_MISS_JOBS', what, {
-      remedy: advice`if they need those jobs: ${command('queue create', queue, ' --no-direct')}`,
+      remedy: advice`nothing, if they need only the events. If they need the sent jobs too: ${command('queue create', queue, ' --no-direct')}`,
     }),
   ]
 }

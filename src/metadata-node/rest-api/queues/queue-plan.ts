@@ -80,7 +80,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   if ((after['dmq.share.tracked'] === 'true' || after[DIRECT] === 'true') && topic !== name)
     throw new DmqError(
       'INVALID_CONFIG',
-      `the queue ${name} reads the topic ${topic}. Only the queue with the name of a topic can track its jobs`,
+      `the queue ${name} reads the topic ${topic}. Only the queue with the name of a topic can be direct, or track its jobs. Leave that setting out, and let the handler send a job to a direct queue`,
     )
   const letterTopic = after[LETTER_TOPIC] || null
   if (letterTopic === topic || letterTopic?.startsWith(prefix) === false)
