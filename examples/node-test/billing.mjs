@@ -1,16 +1,15 @@
-import { Kafka } from 'kafkajs'
+import { Consumer, Producer, stringDeserializers, stringSerializers } from '@platformatic/kafka'
 
 export async function startBilling({ brokers }) {
-  const kafka = new Kafka({ clientId: 'billing', brokers })
-  const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 50 })
-  const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
-  await Promise.all([consumer.connect(), producer.connect()])
-  await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
-  await consumer.run({
-    eachMessage: async ({ message: { key, value } }) => {
-      const messages = [{ key, value: JSON.stringify({ due: JSON.parse(value).sum }) }]
-      await producer.send({ topic: 'bills', messages })
-    },
+  const client = { clientId: 'billing', bootstrapBrokers: brokers }
+  const producer = new Producer({ ...client, idempotent: true, serializers: stringSerializers })
+  const consumer = new Consumer({ ...client, groupId: 'billing', deserializers: stringDeserializers })
+  const from = { topics: ['orders'], mode: 'committed', fallbackMode: 'earliest' }
+  const orders = await consumer.consume({ ...from, autocommit: false, maxWaitTime: 50 })
+  const billing = orders.forEach(async order => {
+    const value = JSON.stringify({ due: JSON.parse(order.value).sum })
+    await producer.send({ messages: [{ topic: 'bills', key: order.key, value }] })
+    await order.commit()
   })
-  return { stop: () => Promise.all([consumer.disconnect(), producer.disconnect()]) }
+  return { stop: () => Promise.all([billing, consumer.close(true), producer.close()]) }
 }

@@ -5,10 +5,10 @@ export function startMailer(options, deliver) {
   const connection = connect(options)
   const emails = connection.queue('emails')
   emails.work(
-    async ({ value, id, signal }) => {
+    async ({ value, runId, signal }) => {
       if (!value.to.includes('@')) throw new Reject(`${value.to} is no address`)
-      // A job can run twice. With its id, a mail service drops the second mail.
-      await deliver(value, { idempotencyKey: id, signal })
+      // A job can run twice. With its `runId`, a mail service drops the second mail.
+      await deliver(value, { idempotencyKey: runId, signal })
     },
     { concurrency: 20, timeoutMs: 60_000 },
   )
