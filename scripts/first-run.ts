@@ -2,13 +2,13 @@
 // alone, as the stop button of an editor does. The cluster must stop in order. Arguments go to `npm start`.
 
 import assert from 'node:assert/strict'
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+
 import { freePortsInRow } from '../harness/ports.ts'
-import { main, root } from '../harness/program.ts'
+import { root } from '../harness/program.ts'
 import { endWithUs } from '../harness/server-process.ts'
 import { until, within } from '../harness/until.ts'
 
@@ -36,10 +36,9 @@ const start = ['start', '--', ...ports, '--folder', join(folder, 'cluster'), ...
 const npm = await started([process.env.npm_execpath!, ...start], /Things to try/)
 
 const readme = readFileSync(join(root, 'README.md'), 'utf8')
-const create = /^node bin\/dmq\.mjs (queue create .*)/m.exec(readme)![1]!.split(' ')
-await promisify(execFile)(process.execPath, [main, ...create, '-b', `localhost:${metadata}`])
-writeFileSync(join(folder, 'job.mjs'), /```js(.*?)```/s.exec(readme)![1]!.replace(':9091', `:${metadata}`))
-const sample = await started([join(folder, 'job.mjs')], /sent to ada@example.com\nsent to bob@example.com/)
+const code = /```js(.*?)```/s.exec(readme)![1]!
+writeFileSync(join(folder, 'job.mjs'), code.replace(':9091', `:${metadata}`).replace(':19092', `:${kafka}`))
+const sample = await started([join(folder, 'job.mjs')], /sent a receipt to ada@example.com/)
 sample.child.kill()
 await sample.output
 

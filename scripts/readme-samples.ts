@@ -8,11 +8,7 @@ import { freePortsInRow } from '../harness/ports.ts'
 import { until } from '../harness/until.ts'
 
 /** What each sample prints, in the order of the page. */
-const PRINTS = [
-  /sent to ada@example.com\nsent to bob@example.com/,
-  /the result is 42/,
-  /received \{"sum":12\}/,
-]
+const PRINTS = [/sent a receipt to ada@example.com/, /the result is 42/]
 
 export async function tryReadme(clone: string): Promise<void> {
   const [metadata, , , storage, , , kafka] = (await freePortsInRow(9)).map(String)
@@ -24,15 +20,19 @@ export async function tryReadme(clone: string): Promise<void> {
     .replaceAll(':19092', `:${kafka}`)
   const prints = [...PRINTS]
   const env = { ...process.env, DMQ_BOOTSTRAP: `localhost:${metadata}` }
+  // The commands behind a sample run while it does.
+  await using samples = new AsyncDisposableStack()
   for (const [, language, block] of [...page.matchAll(/```(\w+)\n(.*?)```/gs)].slice(1)) {
     if (language === 'sh') {
-      await promisify(execFile)('bash', ['-ec', block!], { cwd: clone, env })
+      await until('the commands show the dead job and its event', async () => {
+        const { stdout } = await promisify(execFile)('bash', ['-ec', block!], { cwd: clone, env })
+        return /no address[\s\S]*\{"sum":30\}/.test(stdout)
+      })
       continue
     }
     writeFileSync(join(clone, 'sample.mjs'), block!)
-    await using _sample = await started(clone, 'node', ['sample.mjs'], prints.shift()!, {
-      DMQ_URL: `http://localhost:${metadata}`,
-    })
+    const variables = { DMQ_URL: `http://localhost:${metadata}` }
+    samples.use(await started(clone, 'node', ['sample.mjs'], prints.shift()!, variables))
   }
   if (prints.length > 0) throw new Error(`the README has no sample that prints ${prints[0]}`)
 }

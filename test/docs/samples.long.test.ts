@@ -6,7 +6,7 @@ import { freePortsInRow } from '../../harness/ports.ts'
 import { until, within } from '../../harness/until.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
-import { runSample, type Sample, samplesOf } from './samples.ts'
+import { runSample, type Sample, samplesIn, samplesOf } from './samples.ts'
 
 let cluster: Cluster
 before(async () => {
@@ -18,9 +18,9 @@ function run(t: TestContext, page: string, env: NodeJS.ProcessEnv = {}): Sample 
   return runSample(t, cluster, samplesOf(page)[0], { env })
 }
 
-async function assertExitsOnSigterm({ child }: Sample): Promise<void> {
+async function assertExitsOn(signal: NodeJS.Signals, { child }: Sample): Promise<void> {
   const ended = once(child, 'exit')
-  child.kill('SIGTERM')
+  child.kill(signal)
   assert.deepEqual(await within('the sample exits', ended), [0, null])
 }
 
@@ -42,10 +42,17 @@ const PRINTS: Readonly<Record<string, readonly string[]>> = {
 for (const [page, lines] of Object.entries(PRINTS))
   test(`${page}.md: the sample prints what the page says`, t => run(t, page).prints(...lines))
 
+test('clients.md: the sample for Node reads what it has written, and exits after Ctrl-C', async t => {
+  await cluster.createTopic('events')
+  const sample = runSample(t, cluster, samplesIn('clients')[0])
+  await sample.prints('received {"sum":12}')
+  await assertExitsOn('SIGINT', sample)
+})
+
 test('graceful-shutdown.md: after SIGTERM the sample finishes its job, and exits', async t => {
   const sample = run(t, 'graceful-shutdown')
   await sample.prints('encoding holiday.mp4')
-  await assertExitsOnSigterm(sample)
+  await assertExitsOn('SIGTERM', sample)
   await sample.prints('encoding holiday.mp4', 'finished holiday.mp4')
   assert.deepEqual(await cluster.jobs('videos'), [])
 })
@@ -55,7 +62,7 @@ test('going-to-production.md: the sample runs its job, is ready, and exits after
   const sample = run(t, 'going-to-production', { PORT: `${port}` })
   await sample.prints('invoice for order 17')
   assert.equal((await fetch(`http://localhost:${port}`)).status, 200)
-  await assertExitsOnSigterm(sample)
+  await assertExitsOn('SIGTERM', sample)
 })
 
 /** Runs a later sample of the page in the place of the first one's worker. It gets its own cluster, since it takes the same events. */

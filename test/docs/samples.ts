@@ -10,11 +10,20 @@ import type { Cluster } from '../../src/testing/index.ts'
 
 export type Sample = { readonly child: ChildProcess; prints(...lines: string[]): Promise<void> }
 
+const textOf = (page: string): string => readFileSync(join(root, 'docs', 'using', `${page}.md`), 'utf8')
+
+export function samplesIn(page: string): [string, ...string[]] {
+  return Array.from(textOf(page).matchAll(/```js\n(.*?)```/gs), ([, code]) => code) as [string, ...string[]]
+}
+
 /** Returns the samples of a page, which must begin with one. */
 export function samplesOf(page: string): [string, ...string[]] {
-  const text = readFileSync(join(root, 'docs', 'using', `${page}.md`), 'utf8')
-  assert.match(text.split('\n## ')[0]!, /```js\n/, `${page}.md has no sample before its first section`)
-  return Array.from(text.matchAll(/```js\n(.*?)```/gs), ([, code]) => code) as [string, ...string[]]
+  assert.match(
+    textOf(page).split('\n## ')[0]!,
+    /```js\n/,
+    `${page}.md has no sample before its first section`,
+  )
+  return samplesIn(page)
 }
 
 /** Runs a sample with the addresses of the cluster and of the library. It finds other packages in `cwd`. */

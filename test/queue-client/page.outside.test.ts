@@ -10,16 +10,18 @@ import { JQ, unlessInstalled } from '../../harness/installed.ts'
 import { endWithUs } from '../../harness/server-process.ts'
 import { within } from '../../harness/until.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
-import { KIND, KIND_SETTINGS } from './kind.ts'
+
 import { PATIENTLY } from './scene.ts'
 
-const page = readFileSync(join(import.meta.dirname, '../../docs/using/queues.md'), 'utf8')
+const page = ['queues', 'http-workers']
+  .map(name => readFileSync(join(import.meta.dirname, `../../docs/using/${name}.md`), 'utf8'))
+  .join('')
 const folder = mkdtempSync(join(tmpdir(), 'dmq-page-'))
 
 let cluster: Cluster
 before(async () => {
   cluster = await startCluster({
-    queues: { emails: { ...KIND_SETTINGS[KIND], attempts: 2, backoff: 'off', lockMs: 3_600_000 } },
+    queues: { emails: { direct: true, attempts: 2, backoff: 'off', lockMs: 3_600_000 } },
   })
 })
 after(async () => {
