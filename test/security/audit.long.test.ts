@@ -353,9 +353,10 @@ describe('the audit log', () => {
     const last = await cluster.user('last', {})
     for (let i = 0; i < 3; i++) (await cluster.connect(last)).close()
     const { all, metadata, storage } = cluster.nodes
-    // The only storage node gives up its partitions first, and with them the audit log.
     for (const node of [...storage, ...metadata]) await node.end('SIGTERM')
-    for (const node of all) assert.equal(node.logged('audit.saved').length, 1)
+    // The storage node may still store its own last events before it gives up the audit log. The others cannot.
+    for (const node of metadata) assert.equal(node.logged('audit.saved').length, 1)
+    for (const node of all) assert.deepEqual(node.logged('audit.unstored'), [])
 
     for (const node of all) node.start()
     await cluster.nodes.ready()
