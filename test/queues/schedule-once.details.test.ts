@@ -4,7 +4,10 @@ import { until } from '../../harness/until.ts'
 import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
+import { changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
+
+import { PendingBatches } from '../../src/storage-node/delivery/schedule/pending-batches.ts'
 import { QueueJobs } from '../../src/storage-node/jobs/queue-jobs.ts'
 import { LeaderClient } from '../../src/storage-node/kafka-api/leader-client.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
@@ -146,6 +149,32 @@ describe('a schedule delivers each job once', () => {
     const { job, isChanged } = await removing
     assert.deepEqual([job.state, isChanged, await delivered('removed')], ['available', true, ALL])
   })
+
+  for (const when of ['arrives', 'isLate'] as const)
+    test(`a purge takes the jobs of a batch that ${when === 'arrives' ? when : 'does not arrive'} meanwhile, and frees their ids`, async t => {
+      const name = `cleared-${when}`
+            const { makeDue } = await prepare(name)
+      await shared.scene.atStorage('POST', `/schedules/${name}.scheduled/repeats/stop`, { name: 'r' })
+
+      const sent = loseResponse(t, when)
+      const doubt = keepInDoubt(t)
+      await makeDue()
+      await sent
+            const looks = t.mock.getter(PendingBatches.prototype, 'all').mock
+
+      const purging = changeAll(body => shared.scene.write('POST', `/queues/${name}/change-jobs`, body), {
+        action: 'purge',
+        state: 'unfinished',
+      })
+      await until('it waits for the batch', async () =>
+        looks.calls.some(({ stack }) => stack.stack!.includes('haveArrived')),
+      )
+      doubt.restore()
+      await purging
+
+      const { lag, schedule } = await shared.scene.atStorage('GET', `/queues/${name}`)
+      assert.deepEqual([lag, schedule.count, (await show(name)).takenIds], [0, 0, 0])
+    })
 
   test('if the queue has deleted the jobs before the schedule has heard of their arrival', async t => {
     const { makeDue, target } = await prepare('purged')

@@ -11,7 +11,7 @@ import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { reschedule } from '../job-store/changes/scheduled-ids.ts'
-import { cancelAll, haveArrived } from '../schedule/cancel-all.ts'
+import { cancelAll, clearAll, haveArrived } from '../schedule/cancel-all.ts'
 import { idHash } from '../schedule/id-hash.ts'
 import { NO_VALUE, repeatKeyOf } from '../schedule/own-records.ts'
 import type { Named } from '../schedule/repeating-jobs.ts'
@@ -142,7 +142,9 @@ async function clear(led: LedSchedule, clock: Clock): Promise<Cancelled> {
   // To cut the log would take the finished jobs too. And it would not tell which jobs have left meanwhile.
   const mayCut =
     led.trackedIfAny == null && (schedule.jobs.first?.due ?? Number.POSITIVE_INFINITY) > schedule.now + CUT_MS
-  const { count, isDone } = mayCut ? await cut(led) : await cancelAll(schedule, clock, true)
+  if (!mayCut) return clearAll(schedule, clock)
+  const { count, isDone } = await cut(led)
+
   return { count, isDone: isDone && (await haveArrived(schedule, clock)) }
 }
 
