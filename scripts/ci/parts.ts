@@ -118,7 +118,7 @@ const SHARED: readonly Omit<Part, 'stage'>[] = [
   {
     name: 'features',
     about:
-      'the kept seeds of the simulator, and fixed ones for clients, flows, fair queues, copies, schemas, hosts and joins',
+      'the kept seeds of the simulator, and fixed ones for queues, their laws, clients, flows, keys, copies, schemas, hosts and joins',
     watches: ['simulator/', 'src/storage-node/delivery/', 'src/storage-node/queues/'],
   },
   {

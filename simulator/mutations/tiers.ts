@@ -139,7 +139,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     ),
   ),
   foundByTest(
-    'test/tiers/faults.long.test.ts',
+    'test/tiers/faults.disasters.test.ts',
     mutation(
       'the log start stays behind that of the tier',
       'TIER',

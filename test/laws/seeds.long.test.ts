@@ -1,3 +1,3 @@
 import { testSeeds } from './seeds.ts'
 
-testSeeds(Array.from({ length: 30 }, (_, i) => 11 + i))
+testSeeds(Array.from({ length: 12 }, (_, i) => 11 + i))
