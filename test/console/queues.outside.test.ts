@@ -253,7 +253,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.records('Reasons', ([first]) => first!.Jobs === '30')
     await visit.isAccessible()
     await visit.press('Purge')
-    await visit.sees(/This takes 31 jobs/)
+    await visit.sees(/This takes 31 jobs.*State\s+unfinished\s+Key\s+initech/s, 'dialog')
     await visit.fill({ 'Type webhooks to confirm': 'webhooks' })
     await visit.press('Remove')
     await visit.sees(/31 jobs removed.*all 0/s)
@@ -361,6 +361,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.sees(
       /This takes 1,100 jobs, all that match.*dmq job remove sms --state all --search spam --yes/s,
     )
+    await visit.sees(/^State\s+all, also completed and dead\s+Search\s+spam$/, 'dialog .facts')
     await visit.fill({ 'Type sms to confirm': 'sms' })
     await visit.press('Remove')
     await visit.sees(/1,100 jobs removed/)

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../../../shared/base/printable.ts'
 import { type ChangeSums, flowSentences } from '../../../../../shared/protocol/rest/client/change-all.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
-import { Problem } from '../../../parts/basics.tsx'
+import { Facts, Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../../parts/dialog.tsx'
 import { Choice } from '../../../parts/fields.tsx'
 import { dmq } from '../../../text/commands.ts'
@@ -46,6 +46,7 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
           </b>{' '}
           {action.effect}
         </p>
+        {filter && <Facts of={matchFacts(bulk)} />}
         {flowSentences(found?.flows, printable).map(text => (
           <p key={text}>{`${text[0]!.toUpperCase()}${text.slice(1)}.`}</p>
         ))}
@@ -61,6 +62,23 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
         <p role="status">{progress}</p>
       </ActionForm>
     </Dialog>
+  )
+}
+
+/** The page behind the dialog may count other jobs: that of a key has the finished ones too. */
+function matchFacts(bulk: Bulk): Record<string, string> {
+  const { key, jobName, search, where, reason } = bulk.filter ?? {}
+  const state = stateOf(bulk)
+  const facts = {
+    State: state === 'all' ? 'all, also completed and dead' : state,
+    Key: key,
+    Name: jobName,
+    Search: search,
+    Where: where,
+    Reason: reason,
+  }
+  return Object.fromEntries(
+    Object.entries(facts).flatMap(([name, text]) => (text === undefined ? [] : [[name, printable(text)]])),
   )
 }
 
