@@ -258,6 +258,10 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.press('Remove')
     await visit.sees(/31 jobs removed.*all 0/s)
     assert.equal((await queue.counts()).scheduled, 10_000)
+    // The queue has scheduled jobs, but this key has none to run now.
+    await queue.send(61, { key: 'initech' })
+    await visit.go('queues/webhooks/keys?key=initech')
+    await visit.sees(/^Remove all matches$/, '.job-actions')
     await visit.go('queues/webhooks/keys?contains=R-9876')
     await visit.records('Keys', rows => rows.map(({ Key }) => Key).join() === 'customer-9876')
     await worker.stop()

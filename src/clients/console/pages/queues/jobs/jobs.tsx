@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import type { KeyView } from '../../../../../shared/protocol/rest/key-schemas.ts'
 import { phaseCountsOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob, JobPage } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
-import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
+import type { PhaseCounts, QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, typedRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
@@ -54,7 +54,15 @@ export function Jobs({ queue, rights, ofKey }: Props & { readonly ofKey?: KeyVie
       <p role="status" class="notice">
         {outcome.of === view && outcome.text}
       </p>
-      <Found key={view} queue={queue} rights={rights} matches={matches} after={after} ask={ask} />
+      <Found
+        key={view}
+        queue={queue}
+        rights={rights}
+        matches={matches}
+        counts={counts ?? phaseCountsOf(queue)}
+        after={after}
+        ask={ask}
+      />
       {asked !== null &&
         ('bulk' in asked ? (
           <ChangeAll queue={queue} bulk={asked.bulk} close={close} onDone={onDone} />
@@ -67,11 +75,13 @@ export function Jobs({ queue, rights, ofKey }: Props & { readonly ofKey?: KeyVie
 
 type FoundProps = Props & {
   readonly matches: Matches
+  /** Of the key that is shown, or else of the queue. */
+  readonly counts: PhaseCounts
   readonly after: string | undefined
   readonly ask: (asked: Asked) => void
 }
 
-function Found({ queue, rights, matches, after, ask }: FoundProps): VNode {
+function Found({ queue, rights, matches, counts, after, ask }: FoundProps): VNode {
   const { state, phases, filter } = matches
   const { params, query } = ofGroup(queue.name)
   const request = typedRequest(routes.searchJobs, {
@@ -108,7 +118,7 @@ function Found({ queue, rights, matches, after, ask }: FoundProps): VNode {
               {chosen.length > 0 ? (
                 <OfSelection jobs={chosen} rights={rights} ask={ask} />
               ) : (
-                <OfAll queue={queue} rights={rights} matches={matches} ask={ask} />
+                <OfAll queue={queue} rights={rights} matches={matches} counts={counts} ask={ask} />
               )}
             </div>
           )}
@@ -158,12 +168,12 @@ function OfAll({
   queue,
   rights,
   matches: { state, phases: shown, filter },
+  counts,
   ask,
 }: Omit<FoundProps, 'after'>): VNode {
   // One click and a name must not empty a whole queue.
   if (filter === undefined && (state === 'all' || state === 'unfinished'))
     return <span class="faint">To change many jobs, select them, choose a state, or search.</span>
-  const counts = phaseCountsOf(queue)
   return (
     <>
       {ACTIONS.map(action => {
