@@ -232,7 +232,12 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
       /^dmq queue keys webhooks --by failures$/,
       '.findings li:first-child .inline-command:first-of-type code',
     )
+    await visit.rows('Keys')
+    const answer = Promise.withResolvers<void>()
+    await visit.page.route(/by=failures/, route => answer.promise.then(() => route.continue()))
     await visit.page.getByRole('link', { name: 'Most failures' }).click()
+    await visit.sees(/Open this key\s+Searching…\s*$/, 'main')
+    answer.resolve()
     await visit.records(
       'Keys',
       rows =>

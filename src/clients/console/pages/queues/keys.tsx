@@ -24,9 +24,34 @@ const ORDERS = {
 }
 const LISTED = 50
 
-export function Keys({ queue, mayChange }: { readonly queue: string; readonly mayChange: boolean }): VNode {
+type Order = keyof typeof ORDERS
+type Props = { readonly queue: string; readonly mayChange: boolean }
+
+export function Keys({ queue, mayChange }: Props): VNode {
   const { order: asked = '', contains: search } = useQuery()
-  const by = Object.hasOwn(ORDERS, asked) ? (asked as keyof typeof ORDERS) : 'largest'
+  const by = Object.hasOwn(ORDERS, asked) ? (asked as Order) : 'largest'
+  return (
+    <>
+      <nav class="states" aria-label="Order of keys">
+        {Object.entries(ORDERS).map(([order, text]) => (
+          <a key={order} href={hrefWith({ order })} aria-current={order === by ? 'true' : undefined}>
+            {text}
+          </a>
+        ))}
+      </nav>
+      <FindKey key={search} queue={queue} search={search} />
+      {/* A new list, or the rows of the last order would stand under this one until its answer comes. */}
+      <KeyList key={`${by} ${search ?? ''}`} queue={queue} mayChange={mayChange} by={by} search={search} />
+    </>
+  )
+}
+
+function KeyList({
+  queue,
+  mayChange,
+  by,
+  search,
+}: Props & { readonly by: Order; readonly search: string | undefined }): VNode {
   const { params, query } = ofGroup(queue)
   const { data, error } = useRead(
     typedRequest(routes.listKeys, { params, query: { ...query, by, search, limit: LISTED } }),
@@ -45,15 +70,8 @@ export function Keys({ queue, mayChange }: { readonly queue: string; readonly ma
     )
   return (
     <>
-      <nav class="states" aria-label="Order of keys">
-        {Object.entries(ORDERS).map(([order, text]) => (
-          <a key={order} href={hrefWith({ order })} aria-current={order === by ? 'true' : undefined}>
-            {text}
-          </a>
-        ))}
-      </nav>
-      <FindKey key={search} queue={queue} search={search} />
       <Problem error={error} />
+      {data === null && error === null && <p class="faint">Searching…</p>}
       {data?.unsearched && <p class="notice">{`Searching ${count(data.unsearched)} more keys…`}</p>}
       {data?.total === 0 && (
         <Empty>
