@@ -78,6 +78,8 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
         ['dead', MARKUP, `no address\\n${MARKUP}`, 'died'],
       ],
     )
+    await visit.sees(/^What has waited longest$/, 'details')
+    await visit.page.getByText('What has waited longest').click()
     await visit.sees(/oldest unfinished job is/)
     await visit.isAccessible()
 

@@ -88,6 +88,9 @@ function Causes({ of: { because, since } }: { readonly of: FindingView }): VNode
   )
 }
 
+/** Any busy queue has these. Open, they would push its jobs off the screen, and move them at each change. */
+const DETAILS: ReadonlySet<string> = new Set(['OLDEST_JOB', 'KEY_BACKLOG'])
+
 type ExplainRoute = typeof routes.explainBroker | typeof routes.explainPartition | typeof routes.explainGroup
 
 /** Shows what `explain` says of something, unless it is healthy. `except`: the code of a finding that the page tells better itself. */
@@ -97,13 +100,28 @@ export function Explanation({
 }: {
   readonly request: RestRequest<ExplainRoute>
   readonly except?: string
-}): VNode | null {
+}): VNode {
   const findings =
     useRead(request).data?.findings.filter(({ code }) => code !== 'HEALTHY' && code !== except) ?? []
+  const details = findings.filter(({ code }) => DETAILS.has(code))
+  return (
+    <>
+      <Findings of={findings.filter(({ code }) => !DETAILS.has(code)).slice(0, 5)} />
+      {details.length > 0 && (
+        <details>
+          <summary>What has waited longest</summary>
+          <Findings of={details} />
+        </details>
+      )}
+    </>
+  )
+}
+
+function Findings({ of: findings }: { readonly of: readonly FindingView[] }): VNode | null {
   if (findings.length === 0) return null
   return (
     <ul class="findings">
-      {findings.slice(0, 5).map(finding => (
+      {findings.map(finding => (
         <li key={finding.what}>
           <Finding finding={finding} />
         </li>
