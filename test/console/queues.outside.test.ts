@@ -238,7 +238,8 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     const answer = Promise.withResolvers<void>()
     await visit.page.route(/by=failures/, route => answer.promise.then(() => route.continue()))
     await visit.page.getByRole('link', { name: 'Most failures' }).click()
-    await visit.sees(/Open this key\s+Searching…\s*$/, 'main')
+    await visit.sees(/Open this key\s+Searching…/)
+    assert.equal(await visit.page.getByRole('table').count(), 0)
     answer.resolve()
     await visit.records(
       'Keys',
