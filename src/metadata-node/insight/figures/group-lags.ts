@@ -45,6 +45,8 @@ export class GroupLags {
   /** Counts by committed offset. They are kept, so that a group which stands still costs few reads. */
   #counts = new Map<string, Count>()
   #endsBefore: Ends = new Map()
+  /** The log start offsets of the last round in which each leader has answered. */
+  #startsBefore: ReadonlyMap<string, number> = new Map()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -64,17 +66,19 @@ export class GroupLags {
     const now = clock.monotonic()
     const lags = await this.#each(groups, group => this.#lagOf(group, ends, now))
     this.#endsBefore = ends
+    this.#startsBefore = new Map(
+      read.keys().map(name => [name, ends.get(name)?.start ?? this.#startsBefore.get(name) ?? 0]),
+    )
     this.losses.forgetOld()
     return lags
   }
 
   #lagOf({ groupId: name, offsets, ...group }: Group, ends: Ends, now: number): GroupLag {
     this.losses.observe(name, offsets, {
-      missedReadsIn: place => ends.get(nameOf(place))?.missedReads,
+      positionOf: place => ends.get(nameOf(place)),
       countAt: committed => this.#counts.get(keyOf(committed)),
     })
-    // The starts of this round were read after the offsets.
-    const losses = this.losses.of(name, offsets, place => this.#endsBefore.get(nameOf(place))?.start)
+    const losses = this.losses.of(name, offsets, place => this.#startOf(nameOf(place), ends))
     const lags = offsets.map(one => ({ topic: one.topic, ...this.#lagAt(one, ends.get(nameOf(one)), now) }))
 
     const lagsIn = Map.groupBy(lags, ({ topic }) => topic)
@@ -84,6 +88,12 @@ export class GroupLags {
       return { topic, lag, retentionUsed, lostOffsets: totalLoss(lossesIn.get(topic) ?? []) }
     })
     return { name, ...group, ...totalLag(lags), lostOffsets: totalLoss(losses), byTopic }
+  }
+
+  /** The starts of this round were read after the offsets. They count only if they are lower: the topic was deleted and made again. */
+  #startOf(name: string, ends: Ends): number {
+    const before = this.#startsBefore.get(name) ?? 0
+    return Math.min(before, ends.get(name)?.start ?? before)
   }
 
   #lagAt(committed: Committed, position: Position | undefined, now: number): Lag {

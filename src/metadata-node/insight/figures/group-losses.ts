@@ -31,7 +31,8 @@ type Remembered = {
 
 /** What the leaders have said in a round. */
 export type Logs = {
-  missedReadsIn(place: TopicPartition): Position['missedReads']
+  /** Undefined: its leader has not answered. */
+  positionOf(place: TopicPartition): Pick<Position, 'missedReads'> | undefined
   /** `start`: the log start offset when the records were counted. */
   countAt(
     committed: Committed,
@@ -67,7 +68,10 @@ export class GroupLosses {
 
     for (const [name, from] of before?.standings ?? []) {
       const to = standings.get(name)?.offset ?? Number.POSITIVE_INFINITY
-      const count = to > from.offset ? this.#skipped(from, to, logs.missedReadsIn(from)) : 0
+      const position = logs.positionOf(from)
+      // Only the leader can tell whether this step was a skip, so it is judged in a later round.
+      if (position === undefined && standings.has(name)) standings.set(name, from)
+      const count = to > from.offset ? this.#skipped(from, to, position?.missedReads) : 0
       if (count === 0) continue
       const { topic, partition } = from
       skips.set(name, { topic, partition, offsets: count + (skips.get(name)?.offsets ?? 0), at: now })

@@ -14,8 +14,9 @@ const HOUR_MS = 3_600_000
 function scene({ hasTransactions = true, partitions = 1, markers = [] as number[] } = {}) {
   const clock = new FakeClock()
   const log = { start: 0, end: 100, missedReads: [] as { from: number; to: number }[], limits: {} }
+  const leader = { isSilent: false }
   const positions = async (wanted: readonly CommittedAt[]) =>
-    wanted.map(one => {
+    (leader.isSilent ? [] : wanted).map(one => {
       const { start, end, missedReads, limits } = log
       const all = Array.from({ length: end }, (_, offset) => offset)
       const left = all.filter(
@@ -41,7 +42,7 @@ function scene({ hasTransactions = true, partitions = 1, markers = [] as number[
     await round(offset)
     return (await round(offset)).lostOffsets
   }
-  return { clock, log, lags, round, lostAt }
+  return { clock, log, leader, lags, round, lostAt }
 }
 
 test('lost records: a group before the start of the log has lost the difference, until it is reset', async () => {
@@ -114,6 +115,34 @@ test('lost records: a fetch from an offset that the group has not passed yet cou
   await lostAt(10)
   Object.assign(log, { start: 60, missedReads: [{ from: 20, to: 60 }] })
   assert.deepEqual([await lostAt(20), await lostAt(70)], [40, 40])
+})
+
+test('lost records: the start of a deleted topic does not count in a new one of its name', async () => {
+  const { log, round, lostAt } = scene()
+  log.start = 100
+  assert.equal(await lostAt(100), 0)
+  Object.assign(log, { start: 0, end: 10 })
+  assert.equal((await round(5)).lostOffsets, 0)
+})
+
+test('lost records: a loss is still told while the leader does not answer, and just after that', async () => {
+  const { log, leader, round, lostAt } = scene()
+  log.start = 40
+  assert.equal(await lostAt(10), 30)
+  leader.isSilent = true
+  assert.equal(await lostAt(10), 30)
+  leader.isSilent = false
+  assert.equal((await round(10)).lostOffsets, 30)
+})
+
+test('lost records: a skip in a round without an answer of the leader is told when it answers', async () => {
+  const { log, leader, round, lostAt } = scene()
+  await lostAt(10)
+  Object.assign(log, { start: 60, missedReads: [{ from: 10, to: 60 }] })
+  leader.isSilent = true
+  await round(70)
+  leader.isSilent = false
+  assert.equal(await lostAt(80), 50)
 })
 
 test('retention: the share is that of time or of size, whichever is larger, and grows while the group stands still', async () => {
