@@ -446,6 +446,10 @@ export class HeldPartition implements LocalPartition, LogEnds {
     return Math.floor(this.#arrivals?.ageOf(offset, this.#parts.expiryClock.monotonic()) ?? 0)
   }
 
+  evictedTimeOf(offset: number): number | null {
+    return offset < this.localStart ? (this.tier?.remote.latestAt(offset) ?? null) : null
+  }
+
   noteMissedRead(from: number): void {
     if (from < 0 || from >= this.start) return
     this.#missedReads ??= new MissedReads()

@@ -93,6 +93,8 @@ export type LocalPartition = {
   countRecords(from?: number): Promise<number | null>
   /** Returns the milliseconds for which this leader has had a record at least, whatever its timestamp says. */
   heldForMs(offset: number): number
+  /** Returns the time from which retention counts for a record that only the bucket has. Null: it is on the disk, or the bucket has yet to tell. */
+  evictedTimeOf(offset: number): number | null
   /** Notes that a consumer was told that this offset is out of range. Only one before the log start offset is kept. */
   noteMissedRead(from: number): void
   readonly missedReads: MissedRead[]

@@ -62,6 +62,11 @@ export async function lagFrom(held: LocalPartition, next: NextRecord | null): Pr
   return Math.max(1, (await held.countRecords(next.offset)) ?? held.highWatermark - next.offset)
 }
 
+/** Returns the age of a group's next record. Of an evicted one, {@link nextRecord} knows only that it is older than those on the disk. */
+export function ageOf(held: LocalPartition, next: NextRecord | null, now: number): number {
+  return next === null ? 0 : Math.max(next.ageMs, now - (held.evictedTimeOf(next.offset) ?? now))
+}
+
 /** Returns the limits at which retention deletes the record at an offset: its age, and the share of `retention.bytes` that lies behind it. */
 export function retentionAt(
   held: LocalPartition,

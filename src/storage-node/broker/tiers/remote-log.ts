@@ -6,6 +6,7 @@ import { bytesOf, fitting, LargeBatch } from '../../records/segments/segment-fil
 import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import { batchesIn, type LoadedChunk, RemoteChunks, type RemoteParts } from '../../tiers/remote-chunks.ts'
 import { firstSince, largestTimestamp, type Searched } from '../../tiers/remote-search.ts'
+import { SegmentTimes } from '../../tiers/segment-times.ts'
 import { nullIfDamaged } from '../../tiers/segment-tree.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import {
@@ -49,6 +50,8 @@ export class RemoteLog {
   readonly #held: HeldPartition
   readonly #parts: RemoteLogParts
   #chunks: RemoteChunks
+  /** Null: no group has stood in the bucket. */
+  #times: SegmentTimes | null = null
   #row: TierRow | null = null
   /** By the offsets that were asked for. */
   readonly #loads = new Map<number, Load>()
@@ -74,6 +77,14 @@ export class RemoteLog {
       return
     this.#chunks.close()
     this.#chunks = new RemoteChunks(this.#parts)
+    this.#times = null
+  }
+
+  /** {@link SegmentTimes.latestAt} */
+  latestAt(offset: number): number | null {
+    if (this.#row === null) return null
+    this.#times ??= new SegmentTimes(this.#parts.store, this.#parts.clock)
+    return this.#times.latestAt(this.#row, offset)
   }
 
   /** Why readers cannot get evicted records; null: they can, or none has tried of late. */

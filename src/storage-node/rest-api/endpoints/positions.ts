@@ -1,7 +1,7 @@
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { Place } from '../../../shared/protocol/rest/group-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { lagFrom, nextRecord, offsetAt, retentionAt } from '../../broker/positions.ts'
+import { ageOf, lagFrom, nextRecord, offsetAt, retentionAt } from '../../broker/positions.ts'
 import { ledHere, type StorageContext, storageEndpoint } from '../context.ts'
 
 type Wanted = {
@@ -44,7 +44,7 @@ async function positionOf(context: StorageContext, { topic, partition, offset, t
       partition,
       start,
       end,
-      ageMs: next?.ageMs ?? 0,
+      ageMs: ageOf(held, next, context.clock.epoch()),
       to: at,
       ...(offset === undefined ? {} : { offset, next: next?.offset ?? end, lag: await lagFrom(held, next) }),
       ...(next === null ? {} : retentionAt(held, next.offset, image.configOf(known, brokerId))),
