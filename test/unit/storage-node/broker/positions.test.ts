@@ -5,7 +5,7 @@ import { markerBatch } from '../../../../src/shared/protocol/kafka/end-marker.ts
 import { TRANSACTIONAL } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../../src/shared/protocol/kafka/records.ts'
 import { HeldPartition } from '../../../../src/storage-node/broker/held-partition.ts'
-import { nextRecord } from '../../../../src/storage-node/broker/positions.ts'
+import { nextRecord, retentionAt } from '../../../../src/storage-node/broker/positions.ts'
 import { FakeClock } from '../../metadata-node/consensus/fake-clock.ts'
 import { Machine } from '../../shared/metadata/machine.ts'
 import { openRecords } from '../records/store.ts'
@@ -60,4 +60,12 @@ test('a timestamp in the future, or none, hides no lag: the leader knows how lon
   assert.deepEqual(await expiryClock(), [1, 1, 0])
   await clock.pass(90_000)
   assert.deepEqual(await expiryClock(), [90_000, 90_000, 0])
+})
+
+test('the share of retention.bytes counts the unread part of the bucket too', () => {
+  const tierRow = { start: 0, end: 100, bytes: 1_000 }
+  const held: any = { tierRow, localStart: 80, bytesFrom: (from: number) => 10 * (120 - Math.max(80, from)) }
+  const usedAt = (offset: number) =>
+    retentionAt(held, offset, { 'retention.bytes': '2000' }).retentionBytesUsed
+  assert.deepEqual([0, 40, 100].map(usedAt), [0.6, 0.4, 0.1])
 })
