@@ -52,6 +52,22 @@ describe('the names of keys', () => {
       )
     })
 
+    test('a list has the counts of one moment, also if workers take the jobs while it reads', async t => {
+    const queue = await queueIn(shared.scene, 'moment', 'direct', { fair: true })
+    for (const key of ['a', 'b']) await queue.send([key], key)
+    const { store } = queue.tracked()
+    const reads = t.mock.method(store, 'recordAt', async (offset: number) => {
+      reads.mock.restore()
+      await shared.scene.take('moment', 2)
+      return store.recordAt(offset)
+    })
+    const { keys } = await listKeys(store, {})
+    assert.deepEqual(
+      keys.map(({ key, available, running }) => `${key}: ${available} available, ${running} running`),
+      ['a: 1 available, 0 running', 'b: 1 available, 0 running'],
+    )
+  })
+
   test('the names of keys that are gone make room for a search', async () => {
     const queue = await queueIn(shared.scene, 'many', 'direct')
     await queue.send(['a1'], 'acme')

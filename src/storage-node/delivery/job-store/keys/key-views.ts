@@ -7,6 +7,7 @@ import { lastSetbackOf } from '../../../../shared/protocol/rest/tracked-as-found
 import { Lane } from '../../../queues/keys/key-lanes.ts'
 import { endOf, jobsMaxOf, type KeyRules, NO_KEY, stopOf } from '../../../queues/keys/lane.ts'
 import { REASON_LENGTH_MAX } from '../../../queues/share-partition.ts'
+import type { Row } from '../../../queues/table/status-table.ts'
 import { isCancelled } from '../../../queues/tracked/status.ts'
 import type { Store } from '../store.ts'
 import { ageOf, hasOlderJob } from './key-ages.ts'
@@ -68,7 +69,10 @@ export async function listKeys(
   // During a search a key may have finished its last job.
   const { first, total } = firstOf(found, limit, goesFirst, has)
   const ofFirst = censusOf(store.table, ['retrying', 'failed'], first)
-  for (const sample of samplesOf(store, ofFirst, first)) keys.push(await viewOf(store, ofFirst, sample))
+    // All are counted at the moment of their choice, or keys that workers finish meanwhile would be listed without jobs.
+  const states = samplesOf(store, ofFirst, first).map(sample => stateOf(store, ofFirst, sample))
+  for (const state of states) keys.push(await viewOf(store, state))
+
   return { keys, total, ...(unread > 0 && { unsearched: unread }) }
 }
 
@@ -79,11 +83,20 @@ export async function viewOfKey(store: Store, named: Pick<KeysAsked, 'key' | 'ke
   const own = [lanes.get(keyHash) ?? new Lane(keyHash)]
   const census = censusOf(store.table, ['retrying', 'failed', 'completed'], own)
   const [sample] = samplesOf(store, census, own)
-  const view = await viewOf(store, census, sample!, named.key)
+  const view = await viewOf(store, stateOf(store, census, sample!), named.key)
   return { ...view, completed: census.get(keyHash)?.completed ?? 0 }
 }
 
-async function viewOf(store: Store, census: Census, sample: Sample, given?: string): Promise<KeyView> {
+/** What is known of a key without a read. `first`: its next job. */
+type KeyState = {
+  readonly sample: Sample
+  readonly first: Row | undefined
+  readonly lastFailureAt: number
+  readonly figures: Omit<KeyView, 'key' | 'isShown' | 'oldestMs' | 'settings'>
+}
+
+function stateOf(store: Store, census: Census, sample: Sample): KeyState {
+
   const { lane } = sample
   const { keyHash, scheduled, unblocked: available, running, retrying } = lane
   const { dead, lastFailureAt } = census.get(keyHash) ?? UNCOUNTED
@@ -103,18 +116,23 @@ async function viewOf(store: Store, census: Census, sample: Sample, given?: stri
     until: endOf(stop, rules, lane),
     isFull: isFull(rules, lane),
   }
-  const first = table.ofKey(keyHash, 0)
+    return { sample, first: table.ofKey(keyHash, 0), lastFailureAt, figures: { ...counts, ...state } }
+}
+
+async function viewOf(store: Store, state: KeyState, given?: string): Promise<KeyView> {
+  const { sample, first, lastFailureAt, figures } = state
+
   const { key: _, ...settings } =
-    (await store.valueAt<StoredSettings>(store.rowOf('keySettings', keyHash))) ?? {}
+    (await store.valueAt<StoredSettings>(store.rowOf('keySettings', sample.lane.keyHash))) ?? {}
   // Where no job of the key is dead or in a backoff, its next one may be a retry.
   const failed = await statusIn(store, lastFailureAt < 0 ? sample.at : lastFailureAt)
   const last = failed === undefined || isCancelled(failed) ? undefined : lastSetbackOf(failed)
   return {
     key: given ?? (await nameOfKey(store, sample)),
     isShown: true,
-    ...counts,
+        ...figures,
     oldestMs: await ageOf(store, first),
-    ...state,
+
     ...(last && {
       lastFailure: { at: last.at, reason: withoutStack(last.reason).slice(0, REASON_LENGTH_MAX) },
     }),
