@@ -351,7 +351,7 @@ function kafkaLines(address: string): string[] {
   return [
     `Kafka clients connect to ${address}:`,
     `     echo hello | kcat -b ${address} -t orders -P; kcat -b ${address} -t orders -C -e`,
-    `     new Kafka({ brokers: ['${address}'] })    // kafkajs`,
+    `     new Producer({ clientId: 'app', bootstrapBrokers: ['${address}'] })    // @platformatic/kafka`,
   ]
 }
 
