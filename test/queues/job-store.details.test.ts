@@ -59,6 +59,31 @@ describe('the store of jobs', () => {
     assert.equal(queue.tracked().store.schedule.held.end, end)
   })
 
+  test('the data of recent jobs keeps no memory that the rest of the node has used meanwhile', async () => {
+    const queue = await directQueueIn(shared.scene, 'trickle')
+    const ids = [...'abcdefghijklmnop']
+    for (const id of ids) {
+      await queue.change([{ add: { id, key: `key ${id}`, value: id, delayMs: 3_600_000 } }])
+      // Other requests use up the block from which Node takes all small buffers.
+      for (let i = 0; i < 4; i++) Buffer.allocUnsafe(Buffer.poolSize / 4)
+    }
+    const { store } = queue.tracked()
+    const assertKeptTogether = async () => {
+      const statuses = await Promise.all(ids.map(id => store.statusAt(store.rowOf('status', id))))
+      const all = statuses.map(status => store.recentDataAt(status!.dataAt)!)
+      const parts = all.flatMap(({ value, headers }) => [value!, headers![0]!.value!])
+      assert.deepEqual(
+        parts.map(String),
+        ids.flatMap(id => [id, `key ${id}`]),
+      )
+      assert.ok(new Set(parts.map(({ buffer }) => buffer)).size <= 2)
+      for (const status of statuses) store.forgetAt(status!.dataAt)
+    }
+    await assertKeptTogether()
+    for (const id of ids) await store.keepAtHand(store.rowOf('status', id)!)
+    await assertKeptTogether()
+  })
+
   test('a direct queue builds what carries jobs through its topic only while jobs are there', async () => {
     const { scene } = shared
     const queue = await directQueueIn(scene, 'switched', { direct: false })

@@ -1,9 +1,11 @@
 import { RecentMap } from '../../../shared/base/recent-map.ts'
+import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 
 /** What an entry takes beside its text. */
 const OVERHEAD = 256
 /** Larger ones are read again. */
 const LENGTH_MAX = 16 * 1024
+const BLOCK_BYTES = 4 * LENGTH_MAX
 
 /** The statuses and data that the schedules of a node have written last. A job is changed several times within moments. */
 export class RecentRecords {
@@ -12,6 +14,8 @@ export class RecentRecords {
     { readonly owner: number; readonly offset: number; readonly value: object }
   >
   #owners = 0
+  #block = Buffer.alloc(0)
+  #blockEnd = 0
 
   constructor(bytesMax: number) {
     this.#all = new RecentMap(bytesMax / 2)
@@ -30,6 +34,30 @@ export class RecentRecords {
   set(owner: number, offset: number, value: object, length: number): void {
     if (length <= LENGTH_MAX)
       this.#all.set(keyOf(owner, offset), { owner, offset, value }, OVERHEAD + 2 * length)
+  }
+
+  /** For the value and the headers of a job. */
+  setData(owner: number, offset: number, data: KeyAndValue): void {
+    const length = contentBytes(data)
+    if (length > LENGTH_MAX) return
+    const headers = data.headers?.map(({ name, value }) => ({ name, value: this.#copy(value) }))
+    this.set(owner, offset, { key: null, value: this.#copy(data.value), headers }, length)
+  }
+
+  /**
+   * Any small buffer of Node keeps a shared block of 64 KiB in memory, so a trickle of jobs on a busy node would keep one each. These blocks
+   * hold only data that is counted here, and that is forgotten in the order in which it came.
+   */
+  #copy(bytes: Buffer | null): Buffer | null {
+    if (bytes === null) return null
+    if (this.#blockEnd + bytes.length > this.#block.length) {
+      this.#block = Buffer.allocUnsafeSlow(BLOCK_BYTES)
+      this.#blockEnd = 0
+    }
+    const from = this.#blockEnd
+    this.#block.set(bytes, from)
+    this.#blockEnd += bytes.length
+    return this.#block.subarray(from, this.#blockEnd)
   }
 
   delete(owner: number, offset: number): void {

@@ -2,12 +2,7 @@ import type { Soon } from '../../../shared/base/soon.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import {
-  contentBytes,
-  detached,
-  type KeyAndValue,
-  type ReadRecord,
-} from '../../../shared/protocol/kafka/records.ts'
+import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Row, StatusTable } from '../../queues/table/status-table.ts'
 import type { Status } from '../../queues/tracked/status.ts'
@@ -211,6 +206,10 @@ export class Store {
     this.#parts.recent.set(this.#owner, offset, value, length)
   }
 
+  rememberData(offset: number, data: KeyAndValue): void {
+    this.#parts.recent.setData(this.#owner, offset, data)
+  }
+
   /** Reads a job, and keeps it among the recent records. For jobs that are asked for again and again, and may each lie in another batch. */
   async keepAtHand(row: Row): Promise<void> {
     const isKept = (offset: number): boolean => this.recentAt(offset) !== undefined
@@ -218,7 +217,7 @@ export class Store {
     if (status === undefined) return
     if (!isKept(row.offset)) this.remember(row.offset, status, JSON.stringify(status).length)
     const data = isKept(status.dataAt) ? null : await this.recordAt(status.dataAt)
-    if (data !== null) this.remember(status.dataAt, detached(data), contentBytes(data))
+    if (data !== null) this.rememberData(status.dataAt, data)
   }
 
   /** True: this record needs no read of the log. */

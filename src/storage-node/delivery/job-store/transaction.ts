@@ -405,6 +405,7 @@ export class Transaction extends Reader {
     )
     if (this.#takenIds.length > 0) records.push(...tombstonesFor(store.schedule, this.#takenIds))
     const remembered: (readonly [offset: number, value: object, length: number])[] = []
+    const newData: number[] = []
     const write = (name: RowName, id: IdHash, row: NewRow, isReadSoon: boolean): void => {
       const offset = store.table.offsetOf(id)
       store.forgetAt(offset)
@@ -424,10 +425,7 @@ export class Transaction extends Reader {
       write(rowNameOf('status', id), hashOf('status', id), row, true)
       // No worker asks for the data of a job that runs.
       if (status?.list === 'active') store.forgetAt(status.dataAt)
-      else if (status !== null && status.dataAt >= base) {
-        const data = dataOf(records[status.dataAt - base] as OwnRecord)
-        remembered.push([status.dataAt, data, contentBytes(data)])
-      }
+      else if (status !== null && status.dataAt >= base) newData.push(status.dataAt)
     }
 
     if (records.length > 0 && !store.schedule.append(records)) throw new NotLeaderOrNotReady()
@@ -436,6 +434,7 @@ export class Transaction extends Reader {
       'each record lies at the offset that its status names',
     )
     for (const [offset, value, length] of remembered) store.remember(offset, value, length)
+    for (const offset of newData) store.rememberData(offset, dataOf(records[offset - base] as OwnRecord))
     return { now, counters: this.counters, statuses, effects, hasEvents: events.length > 0, newRows }
   }
 }
