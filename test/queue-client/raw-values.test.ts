@@ -5,6 +5,7 @@ import { after, afterEach, before, test } from 'node:test'
 import { until } from '../../harness/until.ts'
 import { CallStream } from '../../src/clients/queue-library/call-stream.ts'
 import { CALL_BYTES_MAX } from '../../src/shared/protocol/rest/call-frames.ts'
+import { addLine } from '../../src/shared/protocol/rest/client/change-writer.ts'
 import { RAW_VALUES_HEADER } from '../../src/shared/protocol/rest/raw-values.ts'
 import { RawContent } from '../../src/shared/protocol/rest/record-line.ts'
 import { RawStream } from './raw-stream.ts'
@@ -56,6 +57,10 @@ test('raw values: a call with more or fewer of them than jobs is refused, and ad
   assert.deepEqual(await scene.valuesIn(queue), [])
 })
 
+test('raw values: a sender leaves a value with a zero byte in the JSON', () => {
+  assert.deepEqual([addLine({ value: 'ab' }), addLine({ value: 'a\0b' })], ['{"add":{"value":""}}\0ab', null])
+})
+
 test('raw values: a node keeps a copy of a value, and not its frame', () => {
   const frame = Buffer.alloc(CALL_BYTES_MAX, 'x')
   const { bytes } = new RawContent(frame, 10, 20)
@@ -105,7 +110,8 @@ for (const way of ['a stream', 'the stream of an older node', 'plain requests'] 
     bodies.length = 0
     await Promise.all([{ text: '"}}\0\n\\ä𝄞\ud800' }, '', null, 'x'.repeat(70_000), 0].map(send))
     // These fit a frame only while they are not escaped once more.
-    await Promise.all(Array.from({ length: 4 }, () => send('"'.repeat(CALL_BYTES_MAX / 10))))
+    await Promise.all(Array.from({ length: 4 }, () => send('"'.repeat(CALL_BYTES_MAX / 12))))
+    assert.ok(bodies.every(({ length }) => length < CALL_BYTES_MAX))
     assert.equal(
       bodies.some(body => body.includes('\0')),
       way === 'a stream',
