@@ -52,7 +52,7 @@ describe('the names of keys', () => {
       )
     })
 
-    test('a list has the counts of one moment, also if workers take the jobs while it reads', async t => {
+  test('a list has the counts of one moment, also if workers take the jobs while it reads', async t => {
     const queue = await queueIn(shared.scene, 'moment', 'direct', { fair: true })
     for (const key of ['a', 'b']) await queue.send([key], key)
     const { store } = queue.tracked()

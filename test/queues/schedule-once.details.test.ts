@@ -153,14 +153,14 @@ describe('a schedule delivers each job once', () => {
   for (const when of ['arrives', 'isLate'] as const)
     test(`a purge takes the jobs of a batch that ${when === 'arrives' ? when : 'does not arrive'} meanwhile, and frees their ids`, async t => {
       const name = `cleared-${when}`
-            const { makeDue } = await prepare(name)
+      const { makeDue } = await prepare(name)
       await shared.scene.atStorage('POST', `/schedules/${name}.scheduled/repeats/stop`, { name: 'r' })
 
       const sent = loseResponse(t, when)
       const doubt = keepInDoubt(t)
       await makeDue()
       await sent
-            const looks = t.mock.getter(PendingBatches.prototype, 'all').mock
+      const looks = t.mock.getter(PendingBatches.prototype, 'all').mock
 
       const purging = changeAll(body => shared.scene.write('POST', `/queues/${name}/change-jobs`, body), {
         action: 'purge',

@@ -94,7 +94,7 @@ export function queueText(queue: QueueView): string {
   const holders = workers.map(({ name, protocol, running }) => [name, protocol, running])
   return [
     head,
-        queue.settings?.direct ? `Records of its topic that are not jobs yet:\n${jobs}` : jobs,
+    queue.settings?.direct ? `Records of its topic that are not jobs yet:\n${jobs}` : jobs,
     ...(holders.length === 0 ? [] : [table(['WORKER', 'PROTOCOL', 'RUNNING'], holders)]),
   ].join('\n\n')
 }

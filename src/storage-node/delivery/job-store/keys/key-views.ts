@@ -69,7 +69,7 @@ export async function listKeys(
   // During a search a key may have finished its last job.
   const { first, total } = firstOf(found, limit, goesFirst, has)
   const ofFirst = censusOf(store.table, ['retrying', 'failed'], first)
-    // All are counted at the moment of their choice, or keys that workers finish meanwhile would be listed without jobs.
+  // All are counted at the moment of their choice, or keys that workers finish meanwhile would be listed without jobs.
   const states = samplesOf(store, ofFirst, first).map(sample => stateOf(store, ofFirst, sample))
   for (const state of states) keys.push(await viewOf(store, state))
 
@@ -96,7 +96,6 @@ type KeyState = {
 }
 
 function stateOf(store: Store, census: Census, sample: Sample): KeyState {
-
   const { lane } = sample
   const { keyHash, scheduled, unblocked: available, running, retrying } = lane
   const { dead, lastFailureAt } = census.get(keyHash) ?? UNCOUNTED
@@ -116,7 +115,7 @@ function stateOf(store: Store, census: Census, sample: Sample): KeyState {
     until: endOf(stop, rules, lane),
     isFull: isFull(rules, lane),
   }
-    return { sample, first: table.ofKey(keyHash, 0), lastFailureAt, figures: { ...counts, ...state } }
+  return { sample, first: table.ofKey(keyHash, 0), lastFailureAt, figures: { ...counts, ...state } }
 }
 
 async function viewOf(store: Store, state: KeyState, given?: string): Promise<KeyView> {
@@ -130,7 +129,7 @@ async function viewOf(store: Store, state: KeyState, given?: string): Promise<Ke
   return {
     key: given ?? (await nameOfKey(store, sample)),
     isShown: true,
-        ...figures,
+    ...figures,
     oldestMs: await ageOf(store, first),
 
     ...(last && {
