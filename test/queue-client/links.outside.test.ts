@@ -8,6 +8,7 @@ import { after, afterEach, before, test } from 'node:test'
 import { LACKS_NGINX, Nginx } from '../../harness/nginx.ts'
 import { until } from '../../harness/until.ts'
 import { Reject } from '../../src/clients/queue-library/index.ts'
+import { RequestSize } from '../../src/clients/queue-library/request-size.ts'
 import { Transport } from '../../src/clients/queue-library/transport.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
@@ -28,7 +29,12 @@ for (const [name, settings, count, kind] of [
 ] as const)
   test(`nginx with ${name}: a burst of sends to a ${kind} queue is stored once and in order, and all outcomes get through`, {
     skip: LACKS_NGINX,
-  }, async () => {
+  }, async t => {
+    // Requests grow beyond the default limit only on a fast link.
+    const { took } = RequestSize.prototype
+    t.mock.method(RequestSize.prototype, 'took', function (this: RequestSize, length: number) {
+      took.call(this, length, 0)
+    })
     await using nginx = await Nginx.before(scene.cluster.urls[0]!, settings)
     await using connection = scene.connect({ urls: nginx.url })
     const queue = connection.queue<{ n: number; text: string }>(await scene.newQueue({ kind }))
