@@ -31,6 +31,26 @@ describe('the slots of a direct queue', () => {
     assert.deepEqual(valuesOf(await scene.take('removed', 1)), ['a2'])
   })
 
+  for (const how of ['cancelled', 'removed, and its id is sent again'])
+    test(`a running job that is ${how} frees its key's slot when its worker ends it`, async () => {
+      const { scene } = shared
+      const name = `ended-${how.length}`
+      const queue = await queueIn(scene, name, 'direct', { order: 'key' })
+      await queue.add(['a1'], { key: 'a', descendants: [{ queue: name, id: 'c', value: 'c' }] })
+      await scene.accept(name, await scene.take(name, 1))
+      const running = await scene.take(name, 1)
+      await queue.send(['a2'], 'a')
+      if (how === 'cancelled') await queue.change([{ cancel: { id: 'a1' } }])
+      else {
+        await queue.change([{ remove: { id: 'a1', evenIfActive: true } }])
+        await queue.send(['a1'], 'a')
+      }
+      assert.deepEqual([(await queue.phases()).running, await scene.receive(name)], [0, []])
+      await scene.acknowledge(name, { accept: running.map(({ receipt }) => receipt) })
+      assert.equal((await queue.phases()).available, 1)
+      assert.deepEqual(valuesOf(await scene.take(name, 1)), ['a2'])
+    })
+
   test('the intake does not use up the wake of a worker that waits at its node', async t => {
     const { scene } = shared
     await queueIn(scene, 'first', 'direct')

@@ -85,7 +85,7 @@ async function make(
 
   const changed = await (mayTouchFailed(body) ? direct.letters.between(write) : write())
   for (const [i, { error }] of changed.results.entries())
-    if (error?.code === 'UNKNOWN_JOB') direct.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
+    if (error !== undefined) direct.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
   // The repeat of a request has the results of its first time, and adds nothing.
   if (request.capacity !== undefined)
     await request.capacity.settle(families === undefined ? [] : changed.results)

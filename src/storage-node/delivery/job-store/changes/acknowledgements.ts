@@ -12,7 +12,7 @@ import { type End, end, renew } from './end-attempt.ts'
 import { tooLarge } from './requests.ts'
 import { refusal } from './steps.ts'
 
-/** Called with a direct lock whose job was removed while it ran. */
+/** Called with a direct lock whose worker has ended its attempt in vain. If its job was removed or cancelled while it ran, it has kept its slot. */
 type EndDropped = (lock: number) => void
 
 export async function endAll(
@@ -27,7 +27,7 @@ export async function endAll(
       indexes,
       (transaction, i) => {
         const before = transaction.effects.length
-        const result = endOne(transaction, endDropped, endingAt(i))
+        const result = endOne(transaction, endingAt(i))
         return { result, followUps: isDirect(endings[i]) ? [] : transaction.effects.take('followUp', before) }
       },
       (i, { result, followUps }) => {
@@ -48,13 +48,17 @@ export async function endAll(
     const resultError = changed.results[i]!.error!.message
     await endEach([i], () => ({ ...endings[i]!, end, resultError }))
   }
+  // After the write, since the removal may have been in the same transaction.
+  for (const [i, ending] of endings.entries())
+    if (changed.results[i]!.error !== undefined && !ending.renews && isDirect(ending))
+      endDropped(ending.end.lock ?? 0)
   changed.followUps = followUpsOf.flat()
+
   return changed
 }
 
 function endOne(
   transaction: Transaction,
-  endDropped: EndDropped,
   { hash, renews, partition, offset, end: given, resultError, holdsQueue }: Ending,
 ): ChangeResult {
   const attempt = { partition, offset, lock: given.lock ?? 0 }
@@ -71,7 +75,7 @@ function endOne(
       status.children === undefined ? own : { ...own, hasReceipt: true },
     )
   }
-  if (!renews && isDirect(attempt)) endDropped(attempt.lock)
+
   return refusal('UNKNOWN_JOB', '')
 }
 
