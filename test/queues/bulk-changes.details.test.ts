@@ -6,6 +6,7 @@ import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
+import { Reconciler } from '../../src/storage-node/delivery/on-topic/reconciler.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
 import { afterFirstRead, KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
@@ -17,6 +18,19 @@ describe('changes of many jobs', () => {
   const shared = sharedScene(1)
   let queues = 0
   const newQueue = (kind: Kind, more = {}) => queueIn(shared.scene, `many-${++queues}`, kind, more)
+
+  test('a purge of the available jobs takes a tracked one whose status has not heard that its lock has ended', async t => {
+    const queue = await newQueue('tracked', { lockMs: 1_000, backoff: 'off' })
+    t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
+    await queue.send(['a'])
+    await shared.scene.take(queue.name, 1)
+    await until('its lock has ended', async () => (await queue.phases()).available === 1)
+    const { table } = queue.tracked().store
+    assert.equal(table.count('active'), 1)
+    const { changed } = await queue.changeAll({ action: 'purge', state: 'available' })
+    const statuses = (['active', 'ready', 'waiting', 'delayed'] as const).map(list => table.count(list))
+    assert.deepEqual([changed, statuses], [1, [0, 0, 0, 0]])
+  })
 
   for (const kind of Object.keys(KINDS) as Kind[]) {
     test(`a purge of a key takes each of its jobs, whatever states they pass through: ${kind}`, async t => {

@@ -78,9 +78,10 @@ export const LEADER_CALLS = {
   listUnfinished: call(messages.listUnfinishedStatuses, ({ lists }, asked) => lists.page(asked)),
   compareListed: call(messages.compareListed, async ({ lists }, asked) => lists.compare(asked)),
   /** Its caller sees to the follow-ups and the dead letters. */
-  changeMany: call(messages.changeMany, async ({ bulkChanges, direct }, step) => {
+  changeMany: call(messages.changeMany, async ({ bulkChanges, direct, onTopic }, step) => {
     if (step.boundary === undefined && step.wanted.adoptedSince !== undefined)
       await direct.intake.roundEnded()
+    else if (step.boundary === undefined) await onTopic?.reconciler.checkActive()
     return bulkChanges.step(step)
   }),
   listKeys: call(messages.listKeys, ({ store }, { asked }) => listKeys(store, asked)),

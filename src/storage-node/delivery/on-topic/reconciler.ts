@@ -41,6 +41,15 @@ export class Reconciler {
       ...table.slice(list, this.#next, this.#next + FURTHER),
     ])
     this.#next += FURTHER
+    return this.#check(rows)
+  }
+
+  /** A job whose lock has ended is available in the topic before its status knows. A purge would drop its record alone, and it would run again. */
+  async checkActive(): Promise<void> {
+    await this.#check(this.#store.table.slice('active', 0, Number.POSITIVE_INFINITY))
+  }
+
+  async #check(rows: readonly Row[]): Promise<Reconciled> {
     const all = await this.#inspect(rows, false)
     const hasSilentEnds = all.some(({ fate }) => fate === 'finished') && (await this.#hasSilentEnds())
     const found = all.flatMap(job => {
