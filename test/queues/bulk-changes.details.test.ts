@@ -7,6 +7,7 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
 import { Reconciler } from '../../src/storage-node/delivery/on-topic/reconciler.ts'
+import { Queues } from '../../src/storage-node/delivery/operators/queues.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
 import { afterFirstRead, KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
@@ -30,6 +31,44 @@ describe('changes of many jobs', () => {
     const { changed } = await queue.changeAll({ action: 'purge', state: 'available' })
     const statuses = (['active', 'ready', 'waiting', 'delayed'] as const).map(list => table.count(list))
     assert.deepEqual([changed, statuses], [1, [0, 0, 0, 0]])
+  })
+
+  for (const ends of ['lock', 'backoff'])
+    test(`a purge of the available jobs takes a tracked one whose ${ends} ends after the statuses were passed`, async t => {
+      const queue = await newQueue('tracked', { order: 'key', lockMs: HOUR_MS / 2 })
+      const { check } = Reconciler.prototype
+      t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
+      await queue.send(['a'], 'k')
+      await (ends === 'lock' ? shared.scene.take(queue.name, 1) : queue.fail(1))
+      const { store, onTopic } = queue.tracked()
+      const { drop } = Queues.prototype
+      t.mock.method(
+        Queues.prototype,
+        'drop',
+        async function (this: Queues, ...given: Parameters<typeof drop>) {
+          await shared.scene.advance(HOUR_MS)
+          await queue.untilPhases({ available: 1 })
+          const dropped = await drop.apply(this, given)
+          // At this moment the job has a status, and no record.
+          await check.call(onTopic!.reconciler)
+          return dropped
+        },
+      )
+      const { changed } = await queue.changeAll({ action: 'purge', state: 'available' })
+      assert.deepEqual([changed, await queue.states('a'), onTopic!.reconciler.repairs], [1, [undefined], 0])
+      assert.equal(store.table.count('waiting'), 0)
+    })
+
+  test('after a purge, a tracked job that has lost its record gets a new one at once', async t => {
+    const queue = await newQueue('tracked')
+    const { check } = Reconciler.prototype
+    t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
+    await queue.send(['purged'])
+    await queue.changeAll({ action: 'purge', state: 'available' })
+    await queue.send(['lost'])
+    await shared.scene.cluster.nodes.running[0]!.jobs.queues.dropAll(queue.name)
+    await check.call(queue.tracked().onTopic!.reconciler)
+    assert.equal(queue.tracked().onTopic!.reconciler.repairs, 1)
   })
 
   for (const kind of Object.keys(KINDS) as Kind[]) {

@@ -36,6 +36,8 @@ const Wanted = Type.Object({
   takesLettered: Type.Boolean(),
   /** The jobs that have failed before this time have lost their dead letters. */
   lettersSince: Type.Optional(number),
+  /** True: the caller drops ranges of records between its first and its last pass through the statuses. */
+  dropsRecords: Type.Optional(Type.Boolean()),
   /** True: the reserved ids of unique jobs are freed too. */
   freesIds: Type.Optional(Type.Boolean()),
   /**

@@ -17,7 +17,7 @@ import { isLettered, phaseOfStatus, verdictOn, wasThereAt } from './rules.ts'
 import { partsOf, type Selected, Selection } from './selection.ts'
 import { Walks } from './walks.ts'
 
-type Step = Omit<RequestIn<typeof messages.changeMany>, 'topicId'>
+export type Step = Omit<RequestIn<typeof messages.changeMany>, 'topicId'>
 export type Stepped = NonNullable<ResponseIn<typeof messages.changeMany>>
 
 /** One transaction looks at so many jobs. All other queues of the node wait meanwhile. */
@@ -113,7 +113,7 @@ export class BulkChanges {
   }
 
   #select(wanted: Wanted, test: JobTest | null): Walk {
-    const { phases, takesQueued, takesLettered, lettersSince, adoptedSince } = wanted
+    const { phases, takesQueued, takesLettered, lettersSince, adoptedSince, droppedBefore } = wanted
     const hasQueued = takesQueued || adoptedSince !== undefined
     const parts = partsOf(this.#store, { phases, hasQueued, hasLettered: takesLettered, lettersSince })
     // A parent that heard of its children's end first would fail or run.
@@ -121,7 +121,8 @@ export class BulkChanges {
 
     const selection = new Selection(this.#store, wanted.freesIds ? [...parts, { list: 'notes' }] : parts, {
       keyHash: test?.keyHash,
-      since: adoptedSince,
+      // A backoff ends without a new row.
+      since: droppedBefore === undefined ? adoptedSince : undefined,
     })
     return { selection, size: selection.size, next: 0, spared: 0, tally: {}, relatives: [] }
   }

@@ -54,13 +54,10 @@ export function verdictOn(
   if (action === 'retry') return Math.abs(status.turn) <= boundary.sequence ? 'taken' : 'left'
   const hasLostRecord =
     isInQueue(status) && status.position.offset < (droppedBefore?.[status.position.partition] ?? 0)
-  if (
-    adoptedSince !== undefined &&
-    !hasLostRecord &&
-    (status.origin === undefined || status.dataAt < adoptedSince)
-  )
-    return 'left'
-  if (!isFinished(status) && status.fields?.[NEXT_RUN]) return 'spared'
+  const wasJudged =
+    adoptedSince !== undefined && (status.origin === undefined || status.dataAt < adoptedSince)
+  if (wasJudged && !hasLostRecord) return 'left'
+  if (!isFinished(status) && status.fields?.[NEXT_RUN]) return wasJudged ? 'left' : 'spared'
   return hasLostRecord || (takesLettered && hasLetterTopic && isLettered(status, wanted))
     ? 'uncounted'
     : 'taken'

@@ -5,6 +5,7 @@ import type { PeerMessage } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Begun } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { SlotKind } from '../../broker/peer-client.ts'
+import type { Stepped } from '../bulk/bulk-changes.ts'
 import { readChildren } from '../flows/read-children.ts'
 import { endAll } from '../job-store/changes/acknowledgements.ts'
 import { holdCapacity } from '../job-store/keys/key-cap.ts'
@@ -79,10 +80,10 @@ export const LEADER_CALLS = {
   compareListed: call(messages.compareListed, async ({ lists }, asked) => lists.compare(asked)),
   /** Its caller sees to the follow-ups and the dead letters. */
   changeMany: call(messages.changeMany, async ({ bulkChanges, direct, onTopic }, step) => {
-    if (step.boundary === undefined && step.wanted.adoptedSince !== undefined)
-      await direct.intake.roundEnded()
-    else if (step.boundary === undefined) await onTopic?.reconciler.checkActive()
-    return bulkChanges.step(step)
+    const { boundary, wanted } = step
+    if (boundary === undefined && wanted.adoptedSince !== undefined) await direct.intake.roundEnded()
+    const work = (): Promise<Stepped> => bulkChanges.step(step)
+    return onTopic !== null && wanted.dropsRecords ? onTopic.reconciler.duringPurge(step, work) : work()
   }),
   listKeys: call(messages.listKeys, ({ store }, { asked }) => listKeys(store, asked)),
   setKey: call(messages.setKey, ({ store }, { body }) =>

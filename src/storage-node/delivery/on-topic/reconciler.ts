@@ -5,6 +5,7 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Row } from '../../queues/table/status-table.ts'
 import { findingOf } from '../../queues/tracked/finding.ts'
 import { type Active, isInQueue, type Queued } from '../../queues/tracked/status.ts'
+import type { Step, Stepped } from '../bulk/bulk-changes.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -13,6 +14,8 @@ const LISTS = ['waiting', 'offered', 'active'] as const
 /** Of each list: its first jobs, and so many more that all have their turn. */
 const FIRST = 100
 const FURTHER = 200
+/** A purge that has made no step for so long was given up. */
+const PURGE_PAUSE_MS = 60_000
 
 export type Reconciled = { readonly ended: number; readonly unknown: number }
 type Inspected = { readonly row: Row; readonly status: Queued | Active; readonly fate: RecordFate }
@@ -28,6 +31,7 @@ export class Reconciler {
   #next = FIRST
   /** The offsets of the statuses whose records a recall is taking out of the queue. */
   #recalled = new Set<number>()
+  #repairsAt = 0
 
   constructor(store: Store) {
     this.#store = store
@@ -44,16 +48,29 @@ export class Reconciler {
     return this.#check(rows)
   }
 
-  /** A job whose lock has ended is available in the topic before its status knows. A purge would drop its record alone, and it would run again. */
-  async checkActive(): Promise<void> {
-    await this.#check(this.#store.table.slice('active', 0, Number.POSITIVE_INFINITY))
+  /**
+   * Runs a step of a purge that drops ranges of records. A job whose lock or backoff ends meanwhile loses its record first, and its status
+   * in the purge's last pass. Until that has ended, no job without a record gets a new one.
+   */
+  async duringPurge({ boundary, wanted }: Step, work: () => Promise<Stepped>): Promise<Stepped> {
+    const { table, broker } = this.#store
+    const isLastPass = wanted.droppedBefore !== undefined
+    this.#repairsAt = broker.clock.monotonic() + PURGE_PAUSE_MS
+    if (isLastPass && boundary === undefined)
+      await this.#check(table.slice('active', 0, Number.POSITIVE_INFINITY))
+    const stepped = await work()
+    if (isLastPass && stepped.left === 0) this.#repairsAt = 0
+    return stepped
   }
 
   async #check(rows: readonly Row[]): Promise<Reconciled> {
     const all = await this.#inspect(rows, false)
     const hasSilentEnds = all.some(({ fate }) => fate === 'finished') && (await this.#hasSilentEnds())
+    const isPurging = this.#store.broker.clock.monotonic() < this.#repairsAt
     const found = all.flatMap(job => {
-      const finding = findingOf(job.status, job.fate, hasSilentEnds)
+      // A record that a purge has dropped was waiting.
+      const fate = isPurging && job.fate === 'finished' && hasSilentEnds === false ? 'waiting' : job.fate
+      const finding = findingOf(job.status, fate, hasSilentEnds)
       return finding === null ? [] : [{ ...job, finding }]
     })
 

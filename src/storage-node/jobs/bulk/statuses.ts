@@ -36,7 +36,7 @@ export const changeAdopted: Stage = async bulk => {
   const phases = bulk.phases.filter(phase => !dropsRanges || phase !== 'dead')
   const adopted = {
     adoptedSince: Math.max(0, cursor.scheduleEnd),
-    ...(droppedBefore && { droppedBefore }),
+    ...(droppedBefore && { droppedBefore, dropsRecords: true }),
     ...(hasAll(bulk, IN_TOPIC) && { removedBefore: cursor.ends }),
   }
   return selectAndStep(bulk, { ...wantedOf(bulk), phases, ...adopted })
@@ -63,6 +63,7 @@ async function wantedFirst(bulk: Bulk): Promise<Wanted> {
   return {
     ...wantedOf(bulk),
     ...(lettersSince !== undefined && { lettersSince }),
+    dropsRecords: dropsTopicRanges(bulk) && IN_TOPIC.some(phase => bulk.phases.includes(phase)),
     freesIds: bulk.dropsRanges && hasAll(bulk, PHASES_OF.unfinished),
   }
 }
