@@ -6,8 +6,8 @@ import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-
 import { PendingBatches } from '../../src/storage-node/delivery/schedule/pending-batches.ts'
+import { ScheduleLeader } from '../../src/storage-node/delivery/schedule/schedule-leader.ts'
 import { QueueJobs } from '../../src/storage-node/jobs/queue-jobs.ts'
 import { LeaderClient } from '../../src/storage-node/kafka-api/leader-client.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
@@ -175,6 +175,30 @@ describe('a schedule delivers each job once', () => {
       const { lag, schedule } = await shared.scene.atStorage('GET', `/queues/${name}`)
       assert.deepEqual([lag, schedule.count, (await show(name)).takenIds], [0, 0, 0])
     })
+
+  test('a purge does not count the jobs that set out for their topic while it reads them', async t => {
+    const { makeDue } = await prepare('setting-out')
+    await shared.scene.atStorage('POST', '/schedules/setting-out.scheduled/repeats/stop', { name: 'r' })
+    const sent = loseResponse(t, 'arrives')
+    const doubt = keepInDoubt(t)
+    const { recordsOf } = ScheduleLeader.prototype
+    async function meanwhile(this: ScheduleLeader, ...given: Parameters<typeof recordsOf>) {
+      reading.mock.restore()
+      const records = await recordsOf.apply(this, given)
+      await makeDue()
+      await sent
+      return records
+    }
+    const reading = t.mock.method(ScheduleLeader.prototype, 'recordsOf', meanwhile)
+
+    const { changed } = await changeAll(
+      body => shared.scene.write('POST', '/queues/setting-out/change-jobs', body),
+      { action: 'purge', state: 'scheduled' },
+    )
+    doubt.restore()
+    const values = valuesOf(await shared.scene.records('setting-out')).sort()
+    assert.deepEqual([changed, values], [0, ['delayed', 'unique']])
+  })
 
   test('if the queue has deleted the jobs before the schedule has heard of their arrival', async t => {
     const { makeDue, target } = await prepare('purged')

@@ -172,7 +172,11 @@ export const listRepeats = jsonMessage({
 })
 
 /** With `counts`, a leader after release 0.7 responds with this. `isDone` false: some jobs are left, and it is to be asked again. */
-const Cancelled = Type.Object({ count: Type.Number(), isDone: Type.Boolean() })
+const Cancelled = Type.Object({
+  count: Type.Number(),
+  freedIds: Type.Optional(Type.Number()),
+  isDone: Type.Boolean(),
+})
 export type Cancelled = Static<typeof Cancelled>
 const OfSchedule = Type.Object({ topicId: Type.String(), counts: Type.Optional(Type.Boolean()) })
 

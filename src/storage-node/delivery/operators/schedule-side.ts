@@ -24,7 +24,7 @@ export async function cancelDelayed(
   const request = { topicId, counts: true }
   const stepOf = (response: Cancelled | boolean | null): Cancelled | Unknown => {
     if (response === true) return { count: 0, isDone: true }
-    return response && (response.isDone || response.count > 0) ? response : UNKNOWN
+    return response && (response.isDone || response.count + (response.freedIds ?? 0) > 0) ? response : UNKNOWN
   }
   const step = await (freesIds
     ? peerClient.askLeader(partition, messages.clearSchedule, request, stepOf)

@@ -34,9 +34,12 @@ export async function clearAll(schedule: ScheduleLeader, clock: Clock): Promise<
     if (!step.isDone || !(await haveArrived(schedule, clock, isInTime))) return { count, isDone: false }
   } while (schedule.jobs.all().some(({ offset }) => offset < end))
   // Markers go last, since a unique job gets its marker when it arrives.
-  for (const table of ['timedIds', 'idsUntilDone'] as const)
-    if (!(await deleteBefore(schedule.held.end, schedule, table, isInTime)).isDone)
-      return { count, isDone: false }
+  let freedIds = 0
+  for (const table of ['timedIds', 'idsUntilDone'] as const) {
+    const step = await deleteBefore(schedule.held.end, schedule, table, isInTime)
+    freedIds += step.count
+    if (!step.isDone) return { count, freedIds, isDone: false }
+  }
   return { count, isDone: (await schedule.prove()) !== null }
 }
 
@@ -70,7 +73,11 @@ async function deleteBefore(
       .toArray()
     if (entries.length === 0) return { count, isDone: true }
     const records = await schedule.recordsOf(entries)
-    const current = entries.filter(entry => records.has(entry.offset) && schedule.isCurrent(entry))
+    // A job may have set out for its topic while the records were read.
+    const current = entries.filter(
+      entry =>
+        records.has(entry.offset) && schedule.isCurrent(entry) && !schedule.pending.hasJob(entry.offset),
+    )
     schedule.appendAll(current.map(({ offset }) => ({ key: records.get(offset)!.key, value: null })))
     if (records.size === 0 || !(await schedule.committed())) break
     count += current.length
