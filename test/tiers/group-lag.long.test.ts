@@ -30,3 +30,22 @@ test('a group whose records are only in the bucket is warned before retention de
   assert.match(await cluster.dmq('explain', 'group', 'old'), /is about to lose records/)
   assert.doesNotMatch(await cluster.dmq('explain', 'group', 'middle'), /is about to lose records/)
 })
+
+test('the age of the oldest job of a queue counts the records that only the bucket has', async t => {
+  await using cluster = await startInFolder({ ...EVICTING, 'retention.ms': `${10 * DAY_MS}` })
+  await cluster.dmq('queue', 'create', 'x')
+  const producer = (await patientClient(cluster)).producer()
+  await producer.connect()
+  t.after(() => producer.disconnect())
+  for (const days of [9, 1]) {
+    await producer.send({
+      topic: 'x',
+      messages: [{ value: 'job', timestamp: `${Date.now() - days * DAY_MS}` }],
+    })
+    await allEvicted(cluster, 'x')
+  }
+  await until('the oldest job is nine days old', async () => {
+    const { oldestAvailableMs } = (await cluster.read('/queues/x')).body
+    return Math.round(oldestAvailableMs / DAY_MS) === 9
+  })
+})

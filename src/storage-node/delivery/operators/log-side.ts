@@ -8,7 +8,7 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
 import type { ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
-import { lagFrom, nextRecord } from '../../broker/positions.ts'
+import { ageOf, lagFrom, nextRecord } from '../../broker/positions.ts'
 import { JOB_BYTES, type ShareState } from '../../queues/share-state.ts'
 import { BatchCache } from '../shares/batch-cache.ts'
 import type { Delivery } from '../shares/delivery.ts'
@@ -73,7 +73,7 @@ async function factsOf(
     leaderEpoch: held.leaderEpoch,
     next,
     unmet: isMet ? 0 : Math.max(1, (await lagFrom(held, first)) - undecided),
-    ageMs: Math.round(oldest?.ageMs ?? 0),
+    ageMs: Math.round(ageOf(held, oldest, now)),
     waitsForTransaction: undecided > 0,
     isFull: delivery.memory.roomOf(key.group) < JOB_BYTES,
     unfinishedMax: delivery.loaded(key)?.partition.unfinishedMax ?? null,
