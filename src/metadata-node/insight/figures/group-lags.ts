@@ -1,3 +1,4 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { CoordinatedGroups } from '../../../shared/protocol/rest/figure-schemas.ts'
@@ -56,10 +57,11 @@ export class GroupLags {
   async of(groups: readonly Group[]): Promise<GroupLag[]> {
     const { storage, clock } = this.#parts
     const read = new Map<string, CommittedAt>()
-    await this.#each(groups, ({ groupId, offsets }) => {
-      for (const { topic, partition } of [...offsets, ...this.losses.placesOf(groupId)])
-        read.set(nameOf({ topic, partition }), { topic, partition })
-    })
+    const readAll = (places: Iterable<TopicPartition>): void => {
+      for (const { topic, partition } of places) read.set(nameOf({ topic, partition }), { topic, partition })
+    }
+    await this.#each(groups, ({ offsets }) => readAll(offsets))
+    await this.#each(this.losses.groupIds, groupId => readAll(this.losses.placesOf(groupId)))
     const ends: Ends = new Map((await storage.positions([...read.values()])).map(one => [nameOf(one), one]))
     await this.#count(groups, ends)
 
@@ -146,7 +148,7 @@ export class GroupLags {
     return count.records === 0 || hasComeToRest
   }
 
-  async #each<T>(groups: readonly Group[], work: (group: Group) => T): Promise<T[]> {
+  async #each<G, T>(groups: readonly G[], work: (group: G) => T): Promise<T[]> {
     const results: T[] = []
     for (const [i, group] of groups.entries()) {
       if (i > 0 && i % GROUPS_PER_STEP === 0) await nextTurn(this.#parts.clock)

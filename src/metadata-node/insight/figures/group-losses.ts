@@ -11,6 +11,8 @@ import type { CommittedAt, Position } from './round.ts'
 
 /** For so long a loss is told after the consumers have gone on. */
 const SKIP_TOLD_MS = 3_600_000
+/** For so long a removed offset waits for a leader to tell of it. That of a deleted topic never does. */
+const LEADER_AWAITED_MS = 60_000
 
 export type Committed = Required<CommittedAt>
 
@@ -20,6 +22,8 @@ type Standing = Committed & {
   readonly next: number
   /** True: a record that consumers get was seen at `next`. */
   readonly isRecord: boolean
+  /** Since when the group has had no offset there. */
+  readonly removedAt?: number
 }
 type Skip = TopicPartition & { readonly offsets: number; readonly at: number }
 type Remembered = {
@@ -54,6 +58,11 @@ export class GroupLosses {
     this.#parts = parts
   }
 
+  /** Also those that were missing from the last round. */
+  get groupIds(): string[] {
+    return [...this.#groups.keys()]
+  }
+
   /** Returns where a group stood in the last round. kafkajs removes its offset when that is out of range, so a partition may be missing now. */
   placesOf(groupId: string): Iterable<TopicPartition> {
     return this.#groups.get(groupId)?.standings.values() ?? []
@@ -70,7 +79,10 @@ export class GroupLosses {
       const to = standings.get(name)?.offset ?? Number.POSITIVE_INFINITY
       const position = logs.positionOf(from)
       // Only the leader can tell whether this step was a skip, so it is judged in a later round.
+      const { removedAt = now } = from
       if (position === undefined && standings.has(name)) standings.set(name, from)
+      else if (position === undefined && now - removedAt < LEADER_AWAITED_MS)
+        standings.set(name, { ...from, removedAt })
       const count = to > from.offset ? this.#skipped(from, to, position?.missedReads) : 0
       if (count === 0) continue
       const { topic, partition } = from

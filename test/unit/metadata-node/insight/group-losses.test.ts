@@ -145,6 +145,31 @@ test('lost records: a skip in a round without an answer of the leader is told wh
   assert.equal(await lostAt(80), 50)
 })
 
+test('lost records: so is that of a client which has removed its offset, unless no leader answers for a minute', async () => {
+  for (const [silentMs, lost] of [
+    [59_000, 50],
+    [60_000, 0],
+  ] as const) {
+    const { clock, log, leader, round, lostAt } = scene()
+    await lostAt(10)
+    Object.assign(log, { start: 60, missedReads: [{ from: 10, to: 60 }] })
+    leader.isSilent = true
+    await round(null)
+    await clock.pass(silentMs)
+    await round(null)
+    leader.isSilent = false
+    assert.equal(await lostAt(80), lost)
+  }
+})
+
+test('lost records: a group that was missing from a round has its loss in the next', async () => {
+  const { log, lags, round, lostAt } = scene()
+  log.start = 40
+  await lostAt(10)
+  await lags.of([])
+  assert.equal((await round(10)).lostOffsets, 30)
+})
+
 test('retention: the share is that of time or of size, whichever is larger, and grows while the group stands still', async () => {
   const { clock, log, round } = scene()
   log.limits = { retentionMs: 10_000, retentionBytesUsed: 0.5 }
