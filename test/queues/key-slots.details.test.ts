@@ -51,6 +51,22 @@ describe('the slots of a direct queue', () => {
       assert.deepEqual(valuesOf(await scene.take(name, 1)), ['a2'])
     })
 
+  test("a cancelled job keeps its key's slot through a renewal, and frees it with an end by its id", async () => {
+    const { scene } = shared
+    const queue = await queueIn(scene, 'renewed', 'direct', { order: 'key' })
+    await queue.add(['a1'], { key: 'a', descendants: [{ queue: 'renewed', id: 'c', value: 'c' }] })
+    await scene.accept('renewed', await scene.take('renewed', 1))
+    const [{ receipt }] = await scene.take('renewed', 1)
+    const { lock } = (await queue.tracked().store.statusAt(queue.tracked().store.table.first('active')))!
+      .claim!
+    await queue.send(['a2'], 'a')
+    await queue.change([{ cancel: { id: 'a1' } }])
+    await scene.acknowledge('renewed', { renew: [receipt] })
+    assert.equal((await queue.phases()).available, 0)
+    await queue.change([{ end: { id: 'a1', outcome: 'completed', lock } }])
+    assert.equal((await queue.phases()).available, 1)
+  })
+
   test('the intake does not use up the wake of a worker that waits at its node', async t => {
     const { scene } = shared
     await queueIn(scene, 'first', 'direct')
