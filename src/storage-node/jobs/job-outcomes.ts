@@ -12,7 +12,7 @@ import { SKEW_MS, searchDead } from './dead/dead-jobs.ts'
 import { type Letter, type LetterTest, letterIn } from './dead/letter.ts'
 import { runIdIn } from './job-id.ts'
 import type { RecordAccess } from './record-access.ts'
-import { newLookup, onlyTopicOf, type QueueTopics, type Sources } from './source.ts'
+import { newLookup, type OpenQueue, onlyTopicOf, type QueueTopics } from './source.ts'
 
 type Outcome = Pick<Outcomes['jobs'][number], 'outcome' | 'reason'>
 
@@ -20,9 +20,7 @@ const AT_ONCE = 8
 
 /** Tells how the jobs that began with these records have ended. It looks in the order in which jobs move. */
 export async function outcomesOf(
-  records: RecordAccess,
-  topics: QueueTopics,
-  { topic, statuses }: Sources,
+  { access, topics, sources: { topic, statuses } }: OpenQueue,
   positions: readonly Position[],
   since: number,
 ): Promise<Outcomes['jobs']> {
@@ -44,9 +42,9 @@ export async function outcomesOf(
       else outcomes.set(position, outcomeOf(found.job))
     })
 
-  const { reasons, isWhole } = await deathsOf(records, topics, left(), runIds, since)
+  const { reasons, isWhole } = await deathsOf(access, topics, left(), runIds, since)
   // The job has no status. If it has died, its dead letter may not be written yet, and a worker of BullMQ writes none.
-  const rules = shareRulesOf(records.broker.clusterView.image.cluster, topics.queue)
+  const rules = shareRulesOf(access.broker.clusterView.image.cluster, topics.queue)
   const mayLackLetter = (direct?.dyingJobs.length ?? 0) > 0 || isQueueOfBullmq(topics.queue, rules)
   for (const position of left()) {
     const reason = reasons.get(position) ?? null

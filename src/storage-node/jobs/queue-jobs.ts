@@ -28,8 +28,8 @@ import { type OldestJobs, oldestJobsOf } from './oldest-jobs.ts'
 import { onlyJobOf } from './only-job.ts'
 import { queueViewOf } from './queue-view.ts'
 import type { JobAccess } from './record-access.ts'
-import type { Found, FoundWithLookup, Lookup, QueueTopics, Reach } from './source.ts'
-import { newLookup, onlyTopicOf, type Sources } from './source.ts'
+import type { Found, FoundWithLookup, Lookup, OpenQueue, QueueTopics, Reach } from './source.ts'
+import { newLookup, onlyTopicOf } from './source.ts'
 import { LetterSource } from './sources/letter-source.ts'
 import { ScheduleSource } from './sources/schedule-source.ts'
 import { StatusSource } from './sources/status-source.ts'
@@ -48,6 +48,7 @@ export class QueueJobs {
   readonly #topic: TopicSource
   readonly #letters: LetterSource
   readonly #statuses: StatusSource
+  readonly #open: OpenQueue
 
   /** Throws UNKNOWN_GROUP. `sees`: whether the caller may know of a topic. The jobs of the others are left out. */
   static async open(
@@ -81,11 +82,14 @@ export class QueueJobs {
     this.#letters = new LetterSource(access, topics)
     this.#topic = new TopicSource(access, topics, this.#letters)
     this.#statuses = new StatusSource(access, topics, { topic: this.#topic, letters: this.#letters })
-    this.dead = new DeadSet(access, topics, this.#sources)
-  }
-
-  get #sources(): Sources {
-    return { schedule: this.#schedule, topic: this.#topic, statuses: this.#statuses, letters: this.#letters }
+    const sources = {
+      schedule: this.#schedule,
+      topic: this.#topic,
+      statuses: this.#statuses,
+      letters: this.#letters,
+    }
+    this.#open = { access, topics, sources }
+    this.dead = new DeadSet(this.#open)
   }
 
   /** It counts in the order in which jobs move, so one that moves meanwhile may be counted in two states, and never in none. */
@@ -108,7 +112,7 @@ export class QueueJobs {
   }
 
   list(request: ListRequest): Promise<FoundPage> {
-    return listJobs(this.#access, this.topics, this.#sources, request)
+    return listJobs(this.#open, request)
   }
 
   /** Lists what the topics have. A first page of all partitions also has the jobs of a direct queue, for programs that know no other list. */
@@ -134,7 +138,7 @@ export class QueueJobs {
 
   /** `since`: a time before which none of these records was written. */
   outcomes(positions: readonly Position[], since: number): Promise<Outcomes['jobs']> {
-    return outcomesOf(this.#access, this.topics, this.#sources, positions, since)
+    return outcomesOf(this.#open, positions, since)
   }
 
   /** Finds the jobs with an id, or the one at an offset. */
@@ -219,7 +223,7 @@ export class QueueJobs {
 
   /** One request of a purge, a bulk retry or a bulk removal. `after`: the `next` of the last one. */
   async changeMany(request: BulkRequest, after?: string): Promise<BulkPage> {
-    const bulk = bulkOf(this.#access, this.topics, this.#sources, request)
+    const bulk = bulkOf(this.#open, request)
     return request.isDryRun && bulk.test === null
       ? previewAll(bulk, await this.count())
       : changeSome(bulk, after)

@@ -12,6 +12,7 @@ import type { TopicRecord } from '../topics/topic-record.ts'
 import type { Letter } from './dead/letter.ts'
 import { jobIdOf } from './job-id.ts'
 import type { NewestRecords, SearchBudget } from './newest-records.ts'
+import type { JobAccess } from './record-access.ts'
 import type { LetterSource } from './sources/letter-source.ts'
 import type { ScheduleSource } from './sources/schedule-source.ts'
 import type { StatusSource } from './sources/status-source.ts'
@@ -102,6 +103,13 @@ export type Sources = {
   readonly topic: TopicSource
   readonly statuses: StatusSource
   readonly letters: LetterSource
+}
+
+/** One queue, as one request reaches it. */
+export type OpenQueue = {
+  readonly access: JobAccess
+  readonly topics: QueueTopics
+  readonly sources: Sources
 }
 
 /** A list shows so much of each value, and a single job so much. */

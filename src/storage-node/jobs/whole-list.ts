@@ -26,6 +26,7 @@ import { searchedOf } from './searched.ts'
 import {
   type Found,
   NO_JOBS,
+  type OpenQueue,
   type QueueTopics,
   type SourcePage,
   type Sources,
@@ -64,26 +65,16 @@ const PREFIX = 'w.'
 /** For a partition whose leader is silent. With more digits, `parsedJson` would not return a number. */
 const UNKNOWN_END = 1e13
 
-export async function listJobs(
-  access: JobAccess,
-  topics: QueueTopics,
-  sources: Sources,
-  request: ListRequest,
-): Promise<FoundPage> {
+export async function listJobs(open: OpenQueue, request: ListRequest): Promise<FoundPage> {
+  const { access, topics, sources } = open
   const { phases, after } = request
-  if (after?.startsWith(PREFIX))
-    return new WholeList(access, topics, sources, request, cursorIn(after)).page()
+  if (after?.startsWith(PREFIX)) return new WholeList(open, request, cursorIn(after)).page()
   // A job can go from one of the other words' states to another only by running.
   const isOfSeveral = after === undefined && phases.includes('available') && phases.includes('running')
   const hasOlderLeader = isOfSeveral && topics.schedule !== null && (await sources.statuses.hasOlderLeader())
   if (!isOfSeveral || hasOlderLeader) return mergedList(sources, request, access.clock)
   const order = shareRulesOf(access.node.image.cluster, topics.queue).isDirect ? 'direct' : 'onTopic'
-  return new WholeList(access, topics, sources, request, {
-    id: access.jobs.tracked.newCall(),
-    page: 0,
-    order,
-    stage: 0,
-  }).page()
+  return new WholeList(open, request, { id: access.jobs.tracked.newCall(), page: 0, order, stage: 0 }).page()
 }
 
 /** One page. */
@@ -99,13 +90,7 @@ class WholeList {
   readonly #toRemember: Traces[] = []
   readonly #onThisPage = new Set<string>()
 
-  constructor(
-    access: JobAccess,
-    topics: QueueTopics,
-    sources: Sources,
-    request: ListRequest,
-    cursor: Cursor,
-  ) {
+  constructor({ access, topics, sources }: OpenQueue, request: ListRequest, cursor: Cursor) {
     this.#access = access
     this.#topics = topics
     this.#sources = sources

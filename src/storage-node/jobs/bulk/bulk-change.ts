@@ -12,8 +12,7 @@ import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import { endsOf } from '../../delivery/operators/queues.ts'
 import { parsedJson } from '../../where/comparison.ts'
 import { firstRedrivePlace } from '../dead/redrive.ts'
-import type { JobAccess } from '../record-access.ts'
-import type { QueueTopics, Sources } from '../source.ts'
+import type { OpenQueue } from '../source.ts'
 import { type Bulk, type BulkRequest, Cursor, type Done, PAGE, type Stage } from './bulk.ts'
 import { changeDelayed } from './delayed.ts'
 import { changeLetters } from './letters.ts'
@@ -36,14 +35,13 @@ const REQUEST_MS = 1_000
 
 export type BulkPage = Done & { readonly next: string | null; readonly mayMiscount?: boolean }
 
-export function bulkOf(access: JobAccess, topics: QueueTopics, sources: Sources, request: BulkRequest): Bulk {
+export function bulkOf(open: OpenQueue, request: BulkRequest): Bulk {
+  const { topics } = open
   const test = jobTestOf(request.filter)
   return {
     ...request,
+    ...open,
     phases: ownPhasesOf(topics.queue, topics.schedule?.name, request.phases),
-    access,
-    topics,
-    sources,
     test,
     dropsRanges: request.action === 'purge' && test === null && request.isDryRun !== true,
     cursor: { stage: 0, scheduleEnd: -1 },

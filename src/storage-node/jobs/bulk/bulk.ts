@@ -6,8 +6,7 @@ import type { BulkAction, StayingDead } from '../../../shared/protocol/rest/bulk
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { type DeadFilter, RedrivePlace } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { JobTest } from '../../delivery/job-store/job-filter.ts'
-import type { JobAccess } from '../record-access.ts'
-import type { QueueTopics, Sources } from '../source.ts'
+import type { OpenQueue } from '../source.ts'
 
 export type BulkRequest = {
   readonly action: BulkAction
@@ -55,16 +54,14 @@ export type Done = {
   staysDead?: StayingDead
 }
 
-export type Bulk = BulkRequest & {
-  readonly access: JobAccess
-  readonly topics: QueueTopics
-  readonly sources: Sources
-  readonly test: JobTest | null
-  /** True for a purge without a filter. It drops ranges of offsets, and reads no record. */
-  readonly dropsRanges: boolean
-  readonly cursor: Cursor
-  readonly done: Done
-}
+export type Bulk = BulkRequest &
+  OpenQueue & {
+    readonly test: JobTest | null
+    /** True for a purge without a filter. It drops ranges of offsets, and reads no record. */
+    readonly dropsRanges: boolean
+    readonly cursor: Cursor
+    readonly done: Done
+  }
 
 /** Does one step, and resolves with whether the stage has ended. */
 export type Stage = (bulk: Bulk) => Promise<boolean>

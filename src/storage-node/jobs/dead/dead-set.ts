@@ -15,9 +15,8 @@ import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import type { LeaderPlace } from '../bulk/bulk.ts'
 import { bulkOf } from '../bulk/bulk-change.ts'
 import { changeStatuses, scheduleFactsOf, selectStatuses } from '../bulk/statuses.ts'
-import type { JobAccess } from '../record-access.ts'
 import { searchedOf } from '../searched.ts'
-import type { QueueTopics, SourcePage, Sources } from '../source.ts'
+import type { OpenQueue, SourcePage } from '../source.ts'
 import { deathsIn, listDead, searchDead } from './dead-jobs.ts'
 import { letterTestOf, letterView } from './letter.ts'
 import { ReasonTally } from './reasons.ts'
@@ -29,24 +28,20 @@ const SEARCH_MS = 5_000
 const IN_STATUSES = 's'
 
 export class DeadSet {
-  readonly #access: JobAccess
-  readonly #topics: QueueTopics
-  readonly #sources: Sources
+  readonly #open: OpenQueue
 
-  constructor(access: JobAccess, topics: QueueTopics, sources: Sources) {
-    this.#access = access
-    this.#topics = topics
-    this.#sources = sources
+  constructor(open: OpenQueue) {
+    this.#open = open
   }
 
   /** A leader of release 0.6 cannot list statuses, and tells of none. A queue that is not BullMQ's must not depend on its schedule. */
   async #hasStatuses(): Promise<boolean> {
-    return (await this.#sources.statuses.count()).phases.dead !== 0
+    return (await this.#open.sources.statuses.count()).phases.dead !== 0
   }
 
   /** `after` empty: from the newest on. */
   async #statusPage(after: string, filter: JobTest | null): Promise<SourcePage> {
-    const page = await this.#sources.statuses.list({
+    const page = await this.#open.sources.statuses.list({
       phase: 'dead',
       after: after || null,
       limit: PAGE,
@@ -60,17 +55,14 @@ export class DeadSet {
 
   /** Lists only the dead letters, with their own offsets. */
   async letters(query: LettersQuery & { readonly limit: number }): Promise<LetterList> {
-    const { queue, letters } = this.#topics
+    const { access, topics } = this.#open
+    const { queue, letters } = topics
     if (letters === null) return { letters: [], hasMore: false }
     const { newestFirst = false, before, partition, from, limit } = query
     const filter = jobTestOf(query)
     if (!newestFirst && before === undefined && filter === null) {
       const page = { partition, from: from ?? 0, limit }
-      const { jobs, hasMore } = await this.#access.jobs.queues.jobsIn(
-        redriveGroupOf(queue),
-        letters.name,
-        page,
-      )
+      const { jobs, hasMore } = await access.jobs.queues.jobsIn(redriveGroupOf(queue), letters.name, page)
       return { letters: jobs.flatMap(job => letterView(queue, job) ?? []), hasMore }
     }
     if ((from ?? partition) !== undefined)
@@ -79,15 +71,16 @@ export class DeadSet {
         'from and partition list the oldest dead jobs first. With newestFirst or a filter, page with before',
       )
     return listDead(
-      this.#access,
+      access,
       { queue, letterTopic: letters.name, isWanted: letterTestOf(filter), before },
       limit,
     )
   }
 
   async countReasons(filter: JobTest | null, before: string | undefined): Promise<ReasonCounts> {
-    const { queue, letters } = this.#topics
-    const { clock } = this.#access
+    const { access, topics } = this.#open
+    const { queue, letters } = topics
+    const { clock } = access
     const tally = new ReasonTally()
     const isInStatuses = before?.startsWith(IN_STATUSES) ?? (await this.#hasStatuses())
     const end = clock.monotonic() + SEARCH_MS
@@ -99,7 +92,7 @@ export class DeadSet {
     }
     if (letters === null) return tally.counts(null)
 
-    const search = await searchDead(this.#access, {
+    const search = await searchDead(access, {
       queue,
       letterTopic: letters.name,
       isWanted: letterTestOf(filter),
@@ -111,20 +104,17 @@ export class DeadSet {
 
   /** One request of a redrive. The leader of the schedule takes the jobs without a dead letter first. */
   async redrive(asked: CoordinatedRedriveBody): Promise<Redriven> {
+    const { access, topics } = this.#open
     const { filter, drop = false, next } = asked
     const hasStatuses = next === undefined ? await this.#hasStatuses() : next.statuses !== undefined
-    if (!hasStatuses) return new Redrive(this.#access, this.#topics.queue, asked).step()
+    if (!hasStatuses) return new Redrive(access, topics.queue, asked).step()
 
-    const bulk = bulkOf(this.#access, this.#topics, this.#sources, {
-      action: drop ? 'remove' : 'retry',
-      phases: ['dead'],
-      filter,
-    })
+    const bulk = bulkOf(this.#open, { action: drop ? 'remove' : 'retry', phases: ['dead'], filter })
     const { cursor, done } = bulk
     const leader = leaderPlaceIn(next?.statuses ?? '')
     if (leader === null) await selectStatuses(bulk, await scheduleFactsOf(bulk))
     else cursor.leader = leader
-    const { statuses: _, ...place } = next ?? (await firstRedrivePlace(this.#access, this.#topics))
+    const { statuses: _, ...place } = next ?? (await firstRedrivePlace(access, topics))
     await changeStatuses(bulk)
     return {
       ...NOTHING_REDRIVEN,
