@@ -40,8 +40,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'the intake does not know the job that a record has become before the switch',
     'storage-node/delivery/direct/intake.ts',
-    'text(SCHEDULE_HEADERS.id) ??',
-    "text(SCHEDULE_HEADERS.id) ?? '0' +",
+    'jobIdOf(headers, job)',
+    "jobIdOf(headers, { ...job, partition: '0' + job.partition })",
   ),
   foundByTest(
     'test/queues/direct.test.ts',

@@ -2,7 +2,6 @@ import { Ending } from '../../../shared/base/end-signal.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { LOCK_MS_MAX } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { INTAKE_WORKER } from '../../../shared/protocol/rest/job-limits.ts'
@@ -16,6 +15,7 @@ import { withoutLimit } from '../job-store/capacity.ts'
 import type { AdoptionContext, NoOwner } from '../job-store/changes/adoption.ts'
 import { ownerOf, rejectionOf } from '../job-store/changes/adoption.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
+import { jobIdOf } from '../job-store/job-id.ts'
 import { beginningAt, runHeaderAmong } from '../job-store/job-record.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
@@ -347,14 +347,10 @@ function acknowledgementOf(
 }
 
 function beginningOf(job: DeliveredJob): Beginning {
-  const { partition, offset, timestamp } = job
+  const { timestamp } = job
   const headers = job.headers.map(({ name, value }) => ({ name: name.toString(), value: contentOf(value) }))
-  const text = (name: string): string | undefined => {
-    const value = headers.findLast(one => one.name === name)?.value
-    return typeof value === 'string' ? value : undefined
-  }
   return {
-    ...beginningAt(job, text(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`, runHeaderAmong(headers)),
+    ...beginningAt(job, jobIdOf(headers, job), runHeaderAmong(headers)),
     record: { key: contentOf(job.key), value: contentOf(job.value), headers, timestamp },
   }
 }

@@ -18,6 +18,7 @@ import type { Position } from '../../queues/tracked/attempt.ts'
 import { runIdOfJob } from '../../queues/tracked/run-id.ts'
 import { isInFlow, type Status } from '../../queues/tracked/status.ts'
 import { keyError } from './changes/add.ts'
+import type { Headers } from './job-id.ts'
 
 /** `isFirst`: other queues on the topic take only this run. `isRedriven`: it is a dead letter that was sent as a new record. */
 export type RunHeader = {
@@ -72,14 +73,13 @@ export function settingsIn(header: string, queue: { readonly rules: ShareRules }
   }
 }
 
-type Header = { readonly name: string; readonly value: unknown }
 const DEAD_MARK = ' dead'
 
 /**
  * Returns the run header of a record in a queue's topic; null: it has none. A dead letter that a client has written back is a new job, and
  * would pass for a repeat of the run that has died.
  */
-export function runHeaderAmong(headers: readonly Header[]): string | null {
+export function runHeaderAmong(headers: Headers): string | null {
   const at = headers.findLastIndex(({ name }) => name === RUN_HEADER)
   const value = headers[at]?.value
   if (typeof value !== 'string') return null

@@ -3,11 +3,11 @@ import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/sched
 import type { Header } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { headerText } from '../../delivery/job-store/job-id.ts'
 import type { Delivered } from '../../delivery/schedule/own-records.ts'
 import { takesIdUntilDone } from '../../delivery/schedule/run-id.ts'
 import type { PutResult } from '../../delivery/schedule/unique-jobs.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
-import { headerText } from '../job-id.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type { Letter } from './letter.ts'
 

@@ -4,7 +4,7 @@ import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobView, LetterView } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { FLOW_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { JobTest } from '../../delivery/job-store/job-filter.ts'
-import { type Headers, headerText, jobIdOf, jobNameOf } from '../job-id.ts'
+import { type Headers, headerText, jobIdOf, jobNameOf } from '../../delivery/job-store/job-id.ts'
 
 /** What the headers of a dead letter say. Letters that were copied from Kafka lack the last four. */
 export type Letter = {

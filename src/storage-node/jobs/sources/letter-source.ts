@@ -12,6 +12,7 @@ import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { idAside } from '../../delivery/job-store/changes/set-aside.ts'
+import { headerText, isStatusIdOf, jobIdOf } from '../../delivery/job-store/job-id.ts'
 import { runHeaderIn } from '../../delivery/job-store/job-record.ts'
 import type { LetterCount } from '../../delivery/operators/queues.ts'
 import type { JobAction, ReopenResult } from '../../delivery/workers/leaders.ts'
@@ -24,7 +25,6 @@ import { deathTimeOf, isOfFlow, type Letter, letterIn, letterTestOf } from '../d
 import { countOwnLetters, isShared } from '../dead/own-letters.ts'
 import { countWrittenLetters } from '../dead/written-letters.ts'
 import { noRoom, unknownOutcome } from '../faults.ts'
-import { headerText, isStatusIdOf, jobIdOf } from '../job-id.ts'
 import type { RecordAccess } from '../record-access.ts'
 import type {
   Acted,

@@ -19,6 +19,7 @@ import {
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { reachError } from '../../delivery/job-store/changes/children.ts'
+import { headerText, runIdIn } from '../../delivery/job-store/job-id.ts'
 import { runHeaderAmong, runHeaderIn } from '../../delivery/job-store/job-record.ts'
 import type { Listed } from '../../delivery/job-store/reads/phases.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/job-store/statuses-of.ts'
@@ -30,7 +31,6 @@ import { isAt, isDirect } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import { type ExpiredLetters, LetterExpiry } from '../dead/expired-letters.ts'
 import { errorOf, statusesNotServed } from '../faults.ts'
-import { runIdIn } from '../job-id.ts'
 import type { JobAccess } from '../record-access.ts'
 import {
   type Acted,
@@ -378,9 +378,7 @@ function changeFor({ status }: AnyJob, action: 'retry' | 'remove', withDescendan
 function runHeaderOf({ record, phase }: AnyJob): string | undefined {
   // A dead job is shown with the headers of its dead letter, which name the run that has died.
   const headers = record?.headers ?? []
-  const value =
-    phase === 'dead' ? headers.findLast(({ name }) => name === RUN_HEADER)?.value : runHeaderAmong(headers)
-  return typeof value === 'string' ? value : undefined
+  return phase === 'dead' ? headerText(headers, RUN_HEADER) : (runHeaderAmong(headers) ?? undefined)
 }
 
 export function hasRunHeader(job: AnyJob): boolean {

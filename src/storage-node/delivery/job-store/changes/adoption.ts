@@ -23,6 +23,7 @@ import {
 import { stepTo, withdrawing, withNewRun } from '../../../queues/tracked/step.ts'
 import { isKnownRun } from '../counters.ts'
 import { searchedIn } from '../job-filter.ts'
+import { headerText } from '../job-id.ts'
 import { type RunHeader, runAt, runHeaderIn, settingsIn } from '../job-record.ts'
 import { isOwnHeader } from '../own-headers.ts'
 import type { Transaction } from '../transaction.ts'
@@ -79,7 +80,7 @@ export function ownerOf(transaction: Transaction, job: Beginning, context: Adopt
 /** For the dead letter of a parent or a child that a client has written back. As a new job it would run without its flow. */
 function retryInFlow(transaction: Transaction, { id, record }: Beginning): NoOwner {
   const status = transaction.status(id)
-  const runId = record!.headers.findLast(({ name }) => name === SCHEDULE_HEADERS.runId)?.value
+  const runId = headerText(record!.headers, SCHEDULE_HEADERS.runId)
   if (status === undefined || runIdOfJob(status) !== runId || !isInFlow(status)) return 'reject'
   if (status.list !== 'failed' || isCancelled(status)) return 'accept'
   strandLetter(transaction, status)
@@ -120,10 +121,7 @@ function adopt(
     return ownerOf(transaction, { ...job, id: beside }, context)
   if (job.id.length > TRACKED_LIMITS.idLength || job.id === '' || !context.takeRow()) return 'untracked'
 
-  const text = (name: string): string | undefined => {
-    const value = record.headers.findLast(one => one.name === name)?.value
-    return typeof value === 'string' ? value : undefined
-  }
+  const text = (name: string): string | undefined => headerText(record.headers, name)
   const name = text(NAME_HEADER)?.slice(0, 1_000)
   const data = dataOfJob({
     ...record,

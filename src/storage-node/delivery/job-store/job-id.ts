@@ -1,9 +1,9 @@
-import { firstCharacters } from '../../shared/base/characters.ts'
-import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
-import { NAME_HEADER, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
-import { idBeside } from '../queues/tracked/status.ts'
+import { firstCharacters } from '../../../shared/base/characters.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Position } from '../../queues/tracked/attempt.ts'
+import { idBeside } from '../../queues/tracked/status.ts'
 
-type Position = { readonly partition: number; readonly offset: number }
 export type Headers = readonly { readonly name: string; readonly value: unknown }[]
 
 /** Returns the last header with a name, as text. */
