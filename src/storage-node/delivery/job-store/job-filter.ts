@@ -1,12 +1,12 @@
 // One rule for what a search finds, whichever source has the job.
 
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
 import { lastSetbackOf } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { matcherOf } from '../../where/where.ts'
+import { jobIn } from './changes/steps.ts'
 import { wantedKeyOf } from './keys/wanted-key.ts'
 import { isOwnHeader } from './own-headers.ts'
 
@@ -72,8 +72,6 @@ export function searchedIn(
     name: name ?? null,
     position: position ?? { partition: null, offset: null },
     reason: lastSetbackOf({ failures, postponed })?.reason ?? '',
-    key: data && headerIn(data, SCHEDULE_HEADERS.key),
-    value: data?.value ?? null,
-    headers: data?.headers?.filter(header => header.name !== SCHEDULE_HEADERS.key) ?? [],
+    ...jobIn(data),
   }
 }

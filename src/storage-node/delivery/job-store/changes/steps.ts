@@ -3,7 +3,7 @@
 import { DELAY_MS_MAX, tooFarAhead } from '../../../../shared/base/due-time.ts'
 import { jsonBytesAtMost } from '../../../../shared/base/json-size.ts'
 import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/scheduled-record.ts'
+import { headerIn, SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LeftLetter } from '../../../../shared/protocol/peers/tracked-fields.ts'
 import {
   deduplicationIdIn,
@@ -62,6 +62,15 @@ export function dataOfJob({
     key: null,
     value: bytesOf(value),
     headers: all.map(({ name, value }) => ({ name, value: bytesOf(value) })),
+  }
+}
+
+/** The reverse of {@link dataOfJob}. `data` null: it was deleted. */
+export function jobIn(data: KeyAndValue | null): Required<KeyAndValue> {
+  return {
+    key: data && headerIn(data, SCHEDULE_HEADERS.key),
+    value: data?.value ?? null,
+    headers: data?.headers?.filter(({ name }) => name !== SCHEDULE_HEADERS.key) ?? [],
   }
 }
 

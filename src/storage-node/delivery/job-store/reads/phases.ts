@@ -1,4 +1,3 @@
-import { headerIn, SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RequestIn, ResponseIn } from '../../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { ListedStatus } from '../../../../shared/protocol/peers/tracked-messages.ts'
@@ -9,7 +8,7 @@ import { placeOf } from '../../../queues/table/status-table.ts'
 import { hasMark, isLetterDue, isOlder, MARKS, marksOf, sequenceOf } from '../../../queues/table/turn.ts'
 import { isJobList, type JobList, originOf, type Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
-import { keyHashOf } from '../changes/steps.ts'
+import { jobIn, keyHashOf } from '../changes/steps.ts'
 import { ageOf, keyCountsOf, oldestAvailableMsOf } from '../keys/key-ages.ts'
 import type { Store } from '../store.ts'
 import { LISTED_BYTES, viewWithResult } from './views.ts'
@@ -206,8 +205,5 @@ function* rowsIn(
 }
 
 async function recordOf(store: Store, { dataAt, addedAt }: Status, valueBytes: number): Promise<ShownRecord> {
-  const record = (await store.dataAt(dataAt)) ?? { key: null, value: null }
-  const headers = (record.headers ?? []).filter(({ name }) => name !== SCHEDULE_HEADERS.key)
-  const key = headerIn(record, SCHEDULE_HEADERS.key)
-  return shownRecord({ timestamp: addedAt, key, value: record.value, headers }, valueBytes)
+  return shownRecord({ timestamp: addedAt, ...jobIn(await store.dataAt(dataAt)) }, valueBytes)
 }

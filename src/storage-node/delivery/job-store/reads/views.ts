@@ -1,6 +1,5 @@
 // What clients read of tracked jobs.
 
-import { headerIn, SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/scheduled-record.ts'
 import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
 import type { JobStatus } from '../../../../shared/protocol/rest/status-schemas.ts'
 import { TRACKED_LIMITS, WAITING_CHILDREN } from '../../../../shared/protocol/rest/tracked-limits.ts'
@@ -19,6 +18,7 @@ import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
 import { isCancelled, listsOf, type State, type Status, stateOf } from '../../../queues/tracked/status.ts'
 import { minutesOf } from '../changes/minute-counts.ts'
 import { resultIn } from '../changes/results.ts'
+import { jobIn } from '../changes/steps.ts'
 import type { Store } from '../store.ts'
 import type { StoredEvents, StoredNote } from '../transaction.ts'
 
@@ -183,11 +183,10 @@ function countWith(table: StatusTable, priority: number): number {
 }
 
 async function dataOf(store: Store, { dataAt }: Status): Promise<NonNullable<JobStatus['data']>> {
-  const record = (await store.recordAt(dataAt)) ?? { key: null, value: null, headers: [] }
-  const headers = record.headers.filter(({ name }) => name !== SCHEDULE_HEADERS.key)
+  const { key, value, headers } = jobIn(await store.recordAt(dataAt))
   return {
-    key: contentOf(headerIn(record, SCHEDULE_HEADERS.key)),
-    value: contentOf(record.value),
+    key: contentOf(key),
+    value: contentOf(value),
     headers: headers.map(({ name, value }) => ({ name, value: contentOf(value) })),
   }
 }
