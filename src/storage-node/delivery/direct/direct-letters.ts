@@ -75,8 +75,7 @@ export class DirectLetters {
     // In a transaction, so that the requests which have begun before come first.
     let dead = await store.committed(() =>
       store.writeMany(async () => {
-        const all: (Status | undefined)[] = []
-        for (const row of this.due().slice(0, LETTERS_AT_ONCE)) all.push(await store.statusAt(row))
+        const all = await Array.fromAsync(this.due().slice(0, LETTERS_AT_ONCE), row => store.statusAt(row))
         return all.filter(status => status !== undefined)
       }),
     )

@@ -59,8 +59,7 @@ export class TopicBarriers {
 
   async #load(): Promise<Barrier[]> {
     if (this.#all !== null) return this.#all
-    const all: (Barrier | undefined)[] = []
-    for (const row of this.#rows()) all.push(await this.#store.valueAt<Barrier>(row, 'intake'))
+    const all = await Array.fromAsync(this.#rows(), row => this.#store.valueAt<Barrier>(row, 'intake'))
     this.#all ??= all.filter(one => one !== undefined)
     return this.#all
   }

@@ -86,9 +86,8 @@ export class RecordSender {
   }
 
   async #load(): Promise<void> {
-    const batches: (Batch | undefined)[] = []
-    for (const row of this.#store.table.slice('batches', 0, Number.POSITIVE_INFINITY))
-      batches.push(await this.#store.valueAt<Batch>(row))
+    const rows = this.#store.table.slice('batches', 0, Number.POSITIVE_INFINITY)
+    const batches = await Array.fromAsync(rows, row => this.#store.valueAt<Batch>(row))
     for (const batch of batches) if (batch !== undefined) this.#pending.add(batch)
     this.#isLoaded = true
   }

@@ -25,11 +25,7 @@ export function serveSingleJobs(delivery: Delivery): void {
     const results = await inShares<(typeof items)[number], ReopenResult>(
       delivery,
       { group, items, ifGone: 'deleted' },
-      async (share, own) => {
-        const each: ReopenResult[] = []
-        for (const { offset, leaderEpoch } of own) each.push(await reopen(share, offset, leaderEpoch))
-        return each
-      },
+      (share, own) => Array.fromAsync(own, ({ offset, leaderEpoch }) => reopen(share, offset, leaderEpoch)),
     )
     return { results }
   })

@@ -190,11 +190,6 @@ export class RepeatingJobs {
     this.#changedAt.set(name, end)
   }
 
-  async #read(entries: readonly DueJob[]): Promise<Repeat[]> {
-    const records = await this.#schedule.recordsOf(entries)
-    return Array.from(records.values(), record => ({ record, state: stateOfKind('repeat', record)! }))
-  }
-
   /** Yields the one of a name, or all whose hashes follow `after`, in the order of these. Null ends it: one cannot be read now. */
   async *list(
     { name, queue }: { readonly name?: string | undefined; readonly queue?: string | undefined },
@@ -230,14 +225,12 @@ export class RepeatingJobs {
         .toArray()
     const entries = before()
     for (let i = 0; i < entries.length; i += READ_AT_ONCE) {
-      const all = await this.#read(entries.slice(i, i + READ_AT_ONCE))
-      const still = all.filter(
-        ({ record }) =>
-          schedule.repeats.get(idHash(record.key!))?.offset === record.offset &&
-          !schedule.pending.hasJob(record.offset),
+      const records = await schedule.recordsOf(entries.slice(i, i + READ_AT_ONCE))
+      const still = [...records.values()].filter(
+        ({ key, offset }) =>
+          schedule.repeats.get(idHash(key!))?.offset === offset && !schedule.pending.hasJob(offset),
       )
-      if (!schedule.appendAll(still.map(({ record: { key, value, headers } }) => ({ key, value, headers }))))
-        return false
+      if (!schedule.appendAll(still.map(({ key, value, headers }) => ({ key, value, headers })))) return false
     }
     return before().length === 0 && schedule.committed()
   }

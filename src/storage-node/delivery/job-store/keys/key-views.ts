@@ -65,13 +65,12 @@ export async function listKeys(
   const all = [...lanes.all, ...onlyDead.map(keyHash => new Lane(keyHash))].filter(has)
   const { found, unread } =
     search === undefined ? { found: all, unread: 0 } : await keysWith(store, census, all, search)
-  const keys: KeyView[] = []
   // During a search a key may have finished its last job.
   const { first, total } = firstOf(found, limit, goesFirst, has)
   const ofFirst = censusOf(store.table, ['retrying', 'failed'], first)
   // All are counted at the moment of their choice, or keys that workers finish meanwhile would be listed without jobs.
   const states = samplesOf(store, ofFirst, first).map(sample => stateOf(store, ofFirst, sample))
-  for (const state of states) keys.push(await viewOf(store, state))
+  const keys = await Array.fromAsync(states, state => viewOf(store, state))
 
   return { keys, total, ...(unread > 0 && { unsearched: unread }) }
 }
