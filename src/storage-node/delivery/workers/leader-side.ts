@@ -22,6 +22,8 @@ const EARLY_MS_MAX = 1_000
 
 type Offered = ResponseIn<typeof messages.pollJobs>
 type Acquired = ResponseIn<typeof messages.acquireJobs>
+/** The partitions in which a change is committed. */
+type Done = { readonly partitions: number[] }
 
 /**
  * What workers over HTTP can do in the partitions that this node leads. Those that ask this node get here by plain calls, and
@@ -212,31 +214,30 @@ export class LeaderSide {
     )
   }
 
-  async #giveBack(
-    asked: RequestIn<typeof messages.giveBackJobs>,
-  ): Promise<ResponseIn<typeof messages.giveBackJobs>> {
-    const { group, topicId, worker, call, partitions } = asked
+  #giveBack(asked: RequestIn<typeof messages.giveBackJobs>): Promise<Done> {
+    const { group, worker, call } = asked
     if (call === null) this.#departures.add(group, worker)
-    const positions = partitions.map(partition => ({ topicId, partition }))
-    const results = await inShares(this.#delivery, { group, items: positions, ifGone: 'done' }, share => {
-      const isMeant = (owner: LockOwner): boolean =>
-        !owner.isSession && owner.name === worker && (call === null || owner.call === call)
+    const isMeant = (owner: LockOwner): boolean =>
+      !owner.isSession && owner.name === worker && (call === null || owner.call === call)
+    return this.#inPartitions(asked, share => {
       share.partition.giveBack(isMeant, share.now)
       if (call === null) share.idleWorkers.left(worker)
-      return ['done']
     })
-    return { partitions: partitions.filter((_, i) => results[i] === 'done') }
   }
 
-  async #hold({
-    group,
-    topicId,
-    holdMs,
-    partitions,
-  }: RequestIn<typeof messages.holdJobs>): Promise<ResponseIn<typeof messages.holdJobs>> {
+  #hold({ holdMs, ...asked }: RequestIn<typeof messages.holdJobs>): Promise<Done> {
+    return this.#inPartitions(asked, share =>
+      share.partition.hold(holdMs < 0 ? 0 : share.now + holdMs, share.now),
+    )
+  }
+
+  async #inPartitions(
+    { group, topicId, partitions }: Omit<RequestIn<typeof messages.holdJobs>, 'holdMs'>,
+    change: (share: SharePartitionLeader) => void,
+  ): Promise<Done> {
     const items = partitions.map(partition => ({ topicId, partition }))
     const results = await inShares(this.#delivery, { group, items, ifGone: 'done' }, share => {
-      share.partition.hold(holdMs < 0 ? 0 : share.now + holdMs, share.now)
+      change(share)
       return ['done']
     })
     return { partitions: partitions.filter((_, i) => results[i] === 'done') }

@@ -7,7 +7,7 @@ import type {
   OUTCOMES,
   REOPEN_RESULTS,
 } from '../../../shared/protocol/peers/job-codes.ts'
-import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import type { PeerMessage, RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { PeerClient, Unknown } from '../../broker/peer-client.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
@@ -29,6 +29,7 @@ export type ChangeResult = (typeof CHANGE_RESULTS)[number]
 export type FinishedResult = (typeof FINISHED_RESULTS)[number]
 export type JobPosition = TopicIdPartition & { readonly offset: number }
 
+type Partitions = { readonly partitions: readonly number[] }
 /** This node as a leader. */
 type Here = { acknowledge(group: string, all: readonly Acknowledgement[]): Promise<AcknowledgeResult[]> }
 
@@ -66,16 +67,8 @@ export class Leaders {
     request: Omit<RequestIn<typeof messages.giveBackJobs>, 'partitions'>,
     partitions: readonly number[],
   ): Promise<'done' | Unknown> {
-    const results = await this.#client.askLeaders(
-      partitions.map(partition => ({ topicId: request.topicId, partition })),
-      {
-        message: messages.giveBackJobs,
-        requestOf: own => ({ ...request, partitions: own.map(({ partition }) => partition) }),
-        resultsOf: doneIn,
-        ifDeleted: 'done',
-        timeoutMs: request.call === null ? RETRY_TIMEOUT_MS : GIVE_BACK_TIMEOUT_MS,
-      },
-    )
+    const timeoutMs = request.call === null ? RETRY_TIMEOUT_MS : GIVE_BACK_TIMEOUT_MS
+    const results = await this.#inPartitions(messages.giveBackJobs, { ...request, partitions }, { timeoutMs })
     return results.includes(UNKNOWN) ? UNKNOWN : 'done'
   }
 
@@ -104,16 +97,23 @@ export class Leaders {
     partitions: readonly number[],
     isPartial = false,
   ): Promise<('done' | Unknown)[]> {
-    return this.#client.askLeaders(
-      partitions.map(partition => ({ topicId: request.topicId, partition })),
-      {
-        message: messages.holdJobs,
-        requestOf: own => ({ ...request, partitions: own.map(({ partition }) => partition) }),
-        resultsOf: doneIn,
-        ifDeleted: 'done',
-        isPartial,
-      },
-    )
+    return this.#inPartitions(messages.holdJobs, { ...request, partitions }, { isPartial })
+  }
+
+  /** Sends each leader the request with those of its partitions that it leads. A response names those in which it is done. */
+  #inPartitions<Request extends Partitions & { readonly topicId: string }>(
+    message: PeerMessage<Request, Partitions>,
+    request: NoInfer<Request>,
+    patience: { readonly timeoutMs?: number; readonly isPartial?: boolean },
+  ): Promise<('done' | Unknown)[]> {
+    const items = request.partitions.map(partition => ({ topicId: request.topicId, partition }))
+    return this.#client.askLeaders(items, {
+      message,
+      requestOf: own => ({ ...request, partitions: own.map(({ partition }) => partition) }),
+      resultsOf: doneIn,
+      ifDeleted: 'done',
+      ...patience,
+    })
   }
 }
 
@@ -133,10 +133,7 @@ export function askFinished(
   })
 }
 
-function doneIn(
-  response: { readonly partitions: readonly number[] },
-  own: readonly TopicIdPartition[],
-): ('done' | Unknown)[] {
+function doneIn(response: Partitions, own: readonly TopicIdPartition[]): ('done' | Unknown)[] {
   const done = new Set(response.partitions)
   return own.map(({ partition }) => (done.has(partition) ? 'done' : UNKNOWN))
 }
