@@ -16,6 +16,7 @@ import { dropReport, giveOrder, putReport, report, reportName } from '../job-sto
 import { carryOut, leaveLetter } from '../job-store/changes/steps.ts'
 import { reportState } from '../job-store/changes/tell-parent.ts'
 import type { Transaction } from '../job-store/transaction.ts'
+import { parentOf } from './settle-link.ts'
 
 type Add = Extract<FlowItem, { readonly type: 'add' }>
 type Order = Extract<FlowItem, { readonly type: ChildOrder }>
@@ -98,8 +99,8 @@ function resultFor({ code, message }: ChangeError): FlowResult {
 
 /** Takes a probe that has come up this link. */
 export function passUp(transaction: Transaction, link: Link, probe: Probe): 'done' {
-  const status = transaction.status(link.parentId)
-  if (status?.parent === undefined || status.children?.number !== link.family) return 'done'
+  const status = parentOf(transaction, link)
+  if (status?.parent === undefined) return 'done'
   const { id, parent } = status
   if (probe.queue === transaction.store.queue && probe.id === id && probe.token === parent.token) {
     transaction.put({ ...status, parent: undefined })

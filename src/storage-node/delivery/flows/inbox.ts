@@ -7,6 +7,7 @@ import { branchBelow } from '../../queues/tracked/family.ts'
 import { listsOf } from '../../queues/tracked/status.ts'
 import { capacityCheck, spareRowsOf } from '../job-store/capacity.ts'
 import type { ChangeContext, NewParent, Staged } from '../job-store/changes/children.ts'
+import { asNewParent } from '../job-store/changes/children.ts'
 import type { MarkerVerdicts } from '../job-store/changes/plain-ids.ts'
 import { NO_VERDICTS } from '../job-store/changes/plain-ids.ts'
 import { tooLarge } from '../job-store/changes/requests.ts'
@@ -115,14 +116,7 @@ export class Inbox {
       const parent = (transaction: Transaction): NewParent | undefined =>
         isChildOf(transaction.status(item.id), from, above.token)
           ? undefined
-          : {
-              id: item.id,
-              runId: job!.past?.runId,
-              key: job!.key,
-              bullmqQueue: job!.bullmqQueue,
-              branch: branchBelow(above),
-              children: undefined,
-            }
+          : asNewParent(item.id, job!, branchBelow(above))
       await staging.with({ descendants, parent, spareRows: spareRowsOfParents(store) }, staged =>
         takeEach([item], staged),
       )

@@ -47,8 +47,8 @@ export function itemOfLink(
 /** A link that release 0.7 has stored lacks the run id of its child. */
 function identified(reader: Reader, link: StoredLink, child: Descendant): Descendant {
   if (child.past?.runId !== undefined) return child
-  const parent = reader.status(link.parentId)
-  const above = parent?.children?.number === link.family ? runIdOfJob(parent) : link.token
+  const parent = parentOf(reader, link)
+  const above = parent === undefined ? link.token : runIdOfJob(parent)
   return withRunId(child, link.parentQueue, above)
 }
 

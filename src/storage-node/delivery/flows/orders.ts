@@ -8,6 +8,7 @@ import { dropLink, orderName, sendLink, withoutJobs } from '../job-store/changes
 import { carryOut } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
+import { parentOf } from './settle-link.ts'
 
 const LINKS_AT_ONCE = 500
 const ORDERS_AT_ONCE = 200
@@ -41,9 +42,8 @@ async function goOn(
 ): Promise<number | null> {
   const { store } = transaction
   const rows = linkRowsOf(store.table, order.family, CHILD_STATES, order.from, LINKS_AT_ONCE)
-  const found =
-    order.type === 'retry' ? await transaction.run(reading => reading.status(order.parentId)) : undefined
-  const parent = found?.children?.number === order.family ? found : undefined
+  const parent =
+    order.type === 'retry' ? await transaction.run(reading => parentOf(reading, order)) : undefined
   let family = parent?.children
   let from = rows.length < LINKS_AT_ONCE ? null : linkIndexOf(rows.at(-1)!) + 1
   for (const [i, row] of rows.entries()) {

@@ -1,12 +1,12 @@
 // Applies a child's outcome to its parent.
 
 import { tooLargeFor } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { Report } from '../../queues/tracked/family.ts'
-import { isOfBullmq, linkAfter } from '../../queues/tracked/family.ts'
+import { isOfBullmq, type Link, linkAfter, type Report } from '../../queues/tracked/family.ts'
 import { isCancelled, type Status } from '../../queues/tracked/status.ts'
 import type { StoredLink } from '../job-store/changes/flow-rows.ts'
 import { dropLink, linkName, putLink, withoutJobs, withResult } from '../job-store/changes/flow-rows.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
+import type { Reader } from '../job-store/reader.ts'
 import type { Transaction } from '../job-store/transaction.ts'
 
 export type Word = Report & {
@@ -15,8 +15,8 @@ export type Word = Report & {
 }
 
 /** Undefined: it is gone, or another job has its id. */
-export function parentOf(transaction: Transaction, link: StoredLink): Status | undefined {
-  const found = transaction.status(link.parentId)
+export function parentOf(reader: Reader, link: Pick<Link, 'parentId' | 'family'>): Status | undefined {
+  const found = reader.status(link.parentId)
   return found?.children?.number === link.family ? found : undefined
 }
 

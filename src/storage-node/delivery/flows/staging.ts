@@ -7,6 +7,7 @@ import type { Status } from '../../queues/tracked/status.ts'
 import { endRule } from '../../queues/tracked/status.ts'
 import { withoutLimit } from '../job-store/capacity.ts'
 import {
+  asNewParent,
   asParent,
   familyFor,
   linksTo,
@@ -183,14 +184,7 @@ export function withStagedLinks<T>(
   const { add, attach, end } = body.changes[0]!
   const { id = '', descendants } = (add ?? attach ?? end)!
   const parent = (transaction: Transaction): NewParent | Status | undefined => {
-    if (add !== undefined)
-      return {
-        id: id.toWellFormed(),
-        runId: add.past?.runId,
-        key: add.key,
-        bullmqQueue: add.bullmqQueue,
-        children: undefined,
-      }
+    if (add !== undefined) return asNewParent(id.toWellFormed(), add)
     const status = transaction.status(id.toWellFormed())
     const { lock } = (attach ?? end)!
     return status && (lock === undefined || endRule(status, { token: lock }) === 'end') ? status : undefined

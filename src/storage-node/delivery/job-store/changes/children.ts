@@ -67,6 +67,12 @@ export function asParent(transaction: Transaction, status: Status, bullmqQueue?:
   return { id, runId: runIdOfJob(status), key, children, branch, bullmqQueue: ofBullmq }
 }
 
+/** For a job whose links are staged before it is added. */
+export function asNewParent(id: string, job: ChangeOf<'add'>, branch?: string): NewParent {
+  const { past, key, bullmqQueue } = job
+  return { id, runId: past?.runId, key, bullmqQueue, branch, children: undefined }
+}
+
 /** A root that is restored to a time before its children has it still, but not a later job with its id. */
 function rootName({ store }: Transaction, { id, addedAt }: Status): string {
   return hashOf('status', `${store.queue} ${addedAt} ${id}`)[0].toString(36)
