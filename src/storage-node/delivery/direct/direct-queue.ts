@@ -10,7 +10,7 @@ import { hashOldKeys } from '../job-store/older-rows.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Written } from '../job-store/transaction.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
-import { Routine } from '../schedule/routine.ts'
+import { LOOK_MS, Routine } from '../schedule/routine.ts'
 import type { DeadLetters } from '../shares/dead-letters.ts'
 import { IdleWorkers } from '../shares/idle-workers.ts'
 import { Departures } from '../workers/departures.ts'
@@ -23,8 +23,6 @@ import { countRunnable } from './next-jobs.ts'
 import { RemoteWorkers } from './remote-workers.ts'
 import { countOutcomes } from './statistics.ts'
 
-/** Timers do not follow when the date is set. */
-const LOOK_MS = 1_000
 /** So long a worker that does not wait lets the intake look at the topic. */
 const INTAKE_MS = 2_000
 

@@ -1,10 +1,7 @@
 import { carryOut } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
-import { Routine } from '../schedule/routine.ts'
+import { LOOK_MS, Routine } from '../schedule/routine.ts'
 import type { HeldLock, HeldLocks } from './held-locks.ts'
-
-/** Timers do not follow when the date is set. */
-const LOOK_MS = 1_000
 
 type EndDropped = (isOver: (held: HeldLock) => boolean) => void
 

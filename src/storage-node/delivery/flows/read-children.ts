@@ -4,12 +4,11 @@ import { CHILD_STATES, childCount } from '../../queues/tracked/family.ts'
 import { endRule } from '../../queues/tracked/status.ts'
 import type { StoredLink } from '../job-store/changes/flow-rows.ts'
 import { linkName, resultOf } from '../job-store/changes/flow-rows.ts'
-import { childNameOf } from '../job-store/reads/views.ts'
+import { childNameOf, LISTED_BYTES } from '../job-store/reads/views.ts'
 import type { Store } from '../job-store/store.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 
 const PAGE = 100
-const LISTED_BYTES = 4 * 1024 * 1024
 
 export async function readChildren(
   store: Store,

@@ -1,14 +1,12 @@
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Row } from '../../queues/table/status-table.ts'
-import { Routine } from '../schedule/routine.ts'
+import { LOOK_MS, Routine } from '../schedule/routine.ts'
 import { carryOut } from './changes/steps.ts'
 import type { Store } from './store.ts'
 import type { Transaction } from './transaction.ts'
 
 const AT_ONCE = 1_000
 const RETRY_MS = 200
-/** Timers do not follow when the date is set. */
-const LOOK_MS = 1_000
 
 export const CANNOT_COMMIT = 'the schedule cannot commit: too few of its replicas are in sync'
 

@@ -3,7 +3,7 @@ import type { Broker } from '../../broker/broker.ts'
 import { Markers } from '../schedule/markers.ts'
 import { RepeatingJobs } from '../schedule/repeating-jobs.ts'
 import { Rounds } from '../schedule/rounds.ts'
-import { Routine } from '../schedule/routine.ts'
+import { LOOK_MS, Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import { type TargetParts, TargetWriter } from '../schedule/target-writer.ts'
 import { UniqueJobs } from '../schedule/unique-jobs.ts'
@@ -12,8 +12,6 @@ import { JobLeader, type JobLeaderParts } from './job-leader.ts'
 /** A round costs two commits, so jobs that are due within this time share one. */
 const ROUND_MS = 10
 const RETRY_MS = 200
-/** Timers do not follow when the date is set. */
-const LOOK_MS = 1_000
 
 export type LedScheduleParts = {
   readonly broker: Broker

@@ -2,6 +2,8 @@ import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { NotLeaderOrNotReady } from './not-ready.ts'
 
 const RETRY_MS = 200
+/** Timers do not follow when the date is set. So work that is due at a date looks at the clock this often. */
+export const LOOK_MS = 1_000
 
 /** It may resolve with the milliseconds until it is due again. */
 type Work = () => Promise<number> | Promise<void>

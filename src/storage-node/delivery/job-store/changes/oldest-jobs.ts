@@ -4,7 +4,7 @@ import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { isCancelled, isFinished, isInBackoff, listsOf, stateOf } from '../../../queues/tracked/status.ts'
-import { pageOf } from '../reads/views.ts'
+import { countOf, pageOf } from '../reads/views.ts'
 import type { OpenTransaction, Transaction } from '../transaction.ts'
 import { move } from './changes.ts'
 import { carryOut, leaveLetter } from './steps.ts'
@@ -55,9 +55,7 @@ async function forOldest(
   const { table } = open.store
   const lists = listsOf(state)
   const isByEnd = state === 'completed' || state === 'failed'
-  const total = isByEnd
-    ? table.countUpTo(state, before)
-    : lists.reduce((sum, list) => sum + table.count(list), 0)
+  const total = isByEnd ? table.countUpTo(state, before) : countOf(table, state)
   const ids: string[] = []
   let seen = from
   for (const row of pageOf(table, lists, { from, limit: Math.max(0, Math.min(SCANNED_MAX, total - from)) })) {
