@@ -14,7 +14,6 @@ const ROUND_MS = 10
 const RETRY_MS = 200
 
 export type LedScheduleParts = {
-  readonly broker: Broker
   readonly target: TargetParts
   /** Called when the table does not follow the log any more, as after the marker of a transaction. */
   readonly renew: () => void
@@ -32,23 +31,13 @@ export class LedSchedule {
   error: string | null = null
   #roundEnd: Promise<unknown> = Promise.resolve()
   readonly #broker: Broker
-  readonly #renew: () => void
+  readonly #parts: LedScheduleParts
   readonly #deliveries: Routine
-  readonly #newTracked: () => JobLeader
   #tracked: JobLeader | null = null
 
-  constructor(
-    schedule: ScheduleLeader,
-    { broker, target, renew, isCapacityShort, ...tracked }: LedScheduleParts,
-  ) {
-    this.#newTracked = () =>
-      new JobLeader(schedule, {
-        broker,
-        writer: new TargetWriter(broker, target),
-        markers: this.markers,
-        ...tracked,
-      })
-    this.#renew = renew
+  constructor(schedule: ScheduleLeader, parts: LedScheduleParts) {
+    const { broker, target, isCapacityShort } = parts
+    this.#parts = parts
     this.schedule = schedule
     this.#broker = broker
     this.markers = new Markers(broker, schedule, isCapacityShort)
@@ -68,7 +57,11 @@ export class LedSchedule {
 
   /** The schedule must be loaded. */
   get tracked(): JobLeader {
-    this.#tracked ??= this.#newTracked()
+    this.#tracked ??= new JobLeader(this.schedule, {
+      ...this.#parts,
+      writer: new TargetWriter(this.#broker, this.#parts.target),
+      markers: this.markers,
+    })
     return this.#tracked
   }
 
@@ -102,7 +95,7 @@ export class LedSchedule {
   }
 
   #scheduleNextRound(): void {
-    if (!this.schedule.isOurs) return this.#renew()
+    if (!this.schedule.isOurs) return this.#parts.renew()
     this.markers.watch()
     const due = this.#firstDue
     if (due === Number.POSITIVE_INFINITY || !this.schedule.isLoaded) return

@@ -8,11 +8,9 @@ import { countRunnable } from '../direct/next-jobs.ts'
 import { RecentRecords } from '../job-store/recent-records.ts'
 import { evictionsOf, type History } from '../schedule/history-rules.ts'
 import { ScheduleLeader } from '../schedule/schedule-leader.ts'
-import type { TargetParts } from '../schedule/target-writer.ts'
 import { roomLeft } from '../schedule/unique-rules.ts'
 import { BatchCache } from '../shares/batch-cache.ts'
-import type { JobLeaderParts } from './job-leader.ts'
-import { LedSchedule } from './led-schedule.ts'
+import { LedSchedule, type LedScheduleParts } from './led-schedule.ts'
 
 /** A caller does not wait longer for a schedule that is being loaded. It is told so, and asks again. */
 const LOAD_MS_MAX = 1_000
@@ -21,21 +19,22 @@ const FREE_CAPACITY_MS = 2_000
 const QUICK_SEARCH_IDS = 1_000
 
 /** What all schedules of a node get in the same way. */
-type Wiring = Pick<JobLeaderParts, 'followUp' | 'dropLetters' | 'times' | 'direct' | 'flows'>
+type Wiring = Pick<
+  LedScheduleParts,
+  'broker' | 'target' | 'followUp' | 'dropLetters' | 'times' | 'direct' | 'flows'
+>
 
-export type SchedulesParts = TargetParts &
-  Wiring & {
-    readonly broker: Broker
-    /** Called when finished jobs of a queue were dropped to make room. */
-    readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
-    readonly budgets: {
-      readonly scheduledMax: number
-      readonly jobBatchBytes: number
-      readonly recordsPerIndex?: number
-      readonly spareRows?: number
-      readonly checksInvariants?: boolean
-    }
+export type SchedulesParts = Wiring & {
+  /** Called when finished jobs of a queue were dropped to make room. */
+  readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
+  readonly budgets: {
+    readonly scheduledMax: number
+    readonly jobBatchBytes: number
+    readonly recordsPerIndex?: number
+    readonly spareRows?: number
+    readonly checksInvariants?: boolean
   }
+}
 
 /** The schedules that this node leads. Each is loaded when the node begins to lead it. */
 export class Schedules {
@@ -44,10 +43,7 @@ export class Schedules {
   readonly #broker: Broker
   readonly #cache: BatchCache
   readonly #recent: RecentRecords
-  readonly #target: TargetParts
-  readonly #wiring: Wiring
-  readonly #budgets: SchedulesParts['budgets']
-  readonly #onEviction: SchedulesParts['onEviction']
+  readonly #parts: SchedulesParts
   /** By the id of the topic. */
   readonly #led = new Map<string, LedSchedule>()
   #stopWatching: (() => void) | null = null
@@ -55,16 +51,14 @@ export class Schedules {
   #freeing: Promise<boolean> | null = null
   #searchesAgainAt = Number.NEGATIVE_INFINITY
 
-  constructor({ broker, budgets, onEviction, send, newProducerId, ...wiring }: SchedulesParts) {
-    this.#onEviction = onEviction
+  constructor(parts: SchedulesParts) {
+    const { broker, budgets } = parts
+    this.#parts = parts
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
     const recentBytes = Math.floor(budgets.jobBatchBytes / 2)
     this.#recent = new RecentRecords(recentBytes)
     this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes - recentBytes)
-    this.#target = { send, newProducerId }
-    this.#wiring = wiring
-    this.#budgets = budgets
   }
 
   get all(): Iterable<LedSchedule> {
@@ -124,7 +118,7 @@ export class Schedules {
     let all = 0
     for (const { owner, list, count } of evictionsOf([...this.all].map(historyOf), this.jobsMax)) {
       const dropped = (await owner.led.trackedIfAny?.history.evict(list, count, lacking)) ?? 0
-      if (dropped > 0) this.#onEviction?.(owner.led.schedule.targetName, list, dropped)
+      if (dropped > 0) this.#parts.onEviction?.(owner.led.schedule.targetName, list, dropped)
       all += dropped
     }
     return all
@@ -139,11 +133,10 @@ export class Schedules {
     this.#led.delete(held.topicId)
     if (!isWanted) return null
 
-    const schedule = new ScheduleLeader(this.#broker, held, this.#cache, this.#budgets.recordsPerIndex)
+    const { budgets } = this.#parts
+    const schedule = new ScheduleLeader(this.#broker, held, this.#cache, budgets.recordsPerIndex)
     const led: LedSchedule = new LedSchedule(schedule, {
-      ...this.#wiring,
-      broker: this.#broker,
-      target: this.#target,
+      ...this.#parts,
       renew: () => this.#led.get(held.topicId) === led && void this.of(held),
       capacity: () => this.#balanceOf(schedule),
       passingRows: () =>
@@ -151,8 +144,8 @@ export class Schedules {
           (sum, one) => sum + passingRowsOf(one.schedule.tracked.table),
           this.capacityOf(schedule),
         ),
-      spareRows: this.#budgets.spareRows,
-      checksInvariants: this.#budgets.checksInvariants,
+      spareRows: budgets.spareRows,
+      checksInvariants: budgets.checksInvariants,
       recent: this.#recent,
       freeCapacity: rows => this.freeCapacity(schedule, rows),
       isCapacityShort: () => this.capacity < this.jobsMax / 2,

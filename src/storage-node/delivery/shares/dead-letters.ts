@@ -43,19 +43,13 @@ export type DeadLettersParts = {
  * gives two letters, and never none.
  */
 export class DeadLetters {
-  readonly #broker: Broker
-  readonly #produce: Produce
-  readonly #onFault: ((share: SharePartitionLeader) => void) | undefined
-  readonly #createTopic: DeadLettersParts['createLetterTopic']
+  readonly #parts: DeadLettersParts
   readonly #busy = new WeakSet<SharePartitionLeader>()
   /** Each batch goes to the next partition, so one without a leader holds nothing up. */
   #turn = 0
 
-  constructor({ broker, produce, createLetterTopic, onLetterFault }: DeadLettersParts) {
-    this.#onFault = onLetterFault
-    this.#createTopic = createLetterTopic
-    this.#broker = broker
-    this.#produce = produce
+  constructor(parts: DeadLettersParts) {
+    this.#parts = parts
   }
 
   /** Goes on until the share has no dead job, or has ended. */
@@ -68,8 +62,8 @@ export class DeadLetters {
         share.letterWrite = writing
         share.letterFault = await writing
         if (share.letterFault === null) continue
-        if (share.isOurs) this.#onFault?.(share)
-        await sleep(this.#broker.clock, RETRY_MS)
+        if (share.isOurs) this.#parts.onLetterFault?.(share)
+        await sleep(this.#parts.broker.clock, RETRY_MS)
       }
     } finally {
       this.#busy.delete(share)
@@ -99,8 +93,8 @@ export class DeadLetters {
     name: string,
     make: (bytesMax: number) => Promise<KeyAndValue[] | string>,
   ): Promise<string | null> {
-    const { clusterView, expiryClock } = this.#broker
-    if (isLetterTopicDue(clusterView.image, name)) await this.#createTopic(name)
+    const { clusterView, expiryClock } = this.#parts.broker
+    if (isLetterTopicDue(clusterView.image, name)) await this.#parts.createLetterTopic(name)
     const fault = letterTopicFault(clusterView.image, name)
     if (fault !== null) return fault
     const topic = clusterView.image.topic(name)!
@@ -111,7 +105,7 @@ export class DeadLetters {
     const letters = await make(bytesMax - BATCH_HEADER_BYTES)
     if (typeof letters === 'string') return letters
     const batch = batchWith(letters, { timestamp: Math.floor(expiryClock.epoch()) })
-    const refusal = await this.#produce(name, this.#turn++ % topic.rows.length, batch)
+    const refusal = await this.#parts.produce(name, this.#turn++ % topic.rows.length, batch)
     return refusal === null ? null : `${name} does not take them: ${refusal}`
   }
 }
