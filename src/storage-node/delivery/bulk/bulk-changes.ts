@@ -47,20 +47,16 @@ type Run = Step & {
 
 export class BulkChanges {
   readonly removed: RemovedRecords
+  readonly walks: Walks<Walk>
   readonly #store: Store
-  readonly #walks: Walks<Walk>
   readonly #betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
 
   /** `betweenLetters`: runs work while no dead letter is on its way. */
   constructor(store: Store, betweenLetters: <T>(work: () => Promise<T>) => Promise<T>) {
     this.#store = store
-    this.#walks = new Walks(store.broker.clock, REST_MS, () => store.table.size)
+    this.walks = new Walks(store.broker.clock, REST_MS, () => store.table.size)
     this.#betweenLetters = betweenLetters
     this.removed = new RemovedRecords(store.broker.clock)
-  }
-
-  dropOld(): void {
-    this.#walks.dropOld()
   }
 
   async step(step: Step): Promise<Stepped> {
@@ -86,10 +82,10 @@ export class BulkChanges {
       }
     } catch (error) {
       // It has passed jobs whose changes may not be stored.
-      this.#walks.delete(step.id)
+      this.walks.delete(step.id)
       throw error
     }
-    if (walk.next === walk.size) this.#walks.delete(step.id)
+    if (walk.next === walk.size) this.walks.delete(step.id)
     return { ...stepped, left: walk.size - walk.next, spared: walk.spared, relatives: walk.relatives }
   }
 
@@ -98,8 +94,8 @@ export class BulkChanges {
     const boundary = step.boundary ?? { offset: this.#store.schedule.held.end, sequence: counters.lastTurn }
     if (step.boundary === undefined && step.wanted.removedBefore)
       this.removed.add(step.wanted.removedBefore, test)
-    const known = step.boundary && this.#walks.get(step.id)
-    const walk = known ?? this.#walks.set(step.id, this.#select(step.wanted, test))
+    const known = step.boundary && this.walks.get(step.id)
+    const walk = known ?? this.walks.set(step.id, this.#select(step.wanted, test))
     const stepped = {
       boundary,
       tally: step.tally,

@@ -31,16 +31,12 @@ class List {
 }
 
 export class Lists {
+  readonly walks: Walks<List>
   readonly #store: Store
-  readonly #all: Walks<List>
 
   constructor(store: Store) {
     this.#store = store
-    this.#all = new Walks(store.broker.clock, LIST_REST_MS, () => store.table.size)
-  }
-
-  dropOld(): void {
-    this.#all.dropOld()
+    this.walks = new Walks(store.broker.clock, LIST_REST_MS, () => store.table.size)
   }
 
   compare({ id, page, asked, shown }: Asked<typeof messages.compareListed>): boolean[] | 'lost' {
@@ -74,7 +70,7 @@ export class Lists {
   }
 
   #listOf({ id, page }: Pick<PageAsked, 'id' | 'page'>): List | null {
-    return this.#all.get(id) ?? (page === 0 ? this.#all.set(id, new List()) : null)
+    return this.walks.get(id) ?? (page === 0 ? this.walks.set(id, new List()) : null)
   }
 
   async #selected(asked: PageAsked): Promise<Selected | null> {

@@ -172,17 +172,13 @@ export class DirectQueue {
     { take, call, omitsHeaders = false }: Asked,
     waits: boolean,
   ): { readonly asker: TakeRequest; readonly served: Promise<Taken> } {
-    const taken = this.#nothing()
+    const taken: Taken = { jobs: [], heldMs: 0, resultBytesMax: this.#store.resultBytesMax ?? 0 }
     const { promise, resolve, reject } = Promise.withResolvers<Taken>()
     // Its request may have failed with its transaction, and no longer wait for this.
     promise.catch(() => {})
     const served = (isStored: boolean): void =>
       isStored ? resolve(taken) : reject(new NotLeaderOrNotReady())
     return { asker: { take, call, omitsHeaders, taken, waits, served, isOver: false }, served: promise }
-  }
-
-  #nothing(): Taken {
-    return { jobs: [], heldMs: 0, resultBytesMax: this.#store.resultBytesMax ?? 0 }
   }
 
   /** Gives back what a worker holds, uncounted. With `call`: only what that has got, unless a repeat has got it too. */

@@ -2,6 +2,7 @@
 // its own transaction, its client works on the response while the node works on the next request.
 
 import type { Clock } from '../../../shared/io/clock.ts'
+import { nextTurn } from '../../../shared/io/in-steps.ts'
 
 /** A transaction with fewer jobs is not worth a sync of its own. */
 const LARGE_JOBS = 16
@@ -11,14 +12,14 @@ const RISE = 1 / 8
 
 /** Decides when a transaction takes no further request. */
 export class Overlap {
-  readonly #clock: Pick<Clock, 'monotonic' | 'afterPending'>
+  readonly #clock: Clock
   /** What a commit takes of late. Null: none was timed yet. */
   #commitMs: number | null = null
   #beganAt = 0
   /** Large transactions that were cut off from the next request, and are not committed yet. */
   #ahead = 0
 
-  constructor(clock: Pick<Clock, 'monotonic' | 'afterPending'>) {
+  constructor(clock: Clock) {
     this.#clock = clock
   }
 
@@ -55,10 +56,6 @@ export class Overlap {
 
   /** Lets the responses to an earlier transaction go out in the middle of a long one. Null: go on at once. */
   pauseAfter(changes: number): Promise<void> | null {
-    return this.#ahead > 0 && changes % CHANGES_BETWEEN_PAUSES === 0 ? this.nextTurn() : null
-  }
-
-  nextTurn(): Promise<void> {
-    return new Promise(resolve => this.#clock.afterPending(resolve))
+    return this.#ahead > 0 && changes % CHANGES_BETWEEN_PAUSES === 0 ? nextTurn(this.#clock) : null
   }
 }

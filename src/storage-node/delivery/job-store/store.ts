@@ -1,4 +1,5 @@
 import type { Soon } from '../../../shared/base/soon.ts'
+import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -270,7 +271,7 @@ export class Store {
       try {
         const overlaps = await this.#writeTogether(works)
         for (const { resolve, result } of works) resolve(result as never)
-        if (overlaps && this.#waiting.length > 0) await this.overlap.nextTurn()
+        if (overlaps && this.#waiting.length > 0) await nextTurn(this.broker.clock)
       } catch (error) {
         for (const { reject } of works) reject(error)
       }

@@ -94,8 +94,8 @@ export class JobLeader {
     this.jobSchedulers = new JobSchedulers(store)
     this.promotion = new Promotion(store, () => this.onTopic?.dispatch())
     this.#upkeep = new Upkeep(store, this.history, () => {
-      this.bulkChanges.dropOld()
-      this.lists.dropOld()
+      this.bulkChanges.walks.dropOld()
+      this.lists.walks.dropOld()
     })
     this.#onTopic = this.onTopic
     this.#invariants = parts.checksInvariants ? new Invariants(store, this.direct.locks) : null

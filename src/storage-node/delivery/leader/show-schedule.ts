@@ -23,7 +23,8 @@ export async function show(
 ): Promise<ShownSchedule | null> {
   const { schedule } = led
   schedule.followStart()
-  const tracked = led.trackedIfAny === null ? undefined : await summaryOf(led.trackedIfAny)
+  const tracked =
+    led.trackedIfAny === null ? undefined : await unlessNotReady(summaryOf(led.trackedIfAny), undefined)
   // The lookup of one job is not to pay for them.
   const counting = id === null ? led.trackedIfAny?.jobSchedulers.summary() : undefined
   const ofBullmq = counting && (await unlessNotReady(counting, undefined))

@@ -15,24 +15,16 @@ type Summary = {
   readonly lateMs: number
 }
 
-/** For those who watch a queue. It may lack a commit. Undefined: it is not known now. */
-export function summaryOf(leader: JobLeader): Promise<Summary | undefined> {
-  return unlessNotReady(gather(leader), undefined)
-}
-
-async function gather({
-  store,
-  direct: directQueue,
-  flows: flowsOfQueue,
-  history,
-}: JobLeader): Promise<Summary> {
+/** For those who watch a queue. It may lack a commit. Throws `NotLeaderOrNotReady`. */
+export async function summaryOf(leader: JobLeader): Promise<Summary> {
+  const { store, history } = leader
   const { table, schedule } = store
   const counts = await countsOf(store)
   const ofStatuses = await statusCountsOf(store)
   const limitedUntil = await unlessNotReady(fullUntil(store), null)
   const windowMax = await unlessNotReady(reachedMaxOf(store), undefined)
-  const direct = await directFactsOf(store, directQueue)
-  const flows = await flowsOfQueue.counts()
+  const direct = await directFactsOf(store, leader.direct)
+  const flows = await leader.flows.counts()
   const nextDueAt = table.first('delayed')?.sortKey ?? null
   const droppedEarly = history.recentlyEvicted
   return {
