@@ -1,6 +1,6 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { type Deferred, deferred } from '../../../shared/base/deferred.ts'
-import { type Clock, type Timer, timeoutOf, within } from '../../../shared/io/clock.ts'
+import { type Timer, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { JOBS_ARE_LOCKED_EARLY, supports } from '../../../shared/metadata/features.ts'
 import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -149,10 +149,6 @@ export class SharePartitionLeader implements Writable {
   /** A topic that is being copied delivers nothing: its jobs are still run at the source. */
   get isDelivering(): boolean {
     return !this.#isCopy && this.#restsUntil === 0 && this.isReady
-  }
-
-  get clock(): Clock {
-    return this.#parts.broker.clock
   }
 
   get #monotonic(): number {

@@ -389,19 +389,18 @@ export class StatusTable {
     return all
   }
 
-  /** Takes rows of a snapshot, but for those before an offset. */
-  load(rows: Float64Array, fromOffset = 0, width = SNAPSHOT_WIDTH): void {
+  /** Takes rows of a snapshot. */
+  load(rows: Float64Array, width = SNAPSHOT_WIDTH): void {
     for (let at = 0; at < rows.length; at += width)
-      if (rows[at + OFFSET]! >= fromOffset)
-        this.#set(
-          rows[at + ID]!,
-          rows[at + ID + 1]!,
-          rows[at + OFFSET]!,
-          rows[at + SORT_KEY]!,
-          rows[at + TURN]!,
-          rows[at + SNAPSHOT_LIST]!,
-          width === SNAPSHOT_WIDTH ? rows[at + SNAPSHOT_LIST + 1]! : 0,
-        )
+      this.#set(
+        rows[at + ID]!,
+        rows[at + ID + 1]!,
+        rows[at + OFFSET]!,
+        rows[at + SORT_KEY]!,
+        rows[at + TURN]!,
+        rows[at + SNAPSHOT_LIST]!,
+        width === SNAPSHOT_WIDTH ? rows[at + SNAPSHOT_LIST + 1]! : 0,
+      )
   }
 
   #turnOf(row: number): Turn {
