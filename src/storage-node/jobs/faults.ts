@@ -4,20 +4,16 @@ import { DmqError } from '../../shared/base/errors.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import type { ChangeError } from '../../shared/protocol/rest/tracked-schemas.ts'
 
-export function scheduleNotServed(
-  { name }: Topic,
-  code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT',
-): DmqError {
+type NotServed = 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT'
+
+export function scheduleNotServed({ name }: Topic, code: NotServed): DmqError {
   return new DmqError(
     code,
     `${name} has no leader that is ready, or it cannot commit, as with a full disk. Try again; dmq explain says more`,
   )
 }
 
-export function statusesNotServed(
-  { name }: Pick<Topic, 'name'>,
-  code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT',
-): DmqError {
+export function statusesNotServed({ name }: Pick<Topic, 'name'>, code: NotServed): DmqError {
   return new DmqError(
     code,
     `${name}, which has the statuses of the jobs, or its queue has no leader that is ready. Try again; dmq explain says more`,

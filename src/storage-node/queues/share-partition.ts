@@ -37,32 +37,23 @@ export const REMOVED_MAX = 1_000
 /** More acquisitions than a partition has in a millisecond. */
 const LOCKS_PER_MS = 1_000
 
+const NOTHING_COUNTED = {
+  delivered: 0,
+  accepted: 0,
+  released: 0,
+  rejected: 0,
+  expired: 0,
+  died: 0,
+  deleted: 0,
+  removed: 0,
+  postponed: 0,
+}
+
 /** Counts of what has happened to jobs. */
-export type JobCounters = Record<
-  | 'delivered'
-  | 'accepted'
-  | 'released'
-  | 'rejected'
-  | 'expired'
-  | 'died'
-  | 'deleted'
-  | 'removed'
-  | 'postponed',
-  number
->
+export type JobCounters = typeof NOTHING_COUNTED
 
 export function newJobCounters(): JobCounters {
-  return {
-    delivered: 0,
-    accepted: 0,
-    released: 0,
-    rejected: 0,
-    expired: 0,
-    died: 0,
-    deleted: 0,
-    removed: 0,
-    postponed: 0,
-  }
+  return { ...NOTHING_COUNTED }
 }
 
 /** The log in which a new leader goes on. `keptUpTo`: before this offset it has the same records as the log of `nextEpoch` had. */

@@ -1,7 +1,9 @@
 import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import type { Soon } from '../../../shared/base/soon.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
-import type { Take, Taken } from '../../../shared/protocol/rest/take-schemas.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import type { takeJobs } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import type { JobTimes } from '../../queues/job-times.ts'
 import type { DirectState } from '../../queues/tracked/direct-limits.ts'
 import { NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
@@ -34,14 +36,7 @@ export type DirectParts = Pick<IntakeParts, 'leaders' | 'receiver' | 'freeCapaci
 }
 
 /** `wakes`: the node at which the worker waits; -1: none. `left`: only a worker at this node has it, and waits here for a second at most. */
-export type Taking = {
-  readonly take: Take
-  readonly call: string
-  readonly wakes: number
-  readonly waitMs: number
-  readonly ageMs: number
-  readonly left?: EndSignal
-}
+export type Taking = Omit<RequestIn<typeof takeJobs>, 'topicId'> & { readonly left?: EndSignal }
 
 /** What the leader of a schedule does for a direct queue. It also ends the locks and writes the letters of one that is no longer direct. */
 export class DirectQueue {

@@ -22,7 +22,8 @@ import { takeReport } from './take-report.ts'
 const SESSION_MS = 7 * 86_400_000
 const NOT_BEGUN = [...listsOf('waiting'), ...listsOf('prioritized'), 'scheduled'] as const
 
-type Carried = Omit<RequestIn<typeof messages.carryFlows>, 'topicId'>
+export type Carried = Omit<RequestIn<typeof messages.carryFlows>, 'topicId'>
+export type CarryResponse = NonNullable<ResponseIn<typeof messages.carryFlows>>
 type Session = { readonly session: string; readonly sequence: number }
 type Item<Type> = Extract<FlowItem, { readonly type: Type }>
 
@@ -44,7 +45,7 @@ export class Inbox {
     this.#parts = parts
   }
 
-  async take(request: Carried): Promise<NonNullable<ResponseIn<typeof messages.carryFlows>>> {
+  async take(request: Carried): Promise<CarryResponse> {
     const { store, betweenLetters, dropLetters } = this.#parts
 
     const results = new Map<FlowItem, FlowResult>()

@@ -1,8 +1,6 @@
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
-import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
-import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { isLive } from '../../queues/table/link-rows.ts'
@@ -15,6 +13,7 @@ import type { Reader } from '../job-store/reader.ts'
 import { areStatusesCopied, statusesOf } from '../job-store/statuses-of.ts'
 import type { Store } from '../job-store/store.ts'
 import { Routine } from '../schedule/routine.ts'
+import type { Carried, CarryResponse } from './inbox.ts'
 import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
 
 const ITEMS_MAX = 500
@@ -23,10 +22,7 @@ const RETRY_MS = { soon: 5, usual: 200 }
 /** The reports for a deleted queue wait this long for its restore. After a later one, the children that are no longer kept run again. */
 const ORPHANED_MS = 86_400_000
 
-export type Carry = (
-  schedule: Topic,
-  request: Omit<RequestIn<typeof messages.carryFlows>, 'topicId'>,
-) => Promise<NonNullable<ResponseIn<typeof messages.carryFlows>> | Unknown>
+export type Carry = (schedule: Topic, request: Carried) => Promise<CarryResponse | Unknown>
 
 /** A row as it was when its item was made. */
 type Sent = { readonly high: number; readonly entry: Entry; readonly offset: number; readonly item: FlowItem }

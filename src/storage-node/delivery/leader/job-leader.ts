@@ -28,10 +28,7 @@ import type { TargetWriter } from '../schedule/target-writer.ts'
 import { Invariants } from './invariants.ts'
 import { PresentClients } from './presence.ts'
 
-export type JobLeaderParts = Pick<
-  StoreParts,
-  'broker' | 'recent' | 'capacity' | 'passingRows' | 'spareRows'
-> & {
+export type JobLeaderParts = Omit<StoreParts, 'beforeAppend' | 'written'> & {
   readonly writer: TargetWriter
   readonly markers: Markers
   readonly checksInvariants?: boolean | undefined
