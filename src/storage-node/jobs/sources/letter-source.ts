@@ -75,14 +75,12 @@ export class LetterSource implements JobSource {
     const { letterTopic } = shareRulesOf(this.#records.broker.clusterView.image.cluster, queue)
     if (letterTopic === null) return { phases: NO_COUNTS, lettersOfDying: 0 }
     const counted = await this.#records.jobs.queues.countLetters(queue, letterTopic)
-    if (counted === null) return { phases: { ...NO_COUNTS, dead: null }, lettersOfDying: 0 }
-    const { ends } = counted
-    const count = await this.#countOwn(letterTopic, counted)
-    if (count === null) return { phases: { ...NO_COUNTS, dead: null }, lettersOfDying: 0 }
+    const count = counted && (await this.#countOwn(letterTopic, counted))
+    if (counted === null || count === null) return { phases: { ...NO_COUNTS, dead: null }, lettersOfDying: 0 }
     const lettersOfDying =
       count === 0 || dyingJobs.length === 0
         ? 0
-        : await countWrittenLetters(this.#records, { queue, letterTopic }, ends, dyingJobs)
+        : await countWrittenLetters(this.#records, { queue, letterTopic }, counted.ends, dyingJobs)
     return { phases: { ...NO_COUNTS, dead: count - lettersOfDying }, lettersOfDying }
   }
 

@@ -64,19 +64,11 @@ function endOne(
   const attempt = { partition, offset, lock: given.lock ?? 0 }
   const status = transaction.statusAt(transaction.store.table.get([hash[0]!, hash[1]!]))
 
-  if (status !== undefined && renews) return renew(transaction, status, attempt)
-  if (status !== undefined) {
-    const asked = holdsQueue ? { ...given, holdsQueue } : given
-    const own = resultError === undefined ? asked : withoutResult(transaction, status, resultError)
-    return end(
-      transaction,
-      status,
-      attempt,
-      status.children === undefined ? own : { ...own, hasReceipt: true },
-    )
-  }
-
-  return refusal('UNKNOWN_JOB', '')
+  if (status === undefined) return refusal('UNKNOWN_JOB', '')
+  if (renews) return renew(transaction, status, attempt)
+  const asked = holdsQueue ? { ...given, holdsQueue } : given
+  const own = resultError === undefined ? asked : withoutResult(transaction, status, resultError)
+  return end(transaction, status, attempt, status.children === undefined ? own : { ...own, hasReceipt: true })
 }
 
 /** A parent needs the result of its child. Any other job has done its work, and a redrive would do that work again. */
