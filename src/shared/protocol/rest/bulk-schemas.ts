@@ -2,10 +2,9 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
+import { count } from './job-fields.ts'
 import { DeadFilter } from './letter-schemas.ts'
 import { Cursor, StateWord } from './one-job-schemas.ts'
-
-const count = (description: string) => Type.Integer({ description })
 
 export const ChangeJobsBody = Type.Object(
   {

@@ -3,13 +3,12 @@
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
 import { CHILD_STATES, IF_FAILED } from './flow-limits.ts'
+import { whole } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
 import { TrackedId } from './status-schemas.ts'
 import { TRACKED_LIMITS } from './tracked-limits.ts'
 
-const whole = (description: string) =>
-  Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description })
 const ChildState = Type.Enum([...CHILD_STATES], {
   description:
     'as its parent has last heard. open: unfinished, or failed and waited for. ignored: failed, and the parent runs',

@@ -3,11 +3,11 @@
 import Type, { type Static } from 'typebox'
 import { KEY_LIMITS } from '../../base/queue-ranges.ts'
 import { closed, Nullable } from './fields.ts'
+import { count, oneOf } from './job-fields.ts'
 import { NameQuery } from './named-path.ts'
 import { recordContent } from './record-schemas.ts'
 import { KEY_STOPS } from './tracked-limits.ts'
 
-const count = (description: string) => Type.Integer({ description })
 const limit = (description: string, maximum: number) =>
   Type.Optional(Type.Integer({ minimum: 0, maximum, description: `${description}. 0: no limit` }))
 const Key = Type.String({ description: 'as its jobs have it' })
@@ -58,12 +58,10 @@ export const KeysAsked = Type.Object({
   key: Type.Optional(Key),
   keySha256: KeySha256,
   by: Type.Optional(
-    Type.Unsafe<(typeof KEY_ORDERS)[number]>({
-      type: 'string',
-      enum: KEY_ORDERS,
-      description:
-        'largest: all keys with unfinished or dead jobs. oldest: those with waiting jobs. failures: by their retrying and dead jobs. full: those whose sends are refused. settings: those that are paused or held, or have their own settings. Left out: largest',
-    }),
+    oneOf(
+      KEY_ORDERS,
+      'largest: all keys with unfinished or dead jobs. oldest: those with waiting jobs. failures: by their retrying and dead jobs. full: those whose sends are refused. settings: those that are paused or held, or have their own settings. Left out: largest',
+    ),
   ),
   search: Type.Optional(
     Type.String({

@@ -2,10 +2,10 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, described, Nullable } from './fields.ts'
+import { count, oneOf } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 import { KeySha256 } from './key-schemas.ts'
 import { NameQuery } from './named-path.ts'
-import { count, oneOf } from './queue-fields.ts'
 import { JOB_STATES } from './queue-view-schemas.ts'
 import { recordContent } from './record-schemas.ts'
 
@@ -66,13 +66,7 @@ export type LettersQuery = Static<typeof LettersQuery>
 export const ReasonsQuery = Type.Object(
   {
     ...NameQuery.properties,
-    state: Type.Optional(
-      Type.Unsafe<'dead' | 'retrying'>({
-        type: 'string',
-        enum: ['dead', 'retrying'],
-        description: 'which jobs are counted. Left out: dead',
-      }),
-    ),
+    state: Type.Optional(oneOf(['dead', 'retrying'], 'which jobs are counted. Left out: dead')),
     ...DeadFilter.properties,
     before: Type.Optional(
       Type.String({

@@ -3,9 +3,9 @@
 import Type, { type Static } from 'typebox'
 import { DELAY_MS_MAX } from '../../base/due-time.ts'
 import { IF_FAILED } from './flow-limits.ts'
+import { Fields, flag, NoteName, object, optional, QueueName, text, time, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
 import { BullmqQueue, JobHeaders, Priority, State, TrackedId } from './status-schemas.ts'
-import { Fields, flag, NoteName, object, optional, QueueName, text, time, whole } from './tracked-fields.ts'
 import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
 
 export const lifo = flag('true: it waits ahead of those with its priority. Only a direct queue takes that')

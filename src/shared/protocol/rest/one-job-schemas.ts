@@ -1,7 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { closed, described, Nullable } from './fields.ts'
+import { oneOf } from './job-fields.ts'
 import { OUTCOMES_MAX } from './job-limits.ts'
-import type { StateFilter } from './job-phases.ts'
 import { PHASES, STATE_FILTERS } from './job-phases.ts'
 import { Before, DeadFilter, LISTED_MAX, ShownRecord } from './letter-schemas.ts'
 import { NameQuery } from './named-path.ts'
@@ -115,11 +115,10 @@ export const Cursor = Type.String({
   maxLength: 300_000,
   description: 'the `next` of the last response',
 })
-export const StateWord = Type.Unsafe<StateFilter>({
-  type: 'string',
-  enum: STATE_FILTERS,
-  description: 'delayed: scheduled and retrying. active: running. failed: dead',
-})
+export const StateWord = oneOf(
+  STATE_FILTERS,
+  'delayed: scheduled and retrying. active: running. failed: dead',
+)
 
 export const SearchJobsQuery = Type.Object(
   {

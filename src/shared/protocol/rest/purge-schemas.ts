@@ -2,8 +2,8 @@
 
 import Type, { type Static } from 'typebox'
 import { closed } from './fields.ts'
+import { oneOf } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
-import { oneOf } from './queue-fields.ts'
 
 export const PURGED_STATES = [...PHASES, 'delayed', 'active', 'failed', 'waiting'] as const
 export type PurgedState = (typeof PURGED_STATES)[number]

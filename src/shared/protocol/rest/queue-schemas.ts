@@ -5,11 +5,12 @@ import { QUEUE_RANGES } from '../../base/queue-ranges.ts'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { FlowsTouched } from './bulk-schemas.ts'
 import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
+import { oneOf } from './job-fields.ts'
 import { NameQuery } from './named-path.ts'
-import { Name, oneOf } from './queue-fields.ts'
 import { limits } from './queue-limit-schemas.ts'
 import { TRACKED_LIMITS } from './tracked-limits.ts'
 
+const Name = Type.String({ minLength: 1, maxLength: 1_000 })
 const Config = MapOf(ConfigValue, { keyLengthMax: 200, entriesMax: 100 })
 const From = oneOf(
   ['earliest', 'latest'],

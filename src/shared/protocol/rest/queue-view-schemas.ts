@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { described, Nullable } from './fields.ts'
-import { count, oneOf } from './queue-fields.ts'
+import { count, oneOf } from './job-fields.ts'
 import { TrackedSummary } from './tracked-read-schemas.ts'
 
 export const JOB_STATES = ['available', 'running', 'waiting', 'blocked', 'dying'] as const

@@ -2,8 +2,8 @@
 
 import Type, { type Static } from 'typebox'
 import { Nullable } from './fields.ts'
+import { Fields, flag, optional, QueueName, text, time, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
-import { Fields, flag, optional, QueueName, text, time, whole } from './tracked-fields.ts'
 import { KEY_STOPS, TRACKED_LIMITS as LIMITS, TRACKED_STATES } from './tracked-limits.ts'
 
 export const TrackedId = Type.String({ minLength: 1, maxLength: LIMITS.idLength, description: 'of the job' })

@@ -2,9 +2,9 @@
 
 import Type, { type Static } from 'typebox'
 import { LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
+import { object, optional, text, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
 import { JobStatus } from './status-schemas.ts'
-import { object, optional, text, whole } from './tracked-fields.ts'
 import { TRACKED_LIMITS as LIMITS, WINDOW_NOTES } from './tracked-limits.ts'
 
 export const RateWindow = object(

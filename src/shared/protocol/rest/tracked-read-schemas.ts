@@ -2,8 +2,8 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
+import { AnyState, Fields, flag, NoteName, object, optional, time, whole } from './job-fields.ts'
 import { JobStatus, Priority, Result, ResultError, TrackedId } from './status-schemas.ts'
-import { AnyState, Fields, flag, NoteName, object, optional, time, whole } from './tracked-fields.ts'
 import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
 
 const span = {

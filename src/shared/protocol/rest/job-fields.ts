@@ -1,4 +1,4 @@
-// What the schemas of tracked jobs are made of.
+// What the schemas of queues and jobs are made of.
 
 import Type, { type TProperties } from 'typebox'
 import { closed } from './fields.ts'
@@ -6,10 +6,13 @@ import { ALL_STATES } from './tracked-limits.ts'
 
 export const optional = Type.Optional
 export const flag = (description: string) => optional(Type.Boolean({ description }))
+export const count = (description: string) => Type.Integer({ description })
 export const whole = (description: string, maximum = Number.MAX_SAFE_INTEGER) =>
   Type.Integer({ minimum: 0, maximum, description })
 export const time = (description: string) => whole(`${description}, in epoch milliseconds`)
 export const text = (description: string, maxLength: number) => Type.String({ maxLength, description })
+export const oneOf = <const T extends string>(words: readonly T[], description: string) =>
+  Type.Unsafe<T>({ type: 'string', enum: words, description })
 export const object = <T extends TProperties>(description: string, fields: T) =>
   Type.Object(fields, { ...closed, description })
 
