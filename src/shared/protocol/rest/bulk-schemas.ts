@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
-import { count } from './job-fields.ts'
+import { count, flag } from './job-fields.ts'
 import { DeadFilter } from './letter-schemas.ts'
 import { Cursor, StateWord } from './one-job-schemas.ts'
 
@@ -14,12 +14,9 @@ export const ChangeJobsBody = Type.Object(
     }),
     state: StateWord,
     filter: Type.Optional(DeadFilter),
-    dryRun: Type.Optional(Type.Boolean({ description: 'true: counts, and changes nothing' })),
-    append: Type.Optional(
-      Type.Boolean({
-        description:
-          'true: where the record of a dead job is deleted, a retry sends its dead letter as a new job',
-      }),
+    dryRun: flag('true: counts, and changes nothing'),
+    append: flag(
+      'true: where the record of a dead job is deleted, a retry sends its dead letter as a new job',
     ),
     after: Type.Optional(Cursor),
   },
@@ -79,10 +76,8 @@ export const ChangedJobs = Type.Object({
     count('cancelled jobs, which a retry leaves out. Only a retry by its id revives one'),
   ),
   left: Type.Optional(count('how many jobs with a status are still to be looked at')),
-  mayMiscount: Type.Optional(
-    Type.Boolean({
-      description: 'true: a leader has changed since the first request, so the sum of the counts may be off',
-    }),
+  mayMiscount: flag(
+    'true: a leader has changed since the first request, so the sum of the counts may be off',
   ),
   flows: Type.Optional(FlowsTouched),
   staysDead: Type.Optional(StayingDead),

@@ -3,7 +3,7 @@
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
 import { CHILD_STATES, IF_FAILED } from './flow-limits.ts'
-import { whole } from './job-fields.ts'
+import { positive, whole } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
 import { TrackedId } from './status-schemas.ts'
@@ -21,13 +21,7 @@ export const ChildrenBody = Type.Object(
     state: Type.Optional(ChildState),
     after: Type.Optional(whole('the `next` of the last response')),
     skip: Type.Optional(whole('with `state`, in the place of `after`: the number of children to pass over')),
-    limit: Type.Optional(
-      Type.Integer({
-        minimum: 1,
-        maximum: TRACKED_LIMITS.page,
-        description: 'left out: 100. Large results end the page early',
-      }),
-    ),
+    limit: Type.Optional(positive('left out: 100. Large results end the page early', TRACKED_LIMITS.page)),
   },
   closed,
 )

@@ -9,16 +9,20 @@ export const flag = (description: string) => optional(Type.Boolean({ description
 export const count = (description: string) => Type.Integer({ description })
 export const whole = (description: string, maximum = Number.MAX_SAFE_INTEGER) =>
   Type.Integer({ minimum: 0, maximum, description })
+export const positive = (description: string, maximum: number) =>
+  Type.Integer({ minimum: 1, maximum, description })
 export const time = (description: string) => whole(`${description}, in epoch milliseconds`)
 export const text = (description: string, maxLength: number) => Type.String({ maxLength, description })
+export const nonEmpty = (description: string, maxLength: number) =>
+  Type.String({ minLength: 1, maxLength, description })
 export const oneOf = <const T extends string>(words: readonly T[], description: string) =>
   Type.Unsafe<T>({ type: 'string', enum: words, description })
 export const object = <T extends TProperties>(description: string, fields: T) =>
   Type.Object(fields, { ...closed, description })
 
 export const AnyState = Type.Enum([...ALL_STATES], { description: 'as a status has it, or waiting-children' })
-export const QueueName = Type.String({ minLength: 1, maxLength: 249, description: 'the name of its queue' })
-export const NoteName = Type.String({ minLength: 1, maxLength: 1_000, description: 'of the note' })
+export const QueueName = nonEmpty('the name of its queue', 249)
+export const NoteName = nonEmpty('of the note', 1_000)
 export const Fields = Type.Record(Type.String(), Type.String(), {
   description:
     'texts of the client, which the cluster only keeps. Those that are given replace the stored ones',

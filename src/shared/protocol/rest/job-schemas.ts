@@ -1,6 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { closed } from './fields.ts'
+import { flag, nonEmpty, positive, text, whole } from './job-fields.ts'
 import { JOBS_MAX, QUEUES_MAX } from './job-limits.ts'
 import { recordContent } from './record-schemas.ts'
 import { JobStatus, Result, ResultError } from './status-schemas.ts'
@@ -17,18 +18,10 @@ export const QueueParams = Type.Object({
   }),
 })
 
-const Receipt = Type.String({ maxLength: 200, description: 'the receipt that came with the job' })
+const Receipt = text('the receipt that came with the job', 200)
 const Reason = Type.String({ description: 'what went wrong; the first 1,024 characters are kept' })
-const Topic = Type.String({
-  minLength: 1,
-  maxLength: 249,
-  description: 'the topic that holds the jobs. Left out: the name of the queue',
-})
-const Worker = Type.String({
-  minLength: 1,
-  maxLength: 100,
-  description: 'a name that no other worker has. Left out: the address of the client',
-})
+const Topic = nonEmpty('the topic that holds the jobs. Left out: the name of the queue', 249)
+const Worker = nonEmpty('a name that no other worker has. Left out: the address of the client', 100)
 const many = { maxItems: JOBS_MAX }
 
 const outcomes = {
@@ -52,16 +45,10 @@ const outcomes = {
       Type.Object(
         {
           receipt: Receipt,
-          delayMs: Type.Optional(
-            Type.Integer({ minimum: 0, maximum: BACKOFF_MS_MAX, description: 'in place of the backoff' }),
-          ),
-          counts: Type.Optional(Type.Boolean({ description: 'false: this attempt is not counted' })),
-          holdsQueue: Type.Optional(
-            Type.Boolean({ description: 'true: no worker gets a job of the queue for delayMs' }),
-          ),
-          holdsKey: Type.Optional(
-            Type.Boolean({ description: 'true: the same for the jobs with its key, in a direct queue' }),
-          ),
+          delayMs: Type.Optional(whole('in place of the backoff', BACKOFF_MS_MAX)),
+          counts: flag('false: this attempt is not counted'),
+          holdsQueue: flag('true: no worker gets a job of the queue for delayMs'),
+          holdsKey: flag('true: the same for the jobs with its key, in a direct queue'),
           reason: Type.Optional(Reason),
         },
         closed,
@@ -108,20 +95,8 @@ export type AcknowledgeAnswer = Static<typeof AcknowledgeAnswer>
 
 const receiving = {
   worker: Type.Optional(Worker),
-  max: Type.Optional(
-    Type.Integer({
-      minimum: 1,
-      maximum: JOBS_MAX,
-      description: 'the maximum number of jobs to lock. Left out: 1',
-    }),
-  ),
-  waitMs: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: WAIT_MS_MAX,
-      description: 'how long to wait for a job; left out: 0',
-    }),
-  ),
+  max: Type.Optional(positive('the maximum number of jobs to lock. Left out: 1', JOBS_MAX)),
+  waitMs: Type.Optional(whole('how long to wait for a job; left out: 0', WAIT_MS_MAX)),
   lockMs: Type.Optional(
     Type.Integer({
       minimum: LOCK_MS_MIN,
@@ -130,18 +105,11 @@ const receiving = {
     }),
   ),
   requestId: Type.Optional(
-    Type.String({
-      minLength: 1,
-      maxLength: 64,
-      description: 'a request of this worker with the same id gets the same jobs, while it holds them',
-    }),
+    nonEmpty('a request of this worker with the same id gets the same jobs, while it holds them', 64),
   ),
-  track: Type.Optional(Type.Boolean({ description: 'true: a job that is not tracked yet becomes so' })),
-  isRepeat: Type.Optional(
-    Type.Boolean({
-      description:
-        'true: the response to this requestId was lost. The node then waits for leaders that are missing',
-    }),
+  track: flag('true: a job that is not tracked yet becomes so'),
+  isRepeat: flag(
+    'true: the response to this requestId was lost. The node then waits for leaders that are missing',
   ),
 }
 

@@ -3,13 +3,13 @@
 import Type, { type Static } from 'typebox'
 import { KEY_LIMITS } from '../../base/queue-ranges.ts'
 import { closed, Nullable } from './fields.ts'
-import { count, oneOf } from './job-fields.ts'
+import { count, flag, nonEmpty, object, oneOf, positive, text, whole } from './job-fields.ts'
 import { NameQuery } from './named-path.ts'
 import { recordContent } from './record-schemas.ts'
 import { KEY_STOPS } from './tracked-limits.ts'
 
 const limit = (description: string, maximum: number) =>
-  Type.Optional(Type.Integer({ minimum: 0, maximum, description: `${description}. 0: no limit` }))
+  Type.Optional(whole(`${description}. 0: no limit`, maximum))
 const Key = Type.String({ description: 'as its jobs have it' })
 
 export const KeySha256 = Type.Optional(
@@ -23,34 +23,25 @@ export const KeySha256 = Type.Optional(
 export const KeySettings = Type.Object(
   {
     weight: Type.Optional(
-      Type.Integer({
-        minimum: 1,
-        maximum: KEY_LIMITS.weight,
-        description:
-          'in a fair queue, keys share the slots in proportion to their weights. The usual weight is 1',
-      }),
+      positive(
+        'in a fair queue, keys share the slots in proportion to their weights. The usual weight is 1',
+        KEY_LIMITS.weight,
+      ),
     ),
     maxRunning: limit("in the place of the queue's maxRunningPerKey", KEY_LIMITS.maxRunning),
-    rate: Type.Optional(
-      Type.String({ maxLength: 100, description: "in the place of the queue's ratePerKey. Empty: no limit" }),
-    ),
+    rate: Type.Optional(text("in the place of the queue's ratePerKey. Empty: no limit", 100)),
     maxJobs: limit("in the place of the queue's maxJobsPerKey", KEY_LIMITS.maxJobs),
   },
   { description: "the key's own settings. For those that are left out, the queue's hold" },
 )
 export type KeySettings = Static<typeof KeySettings>
 
-export const SetKeyBody = Type.Object(
-  {
-    key: Key,
-    isPaused: Type.Optional(
-      Type.Boolean({ description: 'true: none of its jobs begins. false also ends the hold of a handler' }),
-    ),
-    ...KeySettings.properties,
-    resets: Type.Optional(Type.Boolean({ description: 'true: its earlier weight and limits are dropped' })),
-  },
-  { ...closed, description: 'what is left out stays' },
-)
+export const SetKeyBody = object('what is left out stays', {
+  key: Key,
+  isPaused: flag('true: none of its jobs begins. false also ends the hold of a handler'),
+  ...KeySettings.properties,
+  resets: flag('true: its earlier weight and limits are dropped'),
+})
 export type SetKeyBody = Static<typeof SetKeyBody>
 
 export const KEY_ORDERS = ['largest', 'oldest', 'failures', 'full', 'settings'] as const
@@ -64,14 +55,12 @@ export const KeysAsked = Type.Object({
     ),
   ),
   search: Type.Optional(
-    Type.String({
-      minLength: 1,
-      maxLength: 200,
-      description:
-        "only keys with this text in their first 200 characters, in any case of letters. It needs READ on the queue's schedule",
-    }),
+    nonEmpty(
+      "only keys with this text in their first 200 characters, in any case of letters. It needs READ on the queue's schedule",
+      200,
+    ),
   ),
-  limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000, description: 'left out: 20' })),
+  limit: Type.Optional(positive('left out: 20', 1_000)),
 })
 export type KeysAsked = Static<typeof KeysAsked>
 export const KeysQuery = Type.Object({ ...NameQuery.properties, ...KeysAsked.properties }, closed)
@@ -86,7 +75,7 @@ export const KeyView = Type.Object({
   blocked: count('jobs that wait for this key, or for their children'),
   dead: Type.Optional(count('dead jobs whose statuses are kept')),
   completed: Type.Optional(count('completed jobs that are kept. Only a single key has it')),
-  isFull: Type.Optional(Type.Boolean({ description: 'true: its sends are refused with KEY_IS_FULL' })),
+  isFull: flag('true: its sends are refused with KEY_IS_FULL'),
   lastFailure: Type.Optional(
     Type.Object(
       { at: count('epoch milliseconds'), reason: Type.String({ description: 'as the worker has given it' }) },

@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, described, Nullable } from './fields.ts'
-import { count, oneOf } from './job-fields.ts'
+import { count, flag, object, oneOf, positive, text } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 import { KeySha256 } from './key-schemas.ts'
 import { NameQuery } from './named-path.ts'
@@ -10,13 +10,7 @@ import { JOB_STATES } from './queue-view-schemas.ts'
 import { recordContent } from './record-schemas.ts'
 
 export const LISTED_MAX = 1_000
-const limit = Type.Optional(
-  Type.Integer({
-    minimum: 1,
-    maximum: LISTED_MAX,
-    description: 'the maximum number of jobs in the response. Left out: 100',
-  }),
-)
+const limit = Type.Optional(positive('the maximum number of jobs in the response. Left out: 100', LISTED_MAX))
 
 const page = {
   ...NameQuery.properties,
@@ -30,17 +24,14 @@ const page = {
 const filterText = (description: string) =>
   Type.Optional(Type.String({ minLength: 1, maxLength: 2_000, description }))
 
-export const DeadFilter = Type.Object(
-  {
-    jobName: filterText('the whole name of the job'),
-    key: Type.Optional(Type.String({ maxLength: 2_000, description: 'the whole key of the job' })),
-    keySha256: KeySha256,
-    reason: filterText('a part of the reason, or its whole group in the counts by reason'),
-    search: filterText('a part of the id, name, key, value, a header or the reason'),
-    where: filterText('comparisons on the value, such as customer = "c-7"'),
-  },
-  { ...closed, description: 'the jobs that match all of it' },
-)
+export const DeadFilter = object('the jobs that match all of it', {
+  jobName: filterText('the whole name of the job'),
+  key: Type.Optional(text('the whole key of the job', 2_000)),
+  keySha256: KeySha256,
+  reason: filterText('a part of the reason, or its whole group in the counts by reason'),
+  search: filterText('a part of the id, name, key, value, a header or the reason'),
+  where: filterText('comparisons on the value, such as customer = "c-7"'),
+})
 export type DeadFilter = Static<typeof DeadFilter>
 
 export const Before = Type.Optional(
@@ -55,7 +46,7 @@ export const LettersQuery = Type.Object(
   {
     ...page,
     ...DeadFilter.properties,
-    newestFirst: Type.Optional(Type.Boolean({ description: 'a filter implies it' })),
+    newestFirst: flag('a filter implies it'),
     before: Before,
   },
   closed,
@@ -175,40 +166,24 @@ export const LetterList = Type.Object({
 })
 export type LetterList = Static<typeof LetterList>
 
-export const RedrivePlace = Type.Object(
-  {
-    node: Type.String({
-      maxLength: 100,
-      description: 'the name of this redrive; pass it back unchanged',
-    }),
-    letterTopicId: Type.String({
-      maxLength: 100,
-      description: 'the id of the topic of the dead-letter queue; pass it back unchanged',
-    }),
-    ends: Type.Array(Type.Integer({ minimum: 0 }), {
-      description:
-        'by partition, the offset in the dead-letter queue at which the redrive ends; pass it back unchanged',
-    }),
-    statuses: Type.Optional(
-      Type.String({
-        maxLength: 100,
-        description: 'how far it has come with the jobs that have no dead letter; pass it back unchanged',
-      }),
-    ),
-  },
-  { ...closed, description: 'how far a redrive has come' },
-)
+export const RedrivePlace = object('how far a redrive has come', {
+  node: text('the name of this redrive; pass it back unchanged', 100),
+  letterTopicId: text('the id of the topic of the dead-letter queue; pass it back unchanged', 100),
+  ends: Type.Array(Type.Integer({ minimum: 0 }), {
+    description:
+      'by partition, the offset in the dead-letter queue at which the redrive ends; pass it back unchanged',
+  }),
+  statuses: Type.Optional(
+    text('how far it has come with the jobs that have no dead letter; pass it back unchanged', 100),
+  ),
+})
 export type RedrivePlace = Static<typeof RedrivePlace>
 
 export const RedriveBody = Type.Object(
   {
-    append: Type.Optional(
-      Type.Boolean({
-        description: 'true: where the record of a job is deleted, its dead letter is sent as a new job',
-      }),
-    ),
+    append: flag('true: where the record of a job is deleted, its dead letter is sent as a new job'),
     filter: Type.Optional(DeadFilter),
-    drop: Type.Optional(Type.Boolean({ description: 'true: the jobs are dropped, and not run again' })),
+    drop: flag('true: the jobs are dropped, and not run again'),
     next: Type.Optional(RedrivePlace),
   },
   closed,

@@ -3,7 +3,18 @@
 import Type, { type Static } from 'typebox'
 import { DELAY_MS_MAX } from '../../base/due-time.ts'
 import { IF_FAILED } from './flow-limits.ts'
-import { Fields, flag, NoteName, object, optional, QueueName, text, time, whole } from './job-fields.ts'
+import {
+  Fields,
+  flag,
+  NoteName,
+  object,
+  optional,
+  positive,
+  QueueName,
+  text,
+  time,
+  whole,
+} from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
 import { BullmqQueue, JobHeaders, Priority, State, TrackedId } from './status-schemas.ts'
 import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
@@ -35,13 +46,7 @@ const ofNewJob = {
     time("the sender's time. If that is seconds off the cluster's, deliverAt is moved by the difference"),
   ),
   addedAt: optional(time('left out: now')),
-  attempts: optional(
-    Type.Integer({
-      minimum: 1,
-      maximum: LIMITS.attempts,
-      description: "in the place of the queue's. A crash uses none",
-    }),
-  ),
+  attempts: optional(positive("in the place of the queue's. A crash uses none", LIMITS.attempts)),
   backoff: optional(
     object("in the place of the queue's", {
       mode: Type.Enum(['off', 'fixed', 'exponential'], { description: 'how it grows' }),

@@ -1,6 +1,6 @@
 import Type, { type Static } from 'typebox'
 import { closed, described, Nullable } from './fields.ts'
-import { oneOf } from './job-fields.ts'
+import { flag, nonEmpty, oneOf, positive, whole } from './job-fields.ts'
 import { OUTCOMES_MAX } from './job-limits.ts'
 import { PHASES, STATE_FILTERS } from './job-phases.ts'
 import { Before, DeadFilter, LISTED_MAX, ShownRecord } from './letter-schemas.ts'
@@ -14,22 +14,14 @@ const Time = (description: string) =>
   Nullable(Type.Integer({ description: `${description}, in epoch milliseconds` }))
 
 const which = {
-  id: Type.Optional(
-    Type.String({ minLength: 1, maxLength: 10_000, description: 'what its send has returned' }),
-  ),
+  id: Type.Optional(nonEmpty('what its send has returned', 10_000)),
   partition: Type.Optional(
     Type.Integer({
       minimum: -1,
       description: 'with offset, in the place of id; -1 for a job of a direct queue',
     }),
   ),
-  offset: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: Number.MAX_SAFE_INTEGER,
-      description: 'the offset of its record, with partition',
-    }),
-  ),
+  offset: Type.Optional(whole('the offset of its record, with partition')),
   before: Before,
 }
 
@@ -39,11 +31,7 @@ export const FindJobQuery = Type.Object(
   {
     ...NameQuery.properties,
     ...which,
-    first: Type.Optional(
-      Type.Boolean({
-        description: 'true: the search ends at the first job with the id that it finds',
-      }),
-    ),
+    first: flag('true: the search ends at the first job with the id that it finds'),
   },
   closed,
 )
@@ -93,9 +81,7 @@ export const FoundJobs = Type.Object({
       'an id may have several. Of those that are done, only the newest is told, and only if there is no other',
   }),
   searchedBackTo: Time('null: all was searched. Else older records were not'),
-  mayHaveMissed: Type.Optional(
-    Type.Boolean({ description: 'true: an unfinished or dead job may be among those older records' }),
-  ),
+  mayHaveMissed: flag('true: an unfinished or dead job may be among those older records'),
   isIdTaken: Type.Boolean({
     description:
       'true: a unique job with this id would be a duplicate, unless that waits for a job which is finished',
@@ -110,11 +96,7 @@ export const ChangedJob = Type.Object({
 })
 export type ChangedJob = Static<typeof ChangedJob>
 
-export const Cursor = Type.String({
-  minLength: 1,
-  maxLength: 300_000,
-  description: 'the `next` of the last response',
-})
+export const Cursor = nonEmpty('the `next` of the last response', 300_000)
 export const StateWord = oneOf(
   STATE_FILTERS,
   'delayed: scheduled and retrying. active: running. failed: dead',
@@ -125,20 +107,11 @@ export const SearchJobsQuery = Type.Object(
     ...NameQuery.properties,
     state: Type.Optional(StateWord),
     ...DeadFilter.properties,
-    needsContent: Type.Optional(
-      Type.Boolean({
-        description:
-          'true: a caller who may not read these jobs is refused, as with a filter. Left out: it gets them without their contents',
-      }),
+    needsContent: flag(
+      'true: a caller who may not read these jobs is refused, as with a filter. Left out: it gets them without their contents',
     ),
     after: Type.Optional(Cursor),
-    limit: Type.Optional(
-      Type.Integer({
-        minimum: 1,
-        maximum: LISTED_MAX,
-        description: 'the maximum number of jobs. Left out: 100',
-      }),
-    ),
+    limit: Type.Optional(positive('the maximum number of jobs. Left out: 100', LISTED_MAX)),
   },
   closed,
 )

@@ -2,9 +2,10 @@
 
 import Type, { type Static } from 'typebox'
 import { closed } from './fields.ts'
+import { flag, nonEmpty } from './job-fields.ts'
 
 const ofClient = {
-  name: Type.String({ minLength: 1, maxLength: 100, description: 'that no other client has' }),
+  name: nonEmpty('that no other client has', 100),
   role: Type.Enum(['worker', 'events'], { description: 'events: it reads those' }),
 }
 
@@ -12,7 +13,7 @@ export const PresenceBody = Type.Object(
   {
     client: Type.Optional(
       Type.Object(
-        { ...ofClient, leaves: Type.Optional(Type.Boolean({ description: 'true: it is listed no longer' })) },
+        { ...ofClient, leaves: flag('true: it is listed no longer') },
         { ...closed, description: 'it is listed for 25 seconds. Left out: the list is returned' },
       ),
     ),

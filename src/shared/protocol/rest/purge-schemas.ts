@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { closed } from './fields.ts'
-import { oneOf } from './job-fields.ts'
+import { flag, oneOf } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 
 export const PURGED_STATES = [...PHASES, 'delayed', 'active', 'failed', 'waiting'] as const
@@ -17,8 +17,8 @@ const PurgedState = Type.Optional(
 export const PurgeBody = Type.Object(
   {
     state: PurgedState,
-    dead: Type.Optional(Type.Boolean({ description: 'true: the dead jobs, and no others' })),
-    dryRun: Type.Optional(Type.Boolean({ description: 'true: counts, and drops nothing' })),
+    dead: flag('true: the dead jobs, and no others'),
+    dryRun: flag('true: counts, and drops nothing'),
   },
   closed,
 )
@@ -29,7 +29,7 @@ export const CoordinatedPurgeBody = Type.Object({
     Type.String({ description: 'purges the dead-letter queue, and no unfinished jobs' }),
   ),
   scheduleTopic: Type.Optional(Type.String()),
-  counts: Type.Optional(Type.Boolean({ description: 'true: the response tells what was dropped' })),
+  counts: flag('true: the response tells what was dropped'),
   state: Type.Optional(
     Type.Enum(['available', 'waiting', 'scheduled', 'running', 'blocked', 'completed', 'dead']),
   ),

@@ -2,61 +2,33 @@
 
 import Type, { type Static } from 'typebox'
 import { KEY_LIMITS } from '../../base/queue-ranges.ts'
-import { closed } from './fields.ts'
+import { flag, object, text, whole } from './job-fields.ts'
 import { RUNNING_MAX } from './job-limits.ts'
 
 export const limits = {
-  rate: Type.Optional(
-    Type.String({
-      maxLength: 100,
-      description: 'the most jobs that begin in a time, such as 100/1m. Empty: no limit',
-    }),
-  ),
+  rate: Type.Optional(text('the most jobs that begin in a time, such as 100/1m. Empty: no limit', 100)),
   burst: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: 1_000_000,
-      description: 'jobs of the rate that may begin at once. 0: as many as the rate allows in 100 ms',
-    }),
+    whole('jobs of the rate that may begin at once. 0: as many as the rate allows in 100 ms', 1_000_000),
   ),
   maxRunning: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: RUNNING_MAX,
-      description: 'the maximum number of running jobs in all workers together. 0: no limit',
-    }),
+    whole('the maximum number of running jobs in all workers together. 0: no limit', RUNNING_MAX),
   ),
   maxRunningPerKey: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: 1_000,
-      description: 'the maximum number of running jobs with one key. 0: no limit',
-    }),
+    whole('the maximum number of running jobs with one key. 0: no limit', 1_000),
   ),
   ratePerKey: Type.Optional(
-    Type.String({
-      maxLength: 100,
-      description: 'of a direct queue: the most jobs with one key that begin in a time. Empty: no limit',
-    }),
+    text('of a direct queue: the most jobs with one key that begin in a time. Empty: no limit', 100),
   ),
   maxJobsPerKey: Type.Optional(
-    Type.Integer({
-      minimum: 0,
-      maximum: KEY_LIMITS.maxJobs,
-      description: 'of a direct queue: the maximum number of unfinished jobs with one key. 0: no limit',
-    }),
+    whole(
+      'of a direct queue: the maximum number of unfinished jobs with one key. 0: no limit',
+      KEY_LIMITS.maxJobs,
+    ),
   ),
 }
 
-export const LimitsBody = Type.Object(
-  {
-    ...limits,
-    isPinned: Type.Optional(
-      Type.Boolean({
-        description: 'true: to create the queue again changes none of its limits. Left out: as it is',
-      }),
-    ),
-  },
-  { ...closed, description: 'limits that are left out stay' },
-)
+export const LimitsBody = object('limits that are left out stay', {
+  ...limits,
+  isPinned: flag('true: to create the queue again changes none of its limits. Left out: as it is'),
+})
 export type LimitsBody = Static<typeof LimitsBody>

@@ -5,7 +5,7 @@ import { QUEUE_RANGES } from '../../base/queue-ranges.ts'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { FlowsTouched } from './bulk-schemas.ts'
 import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
-import { oneOf } from './job-fields.ts'
+import { flag, oneOf, positive, whole } from './job-fields.ts'
 import { NameQuery } from './named-path.ts'
 import { limits } from './queue-limit-schemas.ts'
 import { TRACKED_LIMITS } from './tracked-limits.ts'
@@ -24,12 +24,10 @@ export const CreateQueueBody = Type.Object(
       Type.String({ ...Name, description: 'left out: the one that the queue has, or else its name' }),
     ),
     partitions: Type.Optional(
-      Type.Integer({
-        minimum: 1,
-        maximum: 10_000,
-        description:
-          'of a new topic. Left out: num.partitions of the cluster, or 1 if the queue has a rate or maxRunning',
-      }),
+      positive(
+        'of a new topic. Left out: num.partitions of the cluster, or 1 if the queue has a rate or maxRunning',
+        10_000,
+      ),
     ),
     replicationFactor: Type.Optional(
       Type.Integer({
@@ -40,11 +38,7 @@ export const CreateQueueBody = Type.Object(
     ),
     from: Type.Optional(From),
     attempts: Type.Optional(
-      Type.Integer({
-        minimum: 1,
-        maximum: 1_000,
-        description: 'the maximum attempts before a job goes to the dead-letter queue. Left out: 5',
-      }),
+      positive('the maximum attempts before a job goes to the dead-letter queue. Left out: 5', 1_000),
     ),
     lockMs: Type.Optional(
       Type.Integer({
@@ -57,39 +51,22 @@ export const CreateQueueBody = Type.Object(
     backoff: Type.Optional(
       oneOf(['off', 'fixed', 'exponential'], 'how the retry delay grows. Left out: exponential'),
     ),
-    backoffMs: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        maximum: BACKOFF_MS_MAX,
-        description: 'the first retry delay. Left out: 2 s',
-      }),
-    ),
+    backoffMs: Type.Optional(whole('the first retry delay. Left out: 2 s', BACKOFF_MS_MAX)),
     backoffMaxMs: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        maximum: BACKOFF_MS_MAX,
-        description: 'the maximum retry delay. Left out: 1 min, or backoffMs if that is longer',
-      }),
+      whole('the maximum retry delay. Left out: 1 min, or backoffMs if that is longer', BACKOFF_MS_MAX),
     ),
     order: Type.Optional(oneOf(['none', 'key'], 'key: one job at a time for each key')),
     ...limits,
-    fair: Type.Optional(
-      Type.Boolean({ description: "true: the keys of a direct queue share its workers' slots" }),
-    ),
-    track: Type.Optional(
-      Type.Boolean({ description: 'true: each job gets a status, at the latest when a worker takes it' }),
-    ),
+    fair: flag("true: the keys of a direct queue share its workers' slots"),
+    track: flag('true: each job gets a status, at the latest when a worker takes it'),
     direct: Type.Optional(
       Type.Union([Type.Boolean(), Type.Literal('ifNew')], {
         description:
           "true: the leader of its schedule hands out the jobs, which takes two commits for each. All are tracked, and Kafka's consumers do not see those that are added there. It needs metadata.version 20. ifNew: only if the cluster has that, and neither the queue nor its topic exists",
       }),
     ),
-    isBullmq: Type.Optional(
-      Type.Boolean({
-        description:
-          "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on",
-      }),
+    isBullmq: flag(
+      "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on",
     ),
     usualDead: Type.Optional(
       Type.Integer({
@@ -107,12 +84,10 @@ export const CreateQueueBody = Type.Object(
       Type.Integer({ minimum: 0, description: 'how long a finished tracked job is kept. Left out: 7 days' }),
     ),
     jobBytesMax: Type.Optional(
-      Type.Integer({
-        minimum: 1,
-        maximum: TRACKED_LIMITS.jobBytes,
-        description:
-          'the queue takes jobs and results of this size. It raises max.message.bytes of its topics, and never lowers that. Left out: about 1 MiB',
-      }),
+      positive(
+        'the queue takes jobs and results of this size. It raises max.message.bytes of its topics, and never lowers that. Left out: about 1 MiB',
+        TRACKED_LIMITS.jobBytes,
+      ),
     ),
     config: Type.Optional(described(Config, 'further configs of the share group, by name')),
     topicConfig: Type.Optional(described(Config, 'configs of the topic, by name')),
@@ -136,9 +111,7 @@ export const CreatedQueue = Type.Object({
     }),
   ),
   attempts: Type.Optional(Type.Integer({ description: 'the most that a job gets' })),
-  isMarkedBullmq: Type.Optional(
-    Type.Boolean({ description: "true: this request has marked the queue as BullMQ's" }),
-  ),
+  isMarkedBullmq: flag("true: this request has marked the queue as BullMQ's"),
   retryMs: Type.Optional(
     Type.Integer({
       description: 'about how long a job that fails at once is tried: the sum of its backoffs',
@@ -158,10 +131,8 @@ export const OpenedQueue = Type.Object({ isNew: Type.Boolean(), version: Version
 export const DeleteQueueQuery = Type.Object(
   {
     ...NameQuery.properties,
-    keepTopics: Type.Optional(
-      Type.Boolean({ description: 'true: only the group and its configs are deleted' }),
-    ),
-    validateOnly: Type.Optional(Type.Boolean({ description: 'true: tells the topics, and deletes nothing' })),
+    keepTopics: flag('true: only the group and its configs are deleted'),
+    validateOnly: flag('true: tells the topics, and deletes nothing'),
   },
   closed,
 )

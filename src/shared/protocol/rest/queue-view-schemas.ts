@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { described, Nullable } from './fields.ts'
-import { count, oneOf } from './job-fields.ts'
+import { count, flag, oneOf } from './job-fields.ts'
 import { TrackedSummary } from './tracked-read-schemas.ts'
 
 export const JOB_STATES = ['available', 'running', 'waiting', 'blocked', 'dying'] as const
@@ -177,11 +177,7 @@ export const QueueRow = Type.Object({
       description: 'the name that its application gave it. For a queue of BullMQ it may differ',
     }),
   ),
-  isBullmq: Type.Optional(
-    Type.Boolean({
-      description: "true: BullMQ decides on attempts and backoffs, and the queue's own do not apply",
-    }),
-  ),
+  isBullmq: flag("true: BullMQ decides on attempts and backoffs, and the queue's own do not apply"),
   phases: Type.Optional(PhaseCounts),
   ofStatuses: Type.Optional(StatusCounts),
   coordinator: Type.Integer({ description: 'the id of the broker that coordinates its share group' }),
@@ -219,7 +215,7 @@ export const QueueRow = Type.Object({
           Type.Array(Type.String(), { description: 'up to 10 of them whose last run was skipped' }),
         ),
         takenIds: Type.Optional(count('ids of unique jobs that were delivered, and are still taken')),
-        isFull: Type.Optional(Type.Boolean({ description: 'its leader has no room for new ids' })),
+        isFull: flag('its leader has no room for new ids'),
       },
       { description: 'null: the queue has none' },
     ),
@@ -259,7 +255,7 @@ export const QueueView = Type.Object({
             Type.Integer({ description: 'the maximum number of running jobs with one key; null: no limit' }),
           ),
         ),
-        fair: Type.Optional(Type.Boolean({ description: "true: its keys share the workers' slots" })),
+        fair: flag("true: its keys share the workers' slots"),
         ratePerKey: Type.Optional(
           Nullable(Type.String({ description: 'the rate limit of each key; null: there is none' })),
         ),
@@ -270,15 +266,9 @@ export const QueueView = Type.Object({
             }),
           ),
         ),
-        areLimitsPinned: Type.Optional(
-          Type.Boolean({ description: 'true: creating the queue again changes none of its limits' }),
-        ),
-        track: Type.Optional(
-          Type.Boolean({ description: 'true: every job is tracked, at the latest when a worker takes it' }),
-        ),
-        direct: Type.Optional(
-          Type.Boolean({ description: 'true: the leader of its schedule hands out the jobs' }),
-        ),
+        areLimitsPinned: flag('true: creating the queue again changes none of its limits'),
+        track: flag('true: every job is tracked, at the latest when a worker takes it'),
+        direct: flag('true: the leader of its schedule hands out the jobs'),
         historyMax: Type.Optional(
           Type.Integer({ description: 'how many completed tracked jobs are kept, and how many failed ones' }),
         ),

@@ -1,6 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { SCHEDULER_ID_LENGTH_MAX } from './bullmq-schedulers.ts'
 import { closed, described, Nullable } from './fields.ts'
+import { flag, nonEmpty, positive, text, whole } from './job-fields.ts'
 import { UNIQUE_JOBS_MAX } from './job-limits.ts'
 import { recordContent } from './record-schemas.ts'
 
@@ -14,11 +15,7 @@ const Headers = Type.Array(recordContent.headers.items, {
 const Duration = (description: string) =>
   Type.Union([Type.Number(), Type.String({ maxLength: 100 })], { description })
 const Queue = Type.Optional(
-  Type.String({
-    minLength: 1,
-    maxLength: 200,
-    description: 'the queue that has to finish a job. Left out: the one with the name of the target',
-  }),
+  nonEmpty('the queue that has to finish a job. Left out: the one with the name of the target', 200),
 )
 const job = {
   value: recordContent.value,
@@ -32,12 +29,10 @@ export const UniqueJob = Type.Object(
     ...job,
     unique: Duration('how long the id stays taken after the job is due, such as 24h; or untilDone'),
     sendId: Type.Optional(
-      Type.String({
-        minLength: 1,
-        maxLength: 64,
-        description:
-          'random. With it, a repeat of this request is not told that the job is a duplicate of itself',
-      }),
+      nonEmpty(
+        'random. With it, a repeat of this request is not told that the job is a duplicate of itself',
+        64,
+      ),
     ),
     delayMs: Type.Optional(Duration('milliseconds, or such as 90s or 3d')),
     deliverAt: Type.Optional(Duration('epoch milliseconds, or ISO 8601 with a zone')),
@@ -69,7 +64,7 @@ export const UniqueResult = Type.Union([
 export type UniqueResult = Static<typeof UniqueResult>
 
 const named = {
-  name: Type.String({ minLength: 1, maxLength: 200, description: 'the id of each of its runs' }),
+  name: nonEmpty('the id of each of its runs', 200),
   version: Type.Optional(
     Type.Integer({
       minimum: 0,
@@ -87,12 +82,8 @@ export const RepeatBody = Type.Object(
     ...named,
     ...job,
     queue: Queue,
-    cron: Type.Optional(
-      Type.String({ maxLength: 500, description: 'five fields, such as 30 2 * * mon-fri' }),
-    ),
-    zone: Type.Optional(
-      Type.String({ maxLength: 100, description: 'of the pattern, such as Europe/Berlin. Left out: UTC' }),
-    ),
+    cron: Type.Optional(text('five fields, such as 30 2 * * mon-fri', 500)),
+    zone: Type.Optional(text('of the pattern, such as Europe/Berlin. Left out: UTC', 100)),
     every: Type.Optional(Duration('in the place of cron: milliseconds, or such as 5m')),
     overlap: Type.Optional(Overlap),
   },
@@ -101,42 +92,27 @@ export const RepeatBody = Type.Object(
 export type RepeatBody = Static<typeof RepeatBody>
 
 const Owner = Type.Optional(
-  Type.String({
-    minLength: 1,
-    maxLength: 200,
-    description: 'whose job is meant, if several queues on the topic have one with this name',
-  }),
+  nonEmpty('whose job is meant, if several queues on the topic have one with this name', 200),
 )
 
-const KnownName = Type.String({
-  minLength: 1,
-  maxLength: SCHEDULER_ID_LENGTH_MAX,
-  description: 'of a repeating job, or the id of a job scheduler of BullMQ',
-})
+const KnownName = nonEmpty(
+  'of a repeating job, or the id of a job scheduler of BullMQ',
+  SCHEDULER_ID_LENGTH_MAX,
+)
 const known = { ...named, name: KnownName, queue: Owner }
 
 export const PauseRepeatBody = Type.Object(known, closed)
 export const StopRepeatBody = Type.Object(
   {
     ...known,
-    isBullmq: Type.Optional(
-      Type.Boolean({
-        description: 'true: the job scheduler of BullMQ with this name is meant',
-      }),
-    ),
+    isBullmq: flag('true: the job scheduler of BullMQ with this name is meant'),
   },
   closed,
 )
 export const RunRepeatBody = Type.Object(
   {
     ...known,
-    requestId: Type.Optional(
-      Type.String({
-        minLength: 1,
-        maxLength: 64,
-        description: 'random. A repeat with it adds no second run',
-      }),
-    ),
+    requestId: Type.Optional(nonEmpty('random. A repeat with it adds no second run', 64)),
   },
   closed,
 )
@@ -167,7 +143,7 @@ export const RepeatView = Type.Object({
   queue: Type.Optional(
     Type.String({ description: 'that has defined it. All queues of a topic share its schedule' }),
   ),
-  isPaused: Type.Optional(Type.Boolean({ description: 'true: its runs are skipped until it is resumed' })),
+  isPaused: flag('true: its runs are skipped until it is resumed'),
   nextRuns: Type.Array(Time, { description: 'the next three. In a pause: those that a resume would bring' }),
   lastRun: Nullable(described(Run, 'its latest run; null: it has not run yet')),
   lastRuns: Type.Optional(Type.Array(Run, { description: 'up to five, the newest first' })),
@@ -183,9 +159,7 @@ export const RepeatList = Type.Object({
   count: Type.Integer({ description: "of all repeating jobs of the schedule, with BullMQ's job schedulers" }),
   repeats: Type.Array(RepeatView, { description: 'in no order that has a meaning' }),
   next: Nullable(Type.Integer({ description: 'pass as `after` for the next page' })),
-  takesQueue: Type.Optional(
-    Type.Boolean({ description: 'true: all nodes take `queue` in requests about a repeating job' }),
-  ),
+  takesQueue: flag('true: all nodes take `queue` in requests about a repeating job'),
 })
 export type RepeatList = Static<typeof RepeatList>
 
@@ -193,20 +167,8 @@ export const RepeatsQuery = Type.Object(
   {
     name: Type.Optional(KnownName),
     queue: Owner,
-    after: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        maximum: Number.MAX_SAFE_INTEGER,
-        description: 'the `next` of the page before',
-      }),
-    ),
-    limit: Type.Optional(
-      Type.Integer({
-        minimum: 1,
-        maximum: 1_000,
-        description: 'the maximum number in the response. Left out: 1000',
-      }),
-    ),
+    after: Type.Optional(whole('the `next` of the page before')),
+    limit: Type.Optional(positive('the maximum number in the response. Left out: 1000', 1_000)),
   },
   closed,
 )

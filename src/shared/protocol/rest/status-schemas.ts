@@ -2,11 +2,11 @@
 
 import Type, { type Static } from 'typebox'
 import { Nullable } from './fields.ts'
-import { Fields, flag, optional, QueueName, text, time, whole } from './job-fields.ts'
+import { Fields, flag, nonEmpty, optional, QueueName, text, time, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
 import { KEY_STOPS, TRACKED_LIMITS as LIMITS, TRACKED_STATES } from './tracked-limits.ts'
 
-export const TrackedId = Type.String({ minLength: 1, maxLength: LIMITS.idLength, description: 'of the job' })
+export const TrackedId = nonEmpty('of the job', LIMITS.idLength)
 
 export const State = Type.Enum([...TRACKED_STATES], {
   description: 'delayed: also in a backoff. prioritized: it waits, and has a priority',

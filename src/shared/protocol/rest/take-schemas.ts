@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
-import { object, optional, text, whole } from './job-fields.ts'
+import { nonEmpty, object, optional, text, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
 import { JobStatus } from './status-schemas.ts'
 import { TRACKED_LIMITS as LIMITS, WINDOW_NOTES } from './tracked-limits.ts'
@@ -19,7 +19,7 @@ export type RateWindow = Static<typeof RateWindow>
 export const Take = object(
   'locks the next jobs of a direct queue, when the other changes are made. It does not wait. One in each request',
   {
-    worker: Type.String({ minLength: 1, maxLength: 100, description: 'a name that no other worker has' }),
+    worker: nonEmpty('a name that no other worker has', 100),
     request: text('a repeat with this id gets the same jobs', 64),
     max: whole('the maximum number of jobs', LIMITS.page),
     lockMs: Type.Union([Type.Literal(0), Type.Integer({ minimum: LOCK_MS_MIN, maximum: LOCK_MS_MAX })], {

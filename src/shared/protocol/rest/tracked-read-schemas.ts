@@ -2,19 +2,13 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
-import { AnyState, Fields, flag, NoteName, object, optional, time, whole } from './job-fields.ts'
+import { AnyState, Fields, flag, NoteName, object, optional, positive, time, whole } from './job-fields.ts'
 import { JobStatus, Priority, Result, ResultError, TrackedId } from './status-schemas.ts'
 import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
 
 const span = {
   from: optional(whole('the number to skip')),
-  limit: optional(
-    Type.Integer({
-      minimum: 1,
-      maximum: LIMITS.page,
-      description: 'left out: 100. Large ones end the page early',
-    }),
-  ),
+  limit: optional(positive('left out: 100. Large ones end the page early', LIMITS.page)),
   isReversed: flag('true: from the other end, which has the newest'),
 }
 

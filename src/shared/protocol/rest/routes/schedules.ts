@@ -2,6 +2,7 @@ import Type, { type Static } from 'typebox'
 import type { Access } from '../../../security/access.ts'
 import { type Need, onCluster, onTopic } from '../../../security/acl.ts'
 import { closed, described } from '../fields.ts'
+import { positive } from '../job-fields.ts'
 import { rights, textIn, topicRight } from '../needs.ts'
 import { Content, RecordsParams, recordContent } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
@@ -75,13 +76,7 @@ export const showSchedule = storageRoute({
     querystring: Type.Object(
       {
         id: Type.Optional(Id),
-        limit: Type.Optional(
-          Type.Integer({
-            minimum: 1,
-            maximum: 1_000,
-            description: 'lists this many of the jobs that are due next',
-          }),
-        ),
+        limit: Type.Optional(positive('lists this many of the jobs that are due next', 1_000)),
       },
       closed,
     ),
