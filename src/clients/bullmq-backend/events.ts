@@ -1,6 +1,7 @@
 // The events of tracked jobs, as BullMQ's QueueEvents expects them.
 
 import type { IQueueBackend } from 'bullmq'
+import { isJson } from '../../shared/base/json-text.ts'
 import { deduplicationIdIn } from '../../shared/protocol/rest/bullmq-deduplication.ts'
 import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { JobEvent } from '../../shared/protocol/rest/tracked-read-schemas.ts'
@@ -58,12 +59,7 @@ function eventsOf({ event, id: jobId, from, fields, ...facts }: JobEvent): Field
 
 /** A worker of another client may store any text, and BullMQ would stop reading at it. */
 function asJson(text: string): string {
-  try {
-    JSON.parse(text)
-    return text
-  } catch {
-    return JSON.stringify(text)
-  }
+  return isJson(text) ? text : JSON.stringify(text)
 }
 
 export class EventReader {

@@ -1,7 +1,8 @@
 // BullMQ's `waitUntilFinished` reads a job's state once, and then only listens for its event. After a gap that may never come.
 
 import type { EventsAnswer } from '../../shared/protocol/rest/tracked-read-schemas.ts'
-import { failedReasonOf, parsed } from './job-json.ts'
+import { parsed } from '../queue-library/job-value.ts'
+import { failedReasonOf } from './job-json.ts'
 import type { Link } from './link.ts'
 
 /** A purge tells of no single job, so ids can stay behind. With this many, they are looked up without a gap too. */

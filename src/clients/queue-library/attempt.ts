@@ -1,10 +1,9 @@
 import { clearTimeout, setTimeout } from 'node:timers'
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
 import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
-import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
-import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
 import { NAME_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
-import { QueueError, textOf } from './errors.ts'
+import { QueueError } from './errors.ts'
+import { jsonIn, textIn } from './job-value.ts'
 import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
@@ -159,21 +158,6 @@ export class Attempt<Value> {
     this.#parts.ended(this, verdict)
     return true
   }
-}
-
-export function jsonIn(content: Content): unknown {
-  if (content === null) throw new Error('the record has no value; expected JSON')
-  if (typeof content !== 'string')
-    throw new Error('the value is not valid JSON: it has bytes that are not UTF-8')
-  try {
-    return JSON.parse(content)
-  } catch (error) {
-    throw new Error(`the value is not valid JSON: ${textOf(error)}`)
-  }
-}
-
-export function textIn(content: Content): string | null {
-  return content === null || typeof content === 'string' ? content : bytesOf(content)!.toString()
 }
 
 function headerOf({ headers }: ReceivedJob, name: string): string | null {

@@ -2,9 +2,8 @@ import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { RestRequest } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
-import { jsonIn, textIn } from './attempt.ts'
+import { jsonIn, parsed, textIn } from './job-value.ts'
 import type { Shared } from './queue.ts'
-import { parsed } from './tracked/status-client.ts'
 import type { JobInfo } from './types.ts'
 
 /** A node may search three topics before it responds. */

@@ -1,3 +1,5 @@
+import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
+import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
 import { shown } from './checks.ts'
 import { invalid, QueueError, textOf } from './errors.ts'
 
@@ -57,4 +59,28 @@ function lossOf(value: unknown, holder: object): string | null {
 function stepOf(holder: object, key: string): string {
   if (Array.isArray(holder)) return `[${key}]`
   return /^[A-Za-z_$][\w$]{0,99}$/.test(key) ? `.${key}` : `[${shown(key)}]`
+}
+
+export function jsonIn(content: Content): unknown {
+  if (content === null) throw new Error('the record has no value; expected JSON')
+  if (typeof content !== 'string')
+    throw new Error('the value is not valid JSON: it has bytes that are not UTF-8')
+  try {
+    return JSON.parse(content)
+  } catch (error) {
+    throw new Error(`the value is not valid JSON: ${textOf(error)}`)
+  }
+}
+
+export function textIn(content: Content): string | null {
+  return content === null || typeof content === 'string' ? content : bytesOf(content)!.toString()
+}
+
+/** Other clients may store any text. */
+export function parsed(json: string | null): unknown {
+  try {
+    return json === null ? undefined : JSON.parse(json)
+  } catch {
+    return json
+  }
 }

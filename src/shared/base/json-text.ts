@@ -14,3 +14,12 @@ export function* withList(
   }
   yield ']}'
 }
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}

@@ -2,6 +2,7 @@ import { fstatSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { messageOf } from '../../../shared/base/errors.ts'
+import { isJson } from '../../../shared/base/json-text.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { stopThenGiveUp } from '../../../shared/io/repeated-signals.ts'
@@ -9,14 +10,7 @@ import { RequestFailed } from '../../../shared/protocol/rest/client/request-fail
 import { wholeNumber } from '../arguments.ts'
 import { JobAdder } from '../records/added-jobs.ts'
 import { lineGroups } from '../records/input-lines.ts'
-import {
-  type Header,
-  isJson,
-  jobLines,
-  jsonLines,
-  type LineForm,
-  plainLines,
-} from '../records/line-records.ts'
+import { type Header, jobLines, jsonLines, type LineForm, plainLines } from '../records/line-records.ts'
 import { LineWriter } from '../records/line-writer.ts'
 import { RecordSender } from '../records/record-sender.ts'
 import {

@@ -1,4 +1,5 @@
 import { isUtf16Line, SAVE_AS_UTF8, withoutBom } from '../../../shared/base/encodings.ts'
+import { isJson } from '../../../shared/base/json-text.ts'
 import { timeLike } from '../../../shared/base/time-text.ts'
 import { contentOf, parseRecordLine } from '../../../shared/protocol/rest/record-line.ts'
 import type { NewRecordLine } from '../../../shared/protocol/rest/record-schemas.ts'
@@ -88,14 +89,5 @@ export function jobLines(read: LineReader): LineReader {
     return typeof value === 'string' && isJson(value)
       ? record
       : 'it is not valid JSON. Each line is one job, and jq -c writes JSON so. With --text, any line is a job'
-  }
-}
-
-export function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
   }
 }

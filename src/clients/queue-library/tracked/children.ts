@@ -9,10 +9,10 @@ import type { Change, ChangeResult } from '../../../shared/protocol/rest/tracked
 import { CHILDREN, checked, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
 import { addOf, checkedJob } from '../job-lines.ts'
+import { parsed } from '../job-value.ts'
 import { traceChildren } from '../tracing.ts'
 import type { Child, ChildList, NewChild } from '../types.ts'
 import { Reject, Retry } from '../verdicts.ts'
-import { parsed } from './status-client.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 
 const FULL_MS = { first: 5_000, max: 300_000 }

@@ -1,7 +1,7 @@
 import type { JobStatus as WireStatus } from '../../../shared/protocol/rest/status-schemas.ts'
-import { textIn } from '../attempt.ts'
 import { checked, checkedName } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
+import { parsed, textIn } from '../job-value.ts'
 import type { EventOptions, JobEvent, JobStatus, StatusFilter, WaitOptions } from '../types.ts'
 import { Results } from './results.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
@@ -91,15 +91,6 @@ export class StatusClient {
   close(): void {
     this.#closed.abort()
     this.#results.failAll(new QueueError('CLOSED', 'the connection was closed before the job had a result'))
-  }
-}
-
-/** Other clients may store any text. */
-export function parsed(json: string | null): unknown {
-  try {
-    return json === null ? undefined : JSON.parse(json)
-  } catch {
-    return json
   }
 }
 

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { isJson } from '../../../../../shared/base/json-text.ts'
 import { RequestFailed } from '../../../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { Change } from '../../../../../shared/protocol/rest/tracked-schemas.ts'
@@ -53,13 +54,4 @@ async function change({ queue: groupId, close, onDone }: Props, one: Change): Pr
   if (error !== undefined) throw new RequestFailed(error.code, error.message)
   close()
   onDone()
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
-  }
 }
