@@ -1,7 +1,7 @@
 // What holds for a whole queue: its pause, its limits, and what BullMQ notes about it.
 
-import { randomUUID } from 'node:crypto'
 import type { IQueueBackend } from 'bullmq'
+import { keyed } from '../../shared/protocol/rest/client/keyed-request.ts'
 import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -80,11 +80,8 @@ export function settings(link: Link) {
   }
 
   async function setPaused(isPaused: boolean): Promise<void> {
-    const request = requestOf(isPaused ? routes.pauseQueueAtStorage : routes.resumeQueueAtStorage, {
-      params: link.params,
-    })
-    // With a key, a request that arrives after its own repeat does not undo a later call.
-    await link.ask('configure', { ...request, headers: { 'idempotency-key': randomUUID() } }, CHANGE_MS)
+    const route = isPaused ? routes.pauseQueueAtStorage : routes.resumeQueueAtStorage
+    await link.ask('configure', keyed(requestOf(route, { params: link.params })), CHANGE_MS)
   }
 
   return {

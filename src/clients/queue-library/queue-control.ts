@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { keyed } from '../../shared/protocol/rest/client/keyed-request.ts'
 import { sendSettings } from '../../shared/protocol/rest/client/newer-settings.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
@@ -13,11 +13,7 @@ export const CHANGE_MS = 35_000
 export async function setPaused(shared: Shared, groupId: string, isPaused: boolean): Promise<void> {
   shared.requireOpen('send')
   const route = isPaused ? routes.pauseQueueAtStorage : routes.resumeQueueAtStorage
-  // With a key, a request that arrives after its own repeat does not undo a later call.
-  const request = {
-    ...requestOf(route, { params: { groupId } }),
-    headers: { 'idempotency-key': randomUUID() },
-  }
+  const request = keyed(requestOf(route, { params: { groupId } }))
   await shared.nodes.retry(ask => ask(request), CHANGE_MS)
 }
 

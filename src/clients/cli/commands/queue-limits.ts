@@ -1,6 +1,6 @@
-import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
+import { keyed } from '../../../shared/protocol/rest/client/keyed-request.ts'
 import { sendSettings } from '../../../shared/protocol/rest/client/newer-settings.ts'
 import type { LimitsBody } from '../../../shared/protocol/rest/queue-limit-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -57,14 +57,9 @@ export function limitCommand(group: Command): void {
           command.error(
             'error: give a limit, such as --rate 10/1m, or --pin or --unpin. dmq queue describe shows the present ones',
           )
-        // With a key, a request that arrives after its own repeat does not undo a later command.
         const { body: answer } = await sendSettings(
           body,
-          body =>
-            client.exchange({
-              ...requestOf(routes.limitQueue, { params: { groupId }, body }),
-              headers: { 'idempotency-key': randomUUID() },
-            }),
+          body => client.exchange(keyed(requestOf(routes.limitQueue, { params: { groupId }, body }))),
           tooOld,
         )
         const isChanged = Object.values(limits).some(limit => limit !== undefined)

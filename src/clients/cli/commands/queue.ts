@@ -1,10 +1,10 @@
-import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { OF_BULLMQ } from '../../../shared/metadata/share-config.ts'
 import { flowSentences } from '../../../shared/protocol/rest/client/change-all.ts'
+import { keyed } from '../../../shared/protocol/rest/client/keyed-request.ts'
 import { sendSettings } from '../../../shared/protocol/rest/client/newer-settings.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -232,12 +232,7 @@ function pause(group: Command): void {
   ] as const)
     queueCommand(group, verb, description, 'emails').action(
       onQueue(async ({ client, print }, groupId, _flags, command) => {
-        // With a key, a request that arrives after its own repeat does not undo a later command.
-        const headers = { 'idempotency-key': randomUUID() }
-        const { body: answer } = await client.exchange({
-          ...requestOf(route, { params: { groupId } }),
-          headers,
-        })
+        const { body: answer } = await client.exchange(keyed(requestOf(route, { params: { groupId } })))
         print(answer, () => `queue ${printable(typedName(command))} is ${verb}d`)
       }),
     )
