@@ -1,6 +1,12 @@
+import type { QueueParams } from '../../shared/protocol/rest/job-schemas.ts'
 import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
-import type { RestRequest } from '../../shared/protocol/rest/request.ts'
+import {
+  type Parts,
+  type PartsArgument,
+  type RestRequest,
+  requestOf,
+} from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import { jsonIn, parsed, textIn } from './job-value.ts'
 import type { Shared } from './queue.ts'
@@ -8,6 +14,20 @@ import type { JobInfo } from './types.ts'
 
 /** A node may search three topics before it responds. */
 const SEARCH_MS = 30_000
+
+export type NamedQueue = { readonly shared: Shared; readonly name: string }
+type QueueRoute = Route & { readonly schema: { readonly params: typeof QueueParams } }
+
+/** Calls a route that has the name of the queue in its path. */
+export function askQueue<R extends QueueRoute>(
+  { shared, name: groupId }: NamedQueue,
+  route: R,
+  parts: Omit<Parts<R>, 'params'>,
+  answerMs?: number,
+): Promise<AnswerOf<R>> {
+  const request = requestOf(route, ...([{ ...parts, params: { groupId } }] as unknown as PartsArgument<R>))
+  return askAboutJobs(shared, request, answerMs)
+}
 
 export async function askAboutJobs<R extends Route>(
   shared: Shared,

@@ -1,8 +1,7 @@
-import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
-import { askAboutJobs, infoOf } from './job-info.ts'
+import { askQueue, infoOf } from './job-info.ts'
 import { keyInRequest } from './key-in-request.ts'
 import {
   type FoundPage,
@@ -97,9 +96,8 @@ export class JobLists<Value> {
       jobName,
       after: after ?? undefined,
     }
-    const { shared, name: groupId } = this.#queue
     try {
-      return await askAboutJobs(shared, requestOf(routes.searchJobsAtStorage, { params: { groupId }, query }))
+      return await askQueue(this.#queue, routes.searchJobsAtStorage, { query })
     } catch (error) {
       if ((error as QueueError).code === 'NOT_FOUND') return olderPage(this.#queue, filter)
       throw error

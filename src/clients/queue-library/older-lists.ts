@@ -7,9 +7,8 @@ import type { ScheduleView } from '../../shared/protocol/rest/routes/schedules.t
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { NOTHING_KNOWN } from '../../shared/protocol/rest/tracked-as-found.ts'
 import { QueueError } from './errors.ts'
-import { askAboutJobs } from './job-info.ts'
+import { askAboutJobs, askQueue, type NamedQueue } from './job-info.ts'
 import { textIn } from './job-value.ts'
-import type { Shared } from './queue.ts'
 import type { JobFilter } from './types.ts'
 
 /** Begins a cursor of the dead-letter queue. A newer node can go on from it too, but only by the same route. */
@@ -17,7 +16,7 @@ const IN_LETTERS = 'letters:'
 
 const TOPIC_STATES = ['available', 'running', 'waiting', 'blocked', 'dying'] as const
 
-export type ListedQueue = { readonly shared: Shared; readonly name: string; readonly schedule: string }
+export type ListedQueue = NamedQueue & { readonly schedule: string }
 export type PageFilter = JobFilter & { readonly limit: number; readonly needsContent?: true }
 export type FoundPage = {
   readonly jobs: readonly FoundJob[]
@@ -30,29 +29,22 @@ export function needsOlderList({ state, after }: JobFilter): boolean {
   return state === 'dying' || after?.startsWith(IN_LETTERS) === true
 }
 
-export async function olderPage(
-  { shared, name: groupId, schedule }: ListedQueue,
-  filter: PageFilter,
-): Promise<FoundPage> {
+export async function olderPage(queue: ListedQueue, filter: PageFilter): Promise<FoundPage> {
   const { state, name, key, reason, search, where, after, limit } = filter
-  const params = { groupId }
   if (state === 'dead' && (name ?? key) === undefined && (after?.startsWith(IN_LETTERS) ?? true)) {
     const query = { reason, search, where, newestFirst: true, limit, before: after?.slice(IN_LETTERS.length) }
-    const { letters, next } = await askAboutJobs(
-      shared,
-      requestOf(routes.listLettersAtStorage, { params, query }),
-    )
+    const { letters, next } = await askQueue(queue, routes.listLettersAtStorage, { query })
     return { jobs: letters.map(deadJobOf), next: next == null ? null : `${IN_LETTERS}${next}` }
   }
   const isPlain = (name ?? key ?? reason ?? search ?? where ?? after) == null
   if (isPlain && state === 'scheduled') {
-    const request = requestOf(routes.showSchedule, { params: { topic: schedule }, query: { limit } })
-    return { jobs: (await askAboutJobs(shared, request)).jobs.map(scheduledJobOf), next: null }
+    const request = requestOf(routes.showSchedule, { params: { topic: queue.schedule }, query: { limit } })
+    return { jobs: (await askAboutJobs(queue.shared, request)).jobs.map(scheduledJobOf), next: null }
   }
   const inTopic = TOPIC_STATES.find(one => one === state)
   if (isPlain && inTopic !== undefined) {
-    const request = requestOf(routes.listJobsAtStorage, { params, query: { state: inTopic, limit } })
-    return { jobs: (await askAboutJobs(shared, request)).jobs.map(unfinishedJobOf), next: null }
+    const { jobs } = await askQueue(queue, routes.listJobsAtStorage, { query: { state: inTopic, limit } })
+    return { jobs: jobs.map(unfinishedJobOf), next: null }
   }
   if (state === 'dying')
     throw new QueueError(

@@ -1,26 +1,23 @@
 import { stateOfPurge } from '../../shared/protocol/rest/bulk-counts.ts'
 import { changeAllAnywhere, type OlderCalls } from '../../shared/protocol/rest/client/older-change-all.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { invalid, QueueError } from './errors.ts'
-import { askAboutJobs } from './job-info.ts'
+import { askQueue, type NamedQueue } from './job-info.ts'
 import { keyInRequest } from './key-in-request.ts'
 import { keysNeedUpgrade, removeDead } from './older-nodes.ts'
-import type { Shared } from './queue.ts'
 import { CHANGE_MS } from './queue-control.ts'
 import type { PurgeOptions, Queue } from './types.ts'
 
 /** Resolves with the number of the jobs that are dropped. */
-export async function purge(shared: Shared, queue: Queue<unknown>, options: PurgeOptions): Promise<number> {
+export async function purge(queue: NamedQueue & Queue<unknown>, options: PurgeOptions): Promise<number> {
   const { state, key } = options
   if (key === undefined && 'key' in options)
     throw invalid(
       'key is undefined; expected the key whose jobs are to be dropped. To drop the jobs of all keys, leave it out',
     )
-  const params = { groupId: queue.name }
   const calls: OlderCalls = {
-    change: body => askAboutJobs(shared, requestOf(routes.changeJobsAtStorage, { params, body }), CHANGE_MS),
-    purge: body => askAboutJobs(shared, requestOf(routes.purgeQueueAtStorage, { params, body }), CHANGE_MS),
+    change: body => askQueue(queue, routes.changeJobsAtStorage, { body }, CHANGE_MS),
+    purge: body => askQueue(queue, routes.purgeQueueAtStorage, { body }, CHANGE_MS),
     other: () => removeDead(queue, key),
   }
   const change = {

@@ -15,7 +15,7 @@ import { setPaused } from './queue-control.ts'
 import { Repeats } from './repeats.ts'
 import type { Place } from './send-order.ts'
 import { Sender, type SendResult } from './sender.ts'
-import { SingleJobs } from './single-jobs.ts'
+import { cancelFlow, countJobs, findJob, removeJob, retryJob, showFlow } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
 import { childListOf, descendantsOf } from './tracked/children.ts'
 import type { Earlier } from './tracked/id-order.ts'
@@ -72,7 +72,6 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly #senders: Readonly<Record<Way | 'cancel', Sender>>
   readonly #calls: TrackedCalls
   readonly #repeats: Repeats
-  readonly #jobs: SingleJobs<Value>
   readonly #lists: JobLists<Value>
 
   constructor(
@@ -113,7 +112,6 @@ export class JobQueue<Value> implements Queue<Value> {
       ),
     }
     this.#repeats = new Repeats(shared, schedule, name, noSchedule)
-    this.#jobs = new SingleJobs(shared, name)
     this.#lists = new JobLists({ shared, name, schedule })
   }
 
@@ -286,15 +284,15 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   job(which: WhichJob): Promise<JobInfo<Value> | null> {
-    return this.#jobs.find(which)
+    return findJob(this, which)
   }
 
   retry(which: WhichJob): Promise<boolean> {
-    return this.#jobs.retry(which)
+    return retryJob(this, which)
   }
 
   remove(which: WhichJob): Promise<boolean> {
-    return this.#jobs.remove(which)
+    return removeJob(this, which)
   }
 
   children<Result>(id: string): ChildList<Result> {
@@ -302,11 +300,11 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   flow(id: string): Promise<FlowJob[]> {
-    return this.#jobs.flow(id)
+    return showFlow(this, id)
   }
 
   cancelFlow(id: string): Promise<boolean> {
-    return this.#jobs.cancelFlow(id)
+    return cancelFlow(this, id)
   }
 
   deadJobs(filter: DeadFilter = {}): AsyncIterable<JobInfo<Value>> {
@@ -318,15 +316,15 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   key(key: string): Promise<KeyInfo> {
-    return showKey(this.shared, this.name, key)
+    return showKey(this, key)
   }
 
   keys(filter: KeyFilter = {}): Promise<KeyInfo[]> {
-    return listKeys(this.shared, this.name, filter)
+    return listKeys(this, filter)
   }
 
   setKey(key: string, settings: KeySettings): Promise<KeyInfo> {
-    return setKey(this.shared, this.name, key, settings)
+    return setKey(this, key, settings)
   }
 
   pause(): Promise<void> {
@@ -341,7 +339,7 @@ export class JobQueue<Value> implements Queue<Value> {
     const { state } = checked('purge', options)
     // That takes only the permissions on the schedule.
     if (state === 'completed' && !('key' in options)) return this.#tracked.purgeCompleted()
-    return purge(this.shared, this as Queue<unknown>, options)
+    return purge(this as JobQueue<unknown>, options)
   }
 
   get #tracked(): StatusClient {
@@ -370,7 +368,7 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   counts(): Promise<JobCounts> {
-    return this.#jobs.counts()
+    return countJobs(this)
   }
 
   work(handler: Handler<Value>, options: WorkOptions<Value> = {}): Worker {
