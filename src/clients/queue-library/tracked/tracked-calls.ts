@@ -101,9 +101,7 @@ export class TrackedCalls {
   }
 
   async change(change: Change): Promise<ChangeResult> {
-    const result = await this.tryChange(change)
-    if (result.error !== undefined) throw new QueueError(result.error.code, result.error.message)
-    return result
+    return succeeded(await this.tryChange(change))
   }
 
   /** Makes all changes or none, beside those of `change`. Null: a note or a job is not as it was read. */
@@ -150,6 +148,11 @@ export class TrackedCalls {
     })
     return (await nodes.retry(ask => ask(request), waitMs + nodes.answerMs, signal)).body
   }
+}
+
+export function succeeded(result: ChangeResult): ChangeResult {
+  if (result.error !== undefined) throw new QueueError(result.error.code, result.error.message)
+  return result
 }
 
 /** True if a call has failed only because the cluster, or a part of it, is away. */
