@@ -3,11 +3,8 @@
 //   check all jobs -> pause the target -> write the copies -> compare with Redis -> save "done" -> resume
 //                          \___________________ a failure ___________________/-> remove the copies -> resume
 
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checked } from '../queue-library/checks.ts'
 import { invalid, QueueError, textOf } from '../queue-library/errors.ts'
-import { CHANGE_MS } from '../queue-library/queue-control.ts'
 import { LINK } from './backend.ts'
 import type { Link } from './link.ts'
 import type { AnyQueue } from './move/any-queue.ts'
@@ -46,7 +43,8 @@ export async function moveFromRedis(options: {
     )
   if (dryRun) {
     if (before !== undefined) return before.moved
-    await requireRightToPause(ends.link)
+    // A change of no limit needs the same permission as a pause. Without this, a move would fail only when Redis is paused already.
+    await ends.link.limit({})
     return (await survey(ends)).moved
   }
 
@@ -77,15 +75,6 @@ async function endsOf(from: AnyQueue, to: AnyQueue): Promise<Ends> {
       'moveFromRedis takes { from, to }: a Queue on Redis, and a Queue on DMQ. Give each its backend as its third argument',
     )
   return { source, to, link }
-}
-
-/** A change of no limit needs the same permission as a pause. Without this, a move would fail only when Redis is paused already. */
-async function requireRightToPause(link: Link): Promise<void> {
-  await link.ask(
-    'configure',
-    requestOf(routes.limitQueueAtStorage, { params: link.params, body: {} }),
-    CHANGE_MS,
-  )
 }
 
 async function survey({ source, to, link }: Ends): Promise<{ readonly tally: Tally; readonly moved: Moved }> {

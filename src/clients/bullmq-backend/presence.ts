@@ -45,7 +45,7 @@ export class Present {
 export async function clientList(link: Link, clientName: string): Promise<string> {
   const { params } = link
   const [{ workers }, { clients }] = await Promise.all([
-    link.ask('work', requestOf(routes.describeQueueAtStorage, { params })),
+    link.describe(),
     link
       .ask('work', requestOf(routes.tellPresence, { params, body: {} }))
       .catch(error => (error.code === 'NOT_FOUND' ? { clients: [] } : Promise.reject(error))),

@@ -2,7 +2,6 @@
 
 import type { IQueueBackend } from 'bullmq'
 import { keyed } from '../../shared/protocol/rest/client/keyed-request.ts'
-import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { TRACKED_STATES, WAITING_CHILDREN, WINDOW_NOTES } from '../../shared/protocol/rest/tracked-limits.ts'
@@ -22,15 +21,13 @@ export async function windowLeftMs(link: Link, max?: number): Promise<number> {
 }
 
 export function settings(link: Link) {
-  const view = (): Promise<QueueView> =>
-    link.ask('work', requestOf(routes.describeQueueAtStorage, { params: link.params }))
   const stored = async (): Promise<Fields> => JSON.parse((await link.note(META))?.value ?? '{}')
 
   async function fieldsOf(names: readonly string[] | null): Promise<Fields> {
     const isOfQueue = (name: string): boolean => name === 'paused' || name === 'concurrency'
     const [fields, queue] = await Promise.all([
       names?.every(isOfQueue) ? {} : stored(),
-      names?.some(isOfQueue) === false ? null : view(),
+      names?.some(isOfQueue) === false ? null : link.describe(),
     ])
     // An operator or a restore may have changed these two, so only the queue itself knows them.
     const maxRunning = queue?.settings?.maxRunning
@@ -63,7 +60,7 @@ export function settings(link: Link) {
 
   /** 0: no limit. Resolves with 1 if a limit has come or gone. */
   async function limitRunning(maxRunning: number): Promise<number> {
-    const { settings } = await view()
+    const { settings } = await link.describe()
     const before = settings?.maxRunning ?? 0
     if (before === maxRunning) return 0
     if (settings?.areLimitsPinned)
@@ -71,11 +68,7 @@ export function settings(link: Link) {
         'INVALID_CONFIG',
         `an operator has pinned the limits of ${link.queue}. They are changed with: dmq queue limit ${link.queue} --max-running ${maxRunning}`,
       )
-    await link.ask(
-      'configure',
-      requestOf(routes.limitQueueAtStorage, { params: link.params, body: { maxRunning } }),
-      CHANGE_MS,
-    )
+    await link.limit({ maxRunning })
     return Number(before === 0 || maxRunning === 0)
   }
 
@@ -133,7 +126,7 @@ export function settings(link: Link) {
     async obliterate({ force }) {
       if (!force && (await link.read({})).counts.active > 0)
         throw new Error('Cannot obliterate queue with active jobs')
-      if (!(await view()).settings?.areLimitsPinned) await limitRunning(0)
+      if (!(await link.describe()).settings?.areLimitsPinned) await limitRunning(0)
       for (let from = 0, left = 1; left > 0; ) {
         const { count, passed } = await link.change('manage', { removeNotes: { from } })
         left = count!
@@ -143,7 +136,7 @@ export function settings(link: Link) {
       // Their children are in other queues, or they would have gone with those.
       if ((await link.read({})).counts.waitingChildren) await removeAll(link, { state: WAITING_CHILDREN })
       // Records of other senders have no status while they wait.
-      if ((await view()).lag > 0)
+      if ((await link.describe()).lag > 0)
         await link.ask(
           'manage',
           requestOf(routes.purgeQueueAtStorage, { params: link.params, body: {} }),

@@ -1,8 +1,6 @@
 // The global concurrency and rate limit of a queue. Each is copied only if DMQ has none.
 
 import { RUNNING_MAX } from '../../../shared/protocol/rest/job-limits.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Link } from '../link.ts'
 import type { NotMovable } from '../types.ts'
 import type { AnyQueue } from './any-queue.ts'
@@ -17,7 +15,7 @@ export async function limitsOf(from: AnyQueue, to: AnyQueue, link: Link): Promis
   const [{ concurrency = 0, max = 0, duration = 0 }, own, { settings }] = await Promise.all([
     from.getMeta(),
     to.getMeta(),
-    link.ask('work', requestOf(routes.describeQueueAtStorage, { params: link.params })),
+    link.describe(),
   ])
   const hasRate = max > 0 && duration > 0
   // An operator who has pinned the limits has also decided that there is none.
