@@ -8,23 +8,14 @@ import { idRuleOf } from '../../../shared/protocol/rest/tracked-id-rule.ts'
 import { wholeNumber } from '../arguments.ts'
 import { storageClient } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'
-import { wholeText } from './produce.ts'
+import { type ProduceOptions, wholeText } from './produce.ts'
 
-type Flags = {
+export type SendFlags = ProduceOptions & {
   readonly track?: boolean
   readonly jobName?: string
   readonly priority?: number
   readonly attempts?: number
-  readonly id?: string
   readonly unique?: string
-  readonly value?: string
-  readonly key?: string
-  readonly header: readonly { readonly name: string; readonly value: string }[]
-  readonly delay?: number
-  readonly at?: number
-  readonly schema?: unknown
-  readonly keySchema?: unknown
-  readonly partition?: number
 }
 
 export function trackOptions(command: Command): Command {
@@ -39,12 +30,12 @@ export function trackOptions(command: Command): Command {
 }
 
 export function isTracked(command: Command): boolean {
-  const { track, jobName, priority, attempts } = command.opts<Flags>()
+  const { track, jobName, priority, attempts } = command.opts<SendFlags>()
   return (track ?? jobName ?? priority ?? attempts) !== undefined
 }
 
 export async function sendTracked(session: Session, command: Command, groupId: string): Promise<void> {
-  const flags = command.opts<Flags>()
+  const flags = command.opts<SendFlags>()
   const { id = randomUUID(), jobName: name, priority, attempts, value, key, header: headers } = flags
   if (value === undefined || (flags.schema ?? flags.keySchema ?? flags.partition) !== undefined)
     return command.error(
@@ -71,10 +62,13 @@ export async function sendTracked(session: Session, command: Command, groupId: s
   const { body } = await (await storageClient(session)).exchange({ ...request, isIdempotent: true })
   const { error, duplicateOf } = body.results[0]!
   if (error !== undefined) throw new RequestFailed(error.code, error.message)
-  const isDuplicate = duplicateOf !== undefined
+  printSent(session, printable(command.args[0]!), id, duplicateOf !== undefined)
+}
+
+export function printSent(session: Session, queue: string, id: string, isDuplicate: boolean): void {
   session.print({ written: isDuplicate ? 0 : 1, id, isDuplicate }, () =>
     isDuplicate
       ? `nothing was sent: the id ${printable(id)} is taken`
-      : `1 job sent to ${printable(command.args[0]!)}, with the id ${printable(id)}`,
+      : `1 job sent to ${queue}, with the id ${printable(id)}`,
   )
 }

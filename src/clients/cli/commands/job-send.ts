@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Command } from 'commander'
 import { isJson } from '../../../shared/base/json-text.ts'
-import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import { preferringDirect } from '../../../shared/protocol/rest/client/ticket-writer.ts'
@@ -9,12 +8,9 @@ import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { inSchedule, storageClient, withTopic } from '../queues/queue-access.ts'
 import { queueNamed } from '../queues/queue-name.ts'
-import type { Header } from '../records/line-records.ts'
-import type { ScheduleFlags } from '../records/scheduled-lines.ts'
-import type { SchemaFlags } from '../schemas/encoding-lines.ts'
 import type { Session } from '../session.ts'
 import { inSession } from '../session.ts'
-import { isTracked, sendTracked, trackOptions } from './job-send-tracked.ts'
+import { isTracked, printSent, type SendFlags, sendTracked, trackOptions } from './job-send-tracked.ts'
 import { recordOptions, writeRecords } from './produce.ts'
 
 const SEND_EXAMPLES = `
@@ -36,7 +32,7 @@ export function sendCommand(group: Command): void {
       'with --id and --value: send nothing if the id is taken, and take it for this long',
     )
     .addHelpText('after', SEND_EXAMPLES.replaceAll('dmq job send', `dmq ${group.name()} send`))
-    .action((typed: string, { unique }: { readonly unique?: string }, command: Command) =>
+    .action((typed: string, { unique }: SendFlags, command: Command) =>
       inSession(command, async session => {
         const queue = await queueNamed(session.client, typed)
         if (isTracked(command)) return sendTracked(session, command, queue)
@@ -49,21 +45,10 @@ export function sendCommand(group: Command): void {
     )
 }
 
-type UniqueFlags = ScheduleFlags &
-  SchemaFlags & { readonly value?: string; readonly key?: string; readonly header: readonly Header[] }
-
 async function sendUnique(session: Session, command: Command, queue: string, unique: string): Promise<void> {
-  const {
-    id,
-    value,
-    key,
-    header: headers,
-    delay: delayMs,
-    at: deliverAt,
-    schema,
-    keySchema,
-  } = command.opts<UniqueFlags>()
-  if (id === undefined || value === undefined || (schema ?? keySchema) !== undefined)
+  const flags = command.opts<SendFlags>()
+  const { id, value, key, header: headers, delay: delayMs, at: deliverAt } = flags
+  if (id === undefined || value === undefined || (flags.schema ?? flags.keySchema) !== undefined)
     return command.error(
       'error: --unique sends one job, as it is given: it needs --id and --value, and takes no schema',
     )
@@ -81,10 +66,5 @@ async function sendUnique(session: Session, command: Command, queue: string, uni
   })
   const [result] = body.results
   if ('error' in result!) throw new RequestFailed(result.error.code, result.error.message)
-  const { isDuplicate } = result!
-  session.print({ written: isDuplicate ? 0 : 1, id, isDuplicate }, () =>
-    isDuplicate
-      ? `nothing was sent: the id ${printable(id)} is taken`
-      : `1 job sent to ${queue}, with the id ${printable(id)}`,
-  )
+  printSent(session, queue, id, result!.isDuplicate)
 }

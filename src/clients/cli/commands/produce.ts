@@ -23,7 +23,7 @@ import {
 import { encodingLines, type SchemaFlags, schemaChoice } from '../schemas/encoding-lines.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 
-type ProduceOptions = LineForm &
+export type ProduceOptions = LineForm &
   SchemaFlags &
   ScheduleFlags & { readonly value?: string; readonly json?: boolean; readonly text?: boolean }
 
