@@ -4,7 +4,7 @@ import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
-import { eventText } from '../queues/event-text.ts'
+import { eventText } from '../queues/job-texts.ts'
 import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'
 

@@ -1,5 +1,6 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
+import { printable } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
@@ -8,6 +9,7 @@ import type { FoundJob, FoundJobs, Outcomes } from '../../../shared/protocol/res
 import { timingText } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../shared/protocol/rest/texts/flow-text.ts'
+import type { JobEvent } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
 import { sheet, table } from '../table.ts'
 import { cell, ID_LENGTH } from './queue-texts.ts'
 
@@ -134,6 +136,12 @@ const COLUMNS: Readonly<Record<string, (job: FoundJob) => string | number | null
   VALUE: ({ record }) => cell(record?.value),
   RESULT: ({ status }) => cell(status?.result),
   'LAST FAILURE': ({ reason }) => cell(reason, 200),
+}
+
+export function eventText(event: JobEvent): string {
+  const detail = event.name ?? event.progress ?? event.result ?? event.reason ?? timeText(event.dueAt ?? null)
+  const words = [timeText(event.at), event.cursor, event.event, event.id, cell(detail, 200)]
+  return printable(words.filter(word => word != null).join('  '))
 }
 
 /** `lastOutcome` null: it has had no run, or the cluster does not tell. */
