@@ -1,6 +1,7 @@
 import { bodyIn } from '../../../shared/base/body-text.ts'
 import { exchange, type NodeOptions, type Sent, sentOf } from '../../../shared/protocol/rest/client/call.ts'
 import { RequestFailed, refused } from '../../../shared/protocol/rest/client/request-failed.ts'
+import type { QueueParams } from '../../../shared/protocol/rest/job-schemas.ts'
 import type { Parts } from '../../../shared/protocol/rest/request.ts'
 import {
   type PartsArgument,
@@ -134,4 +135,14 @@ export function typedRequest<R extends Route>(
     route,
     ...([{ ...parts, query: Object.fromEntries(given) }] as unknown as PartsArgument<R>),
   )
+}
+
+/** Does the same for a route that has the name of a queue in its path. */
+export function queueRequest<R extends Route & { readonly schema: { readonly params: typeof QueueParams } }>(
+  route: R,
+  queue: string,
+  typed: AsTyped<QueryOf<R>>,
+): RestRequest<R> {
+  const { params, query } = ofGroup(queue)
+  return typedRequest<Route>(route, { params, query: { ...query, ...typed } } as never) as RestRequest<R>
 }

@@ -6,7 +6,7 @@ import type { KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
 import type { QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { keySettingsText, keyStopText } from '../../../../shared/protocol/rest/texts/key-text.ts'
-import { ofGroup, typedRequest, write } from '../../api/client.ts'
+import { ofGroup, queueRequest, write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
 import { Facts, Problem, Time, Title } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
@@ -22,14 +22,9 @@ type Props = { readonly queue: QueueView; readonly name: string; readonly rights
 
 /** One key of a direct queue, with its jobs. */
 export function KeyPage({ queue, name, rights }: Props): VNode {
-  const { params, query } = ofGroup(queue.name)
   const [changes, setChanges] = useState(0)
   const [outcome, setOutcome] = useState('')
-  const { data, error } = useRead(
-    typedRequest(routes.listKeys, { params, query: { ...query, key: name } }),
-    'pulse',
-    changes,
-  )
+  const { data, error } = useRead(queueRequest(routes.listKeys, queue.name, { key: name }), 'pulse', changes)
   const view = data?.keys[0]
   const after =
     (close: () => void) =>

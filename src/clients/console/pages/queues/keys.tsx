@@ -4,7 +4,7 @@ import { printable } from '../../../../shared/base/printable.ts'
 import type { KeyView, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { keySettingsText, keyStopText, NO_KEYS } from '../../../../shared/protocol/rest/texts/key-text.ts'
-import { ofGroup, typedRequest, write } from '../../api/client.ts'
+import { ofGroup, queueRequest, write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
 import { Empty, Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
@@ -52,9 +52,8 @@ function KeyList({
   by,
   search,
 }: Props & { readonly by: Order; readonly search: string | undefined }): VNode {
-  const { params, query } = ofGroup(queue)
   const { data, error } = useRead(
-    typedRequest(routes.listKeys, { params, query: { ...query, by, search, limit: LISTED } }),
+    queueRequest(routes.listKeys, queue, { by, search, limit: LISTED }),
     'pulse',
   )
   const rows =

@@ -12,7 +12,7 @@ import { timingText } from '../../../../shared/protocol/rest/queue-counts.ts'
 import { withoutStack } from '../../../../shared/protocol/rest/reason-groups.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../../../shared/protocol/rest/schedule-schemas.ts'
-import { ofGroup, typedRequest, write } from '../../api/client.ts'
+import { queueRequest, typedRequest, write } from '../../api/client.ts'
 import { useRead, useRights } from '../../api/use-read.ts'
 import { Command, Empty, Problem, Time } from '../../parts/basics.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
@@ -63,11 +63,8 @@ function positionOf({ partition, offset }: Run): string {
 /** Returns how the last runs have ended, by their positions. It is empty for a user who may not know. */
 function useOutcomes(queue: string, repeats: readonly RepeatView[]): ReadonlyMap<string, Outcome> {
   const runs = repeats.flatMap(runsOf).slice(0, OUTCOMES_MAX)
-  const { params, query } = ofGroup(queue)
   const { data } = useRead(
-    runs.length === 0
-      ? null
-      : typedRequest(routes.showOutcomes, { params, query: { ...query, ...outcomesQueryOf(runs) } }),
+    runs.length === 0 ? null : queueRequest(routes.showOutcomes, queue, outcomesQueryOf(runs)),
   )
   const told = new Map(data?.jobs.map(job => [`${job.partition}:${job.offset}`, job]))
   return new Map(

@@ -6,7 +6,7 @@ import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../../../shared/protocol/rest/status-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/texts/flow-text.ts'
-import { ofGroup, typedRequest, write } from '../../../api/client.ts'
+import { ofGroup, queueRequest, write } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Mark, Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../../parts/dialog.tsx'
@@ -20,8 +20,7 @@ type Props = { readonly queue: string; readonly status: JobStatus; readonly onDo
 /** `mayChange`: the user may retry and remove its jobs. */
 export function Flow({ mayChange, ...props }: Props & { readonly mayChange: boolean }): VNode {
   const { id, children } = props.status
-  const { params, query } = ofGroup(props.queue)
-  const { data, error } = useRead(typedRequest(routes.showFlow, { params, query: { ...query, id } }), 'pulse')
+  const { data, error } = useRead(queueRequest(routes.showFlow, props.queue, { id }), 'pulse')
   const jobs = data?.jobs ?? []
   const hasFailed = jobs.some(({ level, phase }) => level > 0 && (phase === 'dead' || phase === 'removed'))
   // A dead parent still counts its removed children as open.

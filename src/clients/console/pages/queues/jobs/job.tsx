@@ -9,7 +9,7 @@ import type { Content } from '../../../../../shared/protocol/rest/record-schemas
 import { requestOf } from '../../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../../../shared/protocol/rest/status-schemas.ts'
-import { ofGroup, typedRequest } from '../../../api/client.ts'
+import { queueRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Command, Copy, Empty, Facts, Mark, Problem, Time, Title } from '../../../parts/basics.tsx'
 import { Opener } from '../../../parts/dialog.tsx'
@@ -31,14 +31,13 @@ const NO_JOB = { job: null, by: null, letter: null }
 type Props = { readonly queue: QueueView; readonly rights: Rights }
 
 export function JobPage({ queue, rights, address }: Props & { readonly address: JobAddress }): VNode {
-  const { params, query } = ofGroup(queue.name)
   const [asked, ask] = useState<{ readonly action: Action; readonly job: FoundJob } | null>(null)
   const [round, setRound] = useState(0)
   // A search is too dear to be repeated. A status is not, and its job is followed by its id: a retry has another position.
   const [tracked, setTracked] = useState<JobStatus>()
   const which = tracked === undefined ? whichOf(address) : { id: tracked.id }
   const { data, error } = useRead(
-    typedRequest(routes.findJob, { params, query: { ...query, ...which } }),
+    queueRequest(routes.findJob, queue.name, which),
     tracked?.finishedAt === null ? 'pulse' : 'never',
     round,
   )

@@ -5,7 +5,7 @@ import { phaseCountsOf } from '../../../../../shared/protocol/rest/older-words.t
 import type { FoundJob, JobPage } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import type { PhaseCounts, QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
-import { ofGroup, typedRequest } from '../../../api/client.ts'
+import { queueRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Empty, Problem } from '../../../parts/basics.tsx'
 import { PAGE_ROWS } from '../../../parts/table.tsx'
@@ -83,11 +83,7 @@ type FoundProps = Props & {
 
 function Found({ queue, rights, matches, counts, after, ask }: FoundProps): VNode {
   const { state, phases, filter } = matches
-  const { params, query } = ofGroup(queue.name)
-  const request = typedRequest(routes.searchJobs, {
-    params,
-    query: { ...query, state, ...filter, after, limit: PAGE_ROWS },
-  })
+  const request = queueRequest(routes.searchJobs, queue.name, { state, ...filter, after, limit: PAGE_ROWS })
   // A search is too dear to be repeated unasked.
   const { data, error } = useRead(request, filter === undefined ? 'pulse' : 'never')
   // The list stands still while jobs are selected, or rows would move away under the pointer.

@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import { printable } from '../../../../../shared/base/printable.ts'
 import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
-import { ofGroup, typedRequest } from '../../../api/client.ts'
+import { queueRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Time } from '../../../parts/basics.tsx'
 import { Table } from '../../../parts/table.tsx'
@@ -21,14 +21,10 @@ type Props = {
 
 /** The dead or retrying jobs that match, counted by their reasons. */
 export function Reasons({ queue, state, jobs, filter }: Props): VNode | null {
-  const { params, query } = ofGroup(queue)
   // While jobs die by the hundred, each count would read them all again.
   const round = Math.round(10 * Math.log2(jobs + 1))
   const { data } = useRead(
-    typedRequest(routes.countReasons, {
-      params,
-      query: { ...query, ...filter, ...(state === 'retrying' && { state }) },
-    }),
+    queueRequest(routes.countReasons, queue, { ...filter, ...(state === 'retrying' && { state }) }),
     'never',
     round,
   )
