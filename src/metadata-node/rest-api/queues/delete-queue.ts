@@ -4,7 +4,7 @@ import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import type { FlowsTouched } from '../../../shared/protocol/rest/bulk-schemas.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -20,7 +20,7 @@ import { askAbout, queueOf } from './views.ts'
 /** The group goes last. So a request that has failed halfway still finds the queue when it is repeated. */
 export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (context, call) => {
   const { topics, proposer } = context.controller.duties
-  const name = nameIn(call.params.groupId, call.query)
+  const name = groupIn(call)
   const queue = await queueOf(context, name)
   const members = queue.workers.filter(({ protocol }) => protocol === 'kafka').map(({ name }) => name)
   if (members.length > 0)

@@ -1,7 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { queueLimitFault, queueLimitIn } from '../../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
@@ -10,7 +10,7 @@ import { planLimits } from './queue-plan.ts'
 import { queueOf, topicsOf } from './views.ts'
 
 export const handleLimitQueue = metadataEndpoint(routes.limitQueue, async (context, call) => {
-  const name = nameIn(call.params.groupId, call.query)
+  const name = groupIn(call)
   const queue = await queueOf(context, name)
   const config = planLimits(context.metadata.image, queue, call.body)
   await changeQueueConfig(context, name, config, writeOf(context, { ...call, query: {} }))

@@ -17,7 +17,7 @@ import {
 import type { Purged } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { CoordinatedPurgeBody } from '../../../shared/protocol/rest/purge-schemas.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -31,7 +31,7 @@ import { askAbout, queueOf } from './views.ts'
 
 function pausing(route: typeof routes.pauseQueue, isPaused: boolean) {
   return metadataEndpoint(route, async (context, call) => {
-    const name = nameIn(call.params.groupId, call.query)
+    const name = groupIn(call)
     const { topics, heldUntil } = await queueOf(context, name)
     const config = { 'dmq.share.paused': isPaused ? 'true' : null }
     await changeQueueConfig(context, name, config, writeOf(context, { ...call, query: {} }))
@@ -49,7 +49,7 @@ export const handlePauseQueue = pausing(routes.pauseQueue, true)
 export const handleResumeQueue = pausing(routes.resumeQueue, false)
 
 export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (context, call) => {
-  const groupId = nameIn(call.params.groupId, call.query)
+  const groupId = groupIn(call)
   const { topics, letterTopic, dead } = await queueOf(context, groupId)
   if (letterTopic === null && dead === 0) return NOTHING_REDRIVEN
   const deadTopics = letterTopic === null ? topics : [letterTopic]
@@ -70,7 +70,7 @@ export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (c
 })
 
 export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (context, call) => {
-  const groupId = nameIn(call.params.groupId, call.query)
+  const groupId = groupIn(call)
   const { state } = call.body
   if (state !== undefined && call.body.dead === true)
     throw new DmqError('INVALID_REQUEST', 'give either state or dead')

@@ -1,4 +1,4 @@
-import Type from 'typebox'
+import Type, { type Static } from 'typebox'
 
 /** Kafka's protocol has 15 bits for the length of a name. */
 const NAME_BYTES_MAX = 32_767
@@ -18,4 +18,14 @@ export const NameQuery = Type.Object({
 /** Returns the name of a request, which has it in the path or in {@link NameQuery}. */
 export function nameIn(segment: string, { name }: { readonly name?: string }): string {
   return segment === '-' ? (name ?? segment) : segment
+}
+
+export type NamesGroup = {
+  readonly params: { readonly groupId: string }
+  readonly query: Static<typeof NameQuery>
+}
+
+/** Does the same for a call about a group or a queue. */
+export function groupIn({ params, query }: NamesGroup): string {
+  return nameIn(params.groupId, query)
 }

@@ -6,14 +6,13 @@ import { Answer } from '../../../shared/http/answer.ts'
 import { PURGES_TAKE_A_STATE } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { phasesToChange, purgedOf, stateOfPurge, totalOf } from '../../../shared/protocol/rest/bulk-counts.ts'
-import type { ChangeJobsBody } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import { needsOfPurge, onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { visibleRelatives } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import type { Caller } from '../../../shared/security/caller.ts'
 import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
@@ -21,13 +20,14 @@ import { openToChange, openToHandle, requireSearch } from '../queues/job-rights.
 import { requireLevel } from '../queues/level.ts'
 import { requireServing } from './serving.ts'
 
+type ChangeCall = CallOf<typeof routes.changeJobsAtStorage>
+
 export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, async (context, call) => {
   const { body, caller } = call
   const { action, filter, dryRun: isDryRun, append, after } = body
-  const name = nameIn(call.params.groupId, call.query)
   const phases = phasesToChange(action, body.state)
   const open = action === 'purge' && jobTestOf(filter) === null ? openToPurge : openToChangeMany
-  const queue = await open(context, name, caller, body, phases)
+  const queue = await open(context, call, phases)
   const {
     tally,
     spared,
@@ -57,17 +57,16 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
 
 async function openToPurge(
   context: StorageContext,
-  name: string,
-  caller: Caller,
-  { state }: ChangeJobsBody,
+  call: ChangeCall,
   phases: readonly Phase[],
 ): Promise<QueueJobs> {
+  const name = groupIn(call)
   requireServing(context)
-  if (state !== 'unfinished' && phases.join() !== 'dead')
+  if (call.body.state !== 'unfinished' && phases.join() !== 'dead')
     requireLevel(context, { since: PURGES_TAKE_A_STATE }, 'to purge one state needs')
   const queue = await QueueJobs.open(context, name)
   const { image } = context.node
-  const access = context.security.accessOf(caller)
+  const access = context.security.accessOf(call.caller)
   const scheduleTopic = image.topic(scheduleNameOf(name))?.name ?? null
   const { letterTopic } = shareRulesOf(image.cluster, name)
   requireAll(access, needsOfPurge(access, { topics: queue.topicNames, letterTopic, scheduleTopic }, phases))
@@ -76,16 +75,16 @@ async function openToPurge(
 
 async function openToChangeMany(
   context: StorageContext,
-  name: string,
-  caller: Caller,
-  { action, filter, append, dryRun }: ChangeJobsBody,
+  call: ChangeCall,
   phases: readonly Phase[],
 ): Promise<QueueJobs> {
+  const { action, filter, append, dryRun } = call.body
+  const name = groupIn(call)
   const isOfDead = phases.join() === 'dead'
   const queue = await (isOfDead
-    ? openToHandle(context, name, caller)
-    : openToChange(context, name, caller, action === 'retry' ? action : 'remove'))
-  const access = context.security.accessOf(caller)
+    ? openToHandle(context, call)
+    : openToChange(context, call, action === 'retry' ? action : 'remove'))
+  const access = context.security.accessOf(call.caller)
   // Also from a caller who may not know of the schedule, as for a purge.
   const schedule = isOfDead ? undefined : context.node.image.topic(scheduleNameOf(name))
   requireAll(access, [
@@ -93,7 +92,7 @@ async function openToChangeMany(
     // Every reader of the topic sees these records, so here an operator needs the permission too.
     ...(append === true ? queue.topicNames.map(topic => onTopic('WRITE', topic)) : []),
   ])
-  if (jobTestOf(filter) !== null) requireSearch(context, caller, queue.topics, phases)
+  if (jobTestOf(filter) !== null) requireSearch(context, call.caller, queue.topics, phases)
   // Redrives of one queue take turns, which only one node can see to.
   const isCoordinator = context.peers.coordinatorOf(name) === context.broker.clusterView.brokerId
   if (action === 'retry' && phases.includes('dead') && dryRun !== true && !isCoordinator)
@@ -105,11 +104,9 @@ async function openToChangeMany(
 }
 
 /** For the route that has no cursor. The metadata node has checked the permissions. */
-export const handlePurgeQueue = storageEndpoint(
-  routes.purgeCoordinatedQueue,
-  async (context, { params, query, body }) => {
-    const phases = phasesToChange('purge', stateOfPurge(body.letterTopic === undefined ? body.state : 'dead'))
-    const tally = await (await QueueJobs.open(context, nameIn(params.groupId, query))).purge(phases)
-    return body.counts === true ? purgedOf(tally, phases) : new Answer(204)
-  },
-)
+export const handlePurgeQueue = storageEndpoint(routes.purgeCoordinatedQueue, async (context, call) => {
+  const { body } = call
+  const phases = phasesToChange('purge', stateOfPurge(body.letterTopic === undefined ? body.state : 'dead'))
+  const tally = await (await QueueJobs.open(context, groupIn(call))).purge(phases)
+  return body.counts === true ? purgedOf(tally, phases) : new Answer(204)
+})

@@ -3,7 +3,7 @@ import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { JOBS_HAVE_CHILDREN, supports } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
@@ -45,38 +45,32 @@ export const handleReadChildren = storageEndpoint(routes.readChildren, async (co
   return { ...page, children: page.children.map(child => ({ ...child, result: null, reason: null })) }
 })
 
-export const handleShowFlow = storageEndpoint(
-  routes.showFlowAtStorage,
-  async (context, { params, query, caller }) => {
-    const queue = nameIn(params.groupId, query)
-    const access = context.security.accessOf(caller)
-    scheduleOfFlows(context, queue)
-    const jobs = await flowTreeOf(context, queue, query.id, {
-      seesStatuses: other => access.sees(onStatuses(access, 'READ', other)),
-      seesContent: other => access.sees(onTopic('READ', scheduleNameOf(other))),
-    })
-    return { jobs }
-  },
-)
+export const handleShowFlow = storageEndpoint(routes.showFlowAtStorage, async (context, call) => {
+  const queue = groupIn(call)
+  const access = context.security.accessOf(call.caller)
+  scheduleOfFlows(context, queue)
+  const jobs = await flowTreeOf(context, queue, call.query.id, {
+    seesStatuses: other => access.sees(onStatuses(access, 'READ', other)),
+    seesContent: other => access.sees(onTopic('READ', scheduleNameOf(other))),
+  })
+  return { jobs }
+})
 
-export const handleCancelFlow = storageEndpoint(
-  routes.cancelFlowAtStorage,
-  async (context, { params, query, body, caller }) => {
-    const queue = nameIn(params.groupId, query)
-    const schedule = scheduleOfFlows(context, queue)
-    const reach = reachOf(context, caller)
-    const changes = [{ cancel: { id: body.id } }]
-    const changed = await context.jobs.tracked.change(
-      schedule,
-      queue,
-      { changes },
-      true,
-      Array.isArray(reach) ? { reach } : {},
-    )
-    if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
-    const { error, count } = changed.results[0]!
-    if (error !== undefined) throw errorOf(error)
-    if (changed.leftLetters !== undefined) await dropLeftLetters(context, queue, changed.leftLetters)
-    return { isChanged: count! > 0 }
-  },
-)
+export const handleCancelFlow = storageEndpoint(routes.cancelFlowAtStorage, async (context, call) => {
+  const queue = groupIn(call)
+  const schedule = scheduleOfFlows(context, queue)
+  const reach = reachOf(context, call.caller)
+  const changes = [{ cancel: { id: call.body.id } }]
+  const changed = await context.jobs.tracked.change(
+    schedule,
+    queue,
+    { changes },
+    true,
+    Array.isArray(reach) ? { reach } : {},
+  )
+  if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+  const { error, count } = changed.results[0]!
+  if (error !== undefined) throw errorOf(error)
+  if (changed.leftLetters !== undefined) await dropLeftLetters(context, queue, changed.leftLetters)
+  return { isChanged: count! > 0 }
+})

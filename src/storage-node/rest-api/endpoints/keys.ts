@@ -6,7 +6,7 @@ import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
 import type { KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
@@ -32,60 +32,56 @@ function withoutReason({ lastFailure: _, ...view }: KeyView): KeyView {
   return view
 }
 
-export const handleListKeys = storageEndpoint(
-  routes.listKeysAtStorage,
-  async (context, { params, query, caller }) => {
-    const schedule = requireDirect(context, nameIn(params.groupId, query), 'counts by key need')
-    const { name: _, ...asked } = query
-    const access = context.security.accessOf(caller)
-    const reading = onTopic('READ', schedule.name)
-    if (asked.search !== undefined) requireRights(context, caller, [reading])
-    // A leader of 0.7 would ignore the text of a search, and does not know these orders.
-    if (asked.search !== undefined || asked.by === 'failures' || asked.by === 'full')
-      requireLevel(
-        context,
-        { since: KEYS_CAN_BE_SEARCHED },
-        'to search keys, or to list failing or full ones, needs',
-      )
-    const end = context.clock.monotonic() + SEARCH_MS
-    let list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
-    for (
-      let left = Number.POSITIVE_INFINITY;
-      list !== UNKNOWN && (list.unsearched ?? left) < left && context.clock.monotonic() < end;
-    ) {
-      left = list.unsearched!
-      list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
-    }
-    if (list === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
-    if (access.sees(reading)) return list
-    const hidden = asked.key === undefined && { key: null, isShown: false }
-    return { ...list, keys: list.keys.map(one => ({ ...withoutReason(one), ...hidden })) }
-  },
-)
-
-export const handleSetKey = storageEndpoint(
-  routes.setKeyAtStorage,
-  async (context, { params, query, body, caller }) => {
-    const queue = nameIn(params.groupId, query)
-    const schedule = requireDirect(context, queue, 'the settings of one key need')
-    const rate = checkOwnConfig('group', LIMIT_CONFIGS.ratePerKey, body.rate ?? '', undefined, undefined)
-    if ('fault' in rate)
-      throw new DmqError('INVALID_REQUEST', rate.fault.replace(LIMIT_CONFIGS.ratePerKey, 'rate'))
-    if ((body.maxRunning ?? 1) !== 1 && shareRulesOf(context.node.image.cluster, queue).isOrdered)
-      throw new DmqError(
-        'INVALID_REQUEST',
-        `maxRunning is ${body.maxRunning}, and order by key runs one job of a key at a time. Leave it out`,
-      )
-    const checked = body.rate === undefined ? body : { ...body, rate: rate.value ?? '' }
-    const view = await context.jobs.tracked.ask('setKey', schedule, { body: checked })
-    if (view === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
-    const isIgnored = (body.weight ?? 1) !== 1 && !shareRulesOf(context.node.image.cluster, queue).isFair
-    const warning = `the weight is stored, and has no effect until the queue is fair: dmq queue create ${queue} --fair`
-    const mayRead = context.security.accessOf(caller).sees(onTopic('READ', schedule.name))
-    if (view !== 'noRoom') return { ...(mayRead ? view : withoutReason(view)), ...(isIgnored && { warning }) }
-    throw new DmqError(
-      'SCHEDULE_FULL',
-      `the leader of ${schedule.name} has no room for another key. Let workers catch up, or raise its --memory`,
+export const handleListKeys = storageEndpoint(routes.listKeysAtStorage, async (context, call) => {
+  const { caller } = call
+  const schedule = requireDirect(context, groupIn(call), 'counts by key need')
+  const { name: _, ...asked } = call.query
+  const access = context.security.accessOf(caller)
+  const reading = onTopic('READ', schedule.name)
+  if (asked.search !== undefined) requireRights(context, caller, [reading])
+  // A leader of 0.7 would ignore the text of a search, and does not know these orders.
+  if (asked.search !== undefined || asked.by === 'failures' || asked.by === 'full')
+    requireLevel(
+      context,
+      { since: KEYS_CAN_BE_SEARCHED },
+      'to search keys, or to list failing or full ones, needs',
     )
-  },
-)
+  const end = context.clock.monotonic() + SEARCH_MS
+  let list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
+  for (
+    let left = Number.POSITIVE_INFINITY;
+    list !== UNKNOWN && (list.unsearched ?? left) < left && context.clock.monotonic() < end;
+  ) {
+    left = list.unsearched!
+    list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
+  }
+  if (list === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+  if (access.sees(reading)) return list
+  const hidden = asked.key === undefined && { key: null, isShown: false }
+  return { ...list, keys: list.keys.map(one => ({ ...withoutReason(one), ...hidden })) }
+})
+
+export const handleSetKey = storageEndpoint(routes.setKeyAtStorage, async (context, call) => {
+  const { body } = call
+  const queue = groupIn(call)
+  const schedule = requireDirect(context, queue, 'the settings of one key need')
+  const rate = checkOwnConfig('group', LIMIT_CONFIGS.ratePerKey, body.rate ?? '', undefined, undefined)
+  if ('fault' in rate)
+    throw new DmqError('INVALID_REQUEST', rate.fault.replace(LIMIT_CONFIGS.ratePerKey, 'rate'))
+  if ((body.maxRunning ?? 1) !== 1 && shareRulesOf(context.node.image.cluster, queue).isOrdered)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `maxRunning is ${body.maxRunning}, and order by key runs one job of a key at a time. Leave it out`,
+    )
+  const checked = body.rate === undefined ? body : { ...body, rate: rate.value ?? '' }
+  const view = await context.jobs.tracked.ask('setKey', schedule, { body: checked })
+  if (view === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+  const isIgnored = (body.weight ?? 1) !== 1 && !shareRulesOf(context.node.image.cluster, queue).isFair
+  const warning = `the weight is stored, and has no effect until the queue is fair: dmq queue create ${queue} --fair`
+  const mayRead = context.security.accessOf(call.caller).sees(onTopic('READ', schedule.name))
+  if (view !== 'noRoom') return { ...(mayRead ? view : withoutReason(view)), ...(isIgnored && { warning }) }
+  throw new DmqError(
+    'SCHEDULE_FULL',
+    `the leader of ${schedule.name} has no room for another key. Let workers catch up, or raise its --memory`,
+  )
+})

@@ -1,5 +1,4 @@
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { ChangedJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
@@ -12,34 +11,29 @@ import { type StorageContext, storageEndpoint } from '../context.ts'
 import { reachOf } from '../queues/flow-checks.ts'
 import { openToChange, openToHandle, visibleJob } from '../queues/job-rights.ts'
 
-export const handleFindJob = storageEndpoint(
-  routes.findJobAtStorage,
-  async (context, { params, query, caller }) => {
-    const queue = await openToHandle(context, nameIn(params.groupId, query), caller)
-    const { all, ...lookup } = await queue.find(query)
-    return { jobs: all.map(found => visibleJob(context, caller, queue.topics, found)), ...lookup }
-  },
-)
+export const handleFindJob = storageEndpoint(routes.findJobAtStorage, async (context, call) => {
+  const queue = await openToHandle(context, call)
+  const { all, ...lookup } = await queue.find(call.query)
+  return { jobs: all.map(found => visibleJob(context, call.caller, queue.topics, found)), ...lookup }
+})
 
-export const handleShowOutcomes = storageEndpoint(
-  routes.showOutcomesAtStorage,
-  async (context, { params, query, caller }) => {
-    const queue = await openToHandle(context, nameIn(params.groupId, query), caller)
-    const { topics } = queue
-    const positions = query.jobs.split(',').map(text => {
-      const [partition, offset] = text.split(':').map(Number) as [number, number]
-      return { partition, offset }
-    })
-    const jobs = await queue.outcomes(positions, query.since ?? 0)
-    const knownSince = await lettersKnownSince(context, topics.letters)
-    const read = onTopic('READ', topics.letters?.name ?? '')
-    if (jobs.every(({ reason }) => reason === null)) return { jobs, knownSince }
-    if (!context.security.accessOf(caller).sees(read))
-      return { jobs: jobs.map(job => ({ ...job, reason: null })), knownSince }
-    context.security.audit.used(caller, read)
-    return { jobs, knownSince }
-  },
-)
+export const handleShowOutcomes = storageEndpoint(routes.showOutcomesAtStorage, async (context, call) => {
+  const { query, caller } = call
+  const queue = await openToHandle(context, call)
+  const { topics } = queue
+  const positions = query.jobs.split(',').map(text => {
+    const [partition, offset] = text.split(':').map(Number) as [number, number]
+    return { partition, offset }
+  })
+  const jobs = await queue.outcomes(positions, query.since ?? 0)
+  const knownSince = await lettersKnownSince(context, topics.letters)
+  const read = onTopic('READ', topics.letters?.name ?? '')
+  if (jobs.every(({ reason }) => reason === null)) return { jobs, knownSince }
+  if (!context.security.accessOf(caller).sees(read))
+    return { jobs: jobs.map(job => ({ ...job, reason: null })), knownSince }
+  context.security.audit.used(caller, read)
+  return { jobs, knownSince }
+})
 
 export const handleRetryJob = storageEndpoint(routes.retryJobAtStorage, (context, call) =>
   act(context, call, 'retry'),
@@ -50,10 +44,11 @@ export const handleRemoveJob = storageEndpoint(routes.removeJobAtStorage, (conte
 
 async function act(
   context: StorageContext,
-  { params, query, body, caller }: CallOf<typeof routes.retryJobAtStorage>,
+  call: CallOf<typeof routes.retryJobAtStorage>,
   action: JobAction,
 ): Promise<ChangedJob> {
-  const queue = await openToChange(context, nameIn(params.groupId, query), caller, action)
+  const { body, caller } = call
+  const queue = await openToChange(context, call, action)
   const access = context.security.accessOf(caller)
   const { found, isChanged } = await queue.act(
     body,

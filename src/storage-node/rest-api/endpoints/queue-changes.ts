@@ -2,7 +2,7 @@
 
 import { DmqError, ERRORS, type ErrorCode } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -25,13 +25,13 @@ function pausing(
   atStorage: typeof routes.pauseQueueAtStorage | typeof routes.resumeQueueAtStorage,
   route: typeof routes.pauseQueue | typeof routes.resumeQueue,
 ) {
-  return storageEndpoint(atStorage, (context, { params, query, headers, caller }) => {
-    const key = headers['idempotency-key']
-    const request = requestOf(route, { params: { groupId: nameIn(params.groupId, query) } })
+  return storageEndpoint(atStorage, (context, call) => {
+    const key = call.headers['idempotency-key']
+    const request = requestOf(route, { params: { groupId: groupIn(call) } })
     return passOn(context, {
       ...request,
       ...(typeof key === 'string' && { headers: { 'idempotency-key': key } }),
-      caller,
+      caller: call.caller,
     })
   })
 }
@@ -39,21 +39,17 @@ function pausing(
 export const handlePassOnPause = pausing(routes.pauseQueueAtStorage, routes.pauseQueue)
 export const handlePassOnResume = pausing(routes.resumeQueueAtStorage, routes.resumeQueue)
 
-export const handlePassOnPurge = storageEndpoint(
-  routes.purgeQueueAtStorage,
-  (context, { params, query, body, caller }) => {
-    const request = requestOf(routes.purgeQueue, { params: { groupId: nameIn(params.groupId, query) }, body })
-    return passOn(context, { ...request, caller })
-  },
-)
+export const handlePassOnPurge = storageEndpoint(routes.purgeQueueAtStorage, (context, call) => {
+  const { body, caller } = call
+  const request = requestOf(routes.purgeQueue, { params: { groupId: groupIn(call) }, body })
+  return passOn(context, { ...request, caller })
+})
 
-export const handlePassOnLimits = storageEndpoint(
-  routes.limitQueueAtStorage,
-  (context, { params, query, body, caller }) => {
-    const request = requestOf(routes.limitQueue, { params: { groupId: nameIn(params.groupId, query) }, body })
-    return passOn(context, { ...request, caller })
-  },
-)
+export const handlePassOnLimits = storageEndpoint(routes.limitQueueAtStorage, (context, call) => {
+  const { body, caller } = call
+  const request = requestOf(routes.limitQueue, { params: { groupId: groupIn(call) }, body })
+  return passOn(context, { ...request, caller })
+})
 
 async function passOn<R extends PassedOnRoute>(
   { node }: StorageContext,

@@ -2,13 +2,12 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { visibleQueue } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import { directScheduleOf } from '../../delivery/job-store/statuses-of.ts'
@@ -16,13 +15,13 @@ import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import { countRetryReasons, isOfRetries } from '../../jobs/retry-reasons.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
-import { openToList, requireSearch } from '../queues/job-rights.ts'
+import { openToList, type QueueCall, requireSearch } from '../queues/job-rights.ts'
 
 const LIMIT = 100
 const QUEUES_AT_ONCE = 4
 
-export const handleOpenQueue = storageEndpoint(routes.openQueue, async (context, { params, query, body }) => {
-  const { isNew } = await context.jobs.queues.open(nameIn(params.groupId, query), body)
+export const handleOpenQueue = storageEndpoint(routes.openQueue, async (context, call) => {
+  const { isNew } = await context.jobs.queues.open(groupIn(call), call.body)
   return { isNew, version: context.node.image.version }
 })
 
@@ -46,66 +45,59 @@ export const handleListCoordinatedQueues = storageEndpoint(routes.listCoordinate
   return { queues: rows }
 })
 
-export const handleDescribeQueue = storageEndpoint(
-  routes.describeQueueAtStorage,
-  async (context, { params, query, caller }) => {
-    const queue = await (await QueueJobs.open(context, nameIn(params.groupId, query))).count()
-    return visibleQueue(context.security.accessOf(caller), queue)
-  },
-)
+export const handleDescribeQueue = storageEndpoint(routes.describeQueueAtStorage, async (context, call) => {
+  const queue = await (await QueueJobs.open(context, groupIn(call))).count()
+  return visibleQueue(context.security.accessOf(call.caller), queue)
+})
 
-export const handleListJobs = storageEndpoint(
-  routes.listJobsAtStorage,
-  async (context, { params, query, caller }) => {
-    const queue = await QueueJobs.open(context, nameIn(params.groupId, query))
-    const access = context.security.accessOf(caller)
-    const topics = queue.topicNames.filter(
-      topic => (query.topic ?? topic) === topic && access.sees(onTopic('DESCRIBE', topic)),
+export const handleListJobs = storageEndpoint(routes.listJobsAtStorage, async (context, call) => {
+  const { query, caller } = call
+  const queue = await QueueJobs.open(context, groupIn(call))
+  const access = context.security.accessOf(caller)
+  const topics = queue.topicNames.filter(
+    topic => (query.topic ?? topic) === topic && access.sees(onTopic('DESCRIBE', topic)),
+  )
+  const reads = topics.map(topic => onTopic('READ', topic)).filter(need => access.sees(need))
+  for (const need of reads) context.security.audit.used(caller, need)
+  return queue.listByOffset({
+    state: query.state === 'acquired' ? 'running' : query.state,
+    partition: query.partition,
+    from: query.from ?? 0,
+    limit: query.limit ?? LIMIT,
+    topics,
+    readable: reads.map(({ resourceName }) => resourceName),
+  })
+})
+
+export const handleListLetters = storageEndpoint(routes.listLettersAtStorage, async (context, call) => {
+  const { query } = call
+  const queue = await openToReadDead(context, call)
+  return queue.dead.letters({ ...query, limit: query.limit ?? LIMIT })
+})
+
+export const handleCountReasons = storageEndpoint(routes.countReasonsAtStorage, async (context, call) => {
+  const { query, caller } = call
+  const { state = 'dead', before } = query
+  if (before !== undefined && isOfRetries(before) !== (state === 'retrying'))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `before is a cursor of another state; expected the next of a count of ${state} jobs`,
     )
-    const reads = topics.map(topic => onTopic('READ', topic)).filter(need => access.sees(need))
-    for (const need of reads) context.security.audit.used(caller, need)
-    return queue.listByOffset({
-      state: query.state === 'acquired' ? 'running' : query.state,
-      partition: query.partition,
-      from: query.from ?? 0,
-      limit: query.limit ?? LIMIT,
-      topics,
-      readable: reads.map(({ resourceName }) => resourceName),
-    })
-  },
-)
-
-export const handleListLetters = storageEndpoint(
-  routes.listLettersAtStorage,
-  async (context, { params, query, caller }) => {
-    const queue = await openToReadDead(context, nameIn(params.groupId, query), caller)
-    return queue.dead.letters({ ...query, limit: query.limit ?? LIMIT })
-  },
-)
-
-export const handleCountReasons = storageEndpoint(
-  routes.countReasonsAtStorage,
-  async (context, { params, query, caller }) => {
-    const { state = 'dead', before } = query
-    if (before !== undefined && isOfRetries(before) !== (state === 'retrying'))
-      throw new DmqError(
-        'INVALID_REQUEST',
-        `before is a cursor of another state; expected the next of a count of ${state} jobs`,
-      )
-    if (state === 'retrying') {
-      const listed = await openToList(context, nameIn(params.groupId, query), caller)
-      requireSearch(context, caller, listed.topics, [state])
-      return countRetryReasons(listed, jobTestOf(query), before, context.clock)
-    }
-    const queue = await openToReadDead(context, nameIn(params.groupId, query), caller)
-    if (queue.topics.letters === null && (await queue.count()).dead !== 0)
-      requireSearch(context, caller, queue.topics, ['dead'])
-    return queue.dead.countReasons(jobTestOf(query), query.before)
-  },
-)
+  if (state === 'retrying') {
+    const listed = await openToList(context, call)
+    requireSearch(context, caller, listed.topics, [state])
+    return countRetryReasons(listed, jobTestOf(query), before, context.clock)
+  }
+  const queue = await openToReadDead(context, call)
+  if (queue.topics.letters === null && (await queue.count()).dead !== 0)
+    requireSearch(context, caller, queue.topics, ['dead'])
+  return queue.dead.countReasons(jobTestOf(query), query.before)
+})
 
 /** Throws if there is no such queue, or the caller may not read its dead letters. */
-async function openToReadDead(context: StorageContext, name: string, caller: Caller): Promise<QueueJobs> {
+async function openToReadDead(context: StorageContext, call: QueueCall): Promise<QueueJobs> {
+  const { caller } = call
+  const name = groupIn(call)
   const queue = await QueueJobs.open(context, name)
   const { letterTopic } = shareRulesOf(context.node.image.cluster, name)
   if (letterTopic === null) return queue
@@ -116,7 +108,7 @@ async function openToReadDead(context: StorageContext, name: string, caller: Cal
 }
 
 export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, async (context, call) => {
-  const group = nameIn(call.params.groupId, call.query)
+  const group = groupIn(call)
   for (const { id: topicId, name, rows } of call.body.topics.flatMap(
     one => context.node.image.topic(one) ?? [],
   ))
@@ -132,10 +124,10 @@ export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, 
 })
 
 export const handleRedriveQueue = storageEndpoint(routes.redriveCoordinatedQueue, async (context, call) =>
-  (await QueueJobs.open(context, nameIn(call.params.groupId, call.query))).redrive(call.body),
+  (await QueueJobs.open(context, groupIn(call))).redrive(call.body),
 )
 
 export const handleDeleteQueue = storageEndpoint(routes.deleteCoordinatedQueue, async (context, call) => {
-  await context.jobs.queues.delete(nameIn(call.params.groupId, call.query))
+  await context.jobs.queues.delete(groupIn(call))
   return new Answer(204)
 })

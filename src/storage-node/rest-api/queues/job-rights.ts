@@ -8,6 +8,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import { groupIn, type NamesGroup } from '../../../shared/protocol/rest/named-path.ts'
 import { olderStateOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
@@ -24,22 +25,20 @@ import { requireServing } from '../endpoints/serving.ts'
 import { requireLevel } from './level.ts'
 import { bareStatus } from './tracked-queue.ts'
 
+export type QueueCall = NamesGroup & { readonly caller: Caller }
+
 /** Opens a queue with the topics that the caller may know of. */
-export function openToList(context: StorageContext, queue: string, caller: Caller): Promise<QueueJobs> {
-  const access = context.security.accessOf(caller)
-  return QueueJobs.open(context, queue, topic => access.sees(onTopic('DESCRIBE', topic)))
+export function openToList(context: StorageContext, call: QueueCall): Promise<QueueJobs> {
+  const access = context.security.accessOf(call.caller)
+  return QueueJobs.open(context, groupIn(call), topic => access.sees(onTopic('DESCRIBE', topic)))
 }
 
 /** The same for a caller who looks for a single job, which takes the permissions of a redrive. */
-export async function openToHandle(
-  context: StorageContext,
-  name: string,
-  caller: Caller,
-): Promise<QueueJobs> {
+export async function openToHandle(context: StorageContext, call: QueueCall): Promise<QueueJobs> {
   requireServing(context)
-  const queue = await openToList(context, name, caller)
-  const access = context.security.accessOf(caller)
-  const { letterTopic } = shareRulesOf(context.node.image.cluster, name)
+  const queue = await openToList(context, call)
+  const access = context.security.accessOf(call.caller)
+  const { letterTopic } = shareRulesOf(context.node.image.cluster, groupIn(call))
   const names = [...queue.topicNames, ...(letterTopic === null ? [] : [letterTopic])]
   requireAll(
     access,
@@ -50,11 +49,10 @@ export async function openToHandle(
 
 export async function openToChange(
   context: StorageContext,
-  queueName: string,
-  caller: Caller,
+  call: QueueCall,
   action: JobAction,
 ): Promise<QueueJobs> {
-  const queue = await openToHandle(context, queueName, caller)
+  const queue = await openToHandle(context, call)
   const { name, config } = onlyTopicOf(queue.topics)
   requireLevel(context, messages.changeJobs, `to ${action} a single job needs`)
   if (!config[COPY_OF]) return queue
