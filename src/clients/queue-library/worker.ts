@@ -16,21 +16,17 @@ import { textIn } from './job-value.ts'
 import { Locks } from './locks.ts'
 import { mayRetry, type Nodes } from './nodes.ts'
 import { Poller } from './poller.ts'
+import type { JobQueue } from './queue.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
-import type { Handler, Job, QueueOptions, StopOptions, Worker, WorkerStatus, WorkOptions } from './types.ts'
+import type { Handler, Job, StopOptions, Worker, WorkerStatus, WorkOptions } from './types.ts'
 import type { Verdict } from './verdicts.ts'
 
 /** It leaves time for the last acknowledgements within the 30 s that Kubernetes grants a pod. */
 const GRACE_MS = 25_000
 const NAME_LENGTH = 80
 
-type Source<Value> = {
-  readonly name: string
-  readonly topic: string | undefined
-  readonly parse: QueueOptions<Value>['parse']
-  readonly isLossy: boolean
-}
+type Source<Value> = Pick<JobQueue<Value>, 'name' | 'topic' | 'parse' | 'isLossy'>
 
 type Parts<Value> = {
   readonly nodes: Nodes

@@ -11,6 +11,8 @@ import type { Session } from '../session.ts'
 /** How long one request waits for events. */
 export const WAIT_MS = 5_000
 
+type EventsFlags = { readonly after?: string; readonly follow: boolean }
+
 export function logCommand(group: Command): void {
   queueCommand(group, 'log', 'print the lines that a tracked job has logged', 'reports may')
     .argument('<id>')
@@ -32,7 +34,7 @@ export function eventsCommand(group: Command): void {
   )
     .option('--after <cursor>', 'begin behind this event; 0: with all that are kept (default: from now on)')
     .option('--no-follow', 'end when all events so far are printed')
-    .action(onQueue<{ readonly after?: string; readonly follow: boolean }>(followEvents))
+    .action(onQueue<EventsFlags>(followEvents))
 }
 
 export async function statusOf(
@@ -59,11 +61,7 @@ export async function statusOf(
   return { status: jobs[0], log }
 }
 
-async function followEvents(
-  session: Session,
-  groupId: string,
-  flags: { readonly after?: string; readonly follow: boolean },
-): Promise<void> {
+async function followEvents(session: Session, groupId: string, flags: EventsFlags): Promise<void> {
   let storage = await storageClient(session, WAIT_MS)
   for (let { after } = flags, count = 1; flags.follow || count > 0; ) {
     const ask = () =>

@@ -6,6 +6,7 @@ import type { StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { JobPage } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { countAllReasons, redriveAll } from '../../../shared/protocol/rest/queue-counts.ts'
+import type { BodyOf, Sendable } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'
 
@@ -42,11 +43,7 @@ export function countByReason(
 export async function takeDead(
   { client }: Session,
   groupId: string,
-  body: {
-    readonly filter: DeadFilter | undefined
-    readonly append?: boolean | undefined
-    readonly drop?: true
-  },
+  body: Sendable<BodyOf<typeof routes.redriveQueue>>,
 ): Promise<Redriven> {
   const sums = await redriveAll(next =>
     client.call(routes.redriveQueue, { params: { groupId }, body: { ...body, next: next ?? undefined } }),

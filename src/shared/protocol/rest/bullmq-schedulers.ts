@@ -2,6 +2,7 @@
 
 import type { JobStatus } from './status-schemas.ts'
 import { NEXT_RUN, TRACKED_LIMITS } from './tracked-limits.ts'
+import type { Note } from './tracked-read-schemas.ts'
 import type { Change } from './tracked-schemas.ts'
 
 const NOTE = 'scheduler '
@@ -26,13 +27,7 @@ export function schedulerJobId(id: string, at: number): string {
 }
 
 /** Null: it is no job scheduler. Any client can write a note with any text. */
-export function schedulerIn({
-  name,
-  value,
-}: {
-  readonly name: string
-  readonly value: string
-}): JobScheduler | null {
+export function schedulerIn({ name, value }: Pick<Note, 'name' | 'value'>): JobScheduler | null {
   if (!name.startsWith(NOTE) || name === NOTE || name.length > NOTE.length + SCHEDULER_ID_LENGTH_MAX)
     return null
   try {

@@ -17,7 +17,7 @@ import { awaitQuota } from '../endpoints/quota.ts'
 import { requireRights } from './acknowledge.ts'
 import { type DirectLook, DirectLooks } from './direct-jobs.ts'
 import { type AskedQueue, isAnswer, type ReceiveAsked, type Received, type Reception } from './reception.ts'
-import { receiveFromTopics } from './topic-jobs.ts'
+import { receiveFromTopics, type TopicLook } from './topic-jobs.ts'
 
 const LEADERS_POLL_MS = 50
 
@@ -95,15 +95,7 @@ class InOrder {
       else this.#parts.push({ first, queues: [queue], direct: null })
   }
 
-  async receive({
-    waitMs,
-    isRepeat,
-    beside,
-  }: {
-    waitMs: number
-    isRepeat: boolean
-    beside: (() => Promise<void>) | undefined
-  }): Promise<Received> {
+  async receive({ waitMs, isRepeat, beside }: TopicLook): Promise<Received> {
     const { context, left, checkRights } = this.#reception
     const sources = this.#queues.map(({ group, topic }) => ({ group, topicId: topic.id }))
     const received = this.#queues.map((): ReceivedJob[] => [])
