@@ -56,7 +56,7 @@ describe('the slots of a direct queue', () => {
     const queue = await queueIn(scene, 'renewed', 'direct', { order: 'key' })
     await queue.add(['a1'], { key: 'a', descendants: [{ queue: 'renewed', id: 'c', value: 'c' }] })
     await scene.accept('renewed', await scene.take('renewed', 1))
-    const [{ receipt }] = await scene.take('renewed', 1)
+    const { receipt } = (await scene.take('renewed', 1))[0]!
     const { lock } = (await queue.tracked().store.statusAt(queue.tracked().store.table.first('active')))!
       .claim!
     await queue.send(['a2'], 'a')
