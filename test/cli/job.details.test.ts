@@ -96,6 +96,25 @@ test('job wait ends with its job, whether that is tracked or not', async () => {
   assert.deepEqual([tracked!.code, tracked!.err], [1, 'dmq: JOB_FAILED: the job has failed: late\n'])
 })
 
+test('job wait goes on at another storage node when its own stops', async t => {
+  await using own = await InnerCluster.start(3)
+  await own.dmq('queue', 'create', 'waits', '--direct')
+  await own.dmq('job', 'send', 'waits', '--value', '1', '--id', 'report')
+  const isWaiting = Promise.withResolvers<number>()
+  for (const [i, { jobs }] of own.nodes.running.entries()) {
+    const events = jobs.tracked.events.bind(jobs.tracked)
+    t.mock.method(jobs.tracked, 'events', (...given: Parameters<typeof events>) => {
+      if (given[1].waitMs > 0) isWaiting.resolve(i + 1)
+      return events(...given)
+    })
+  }
+  const waited = runDmq(own.url, '', ['job', 'wait', 'waits', 'report', '--timeout', '120s'])
+  await own.kill(await Promise.race([isWaiting.promise, waited.then(({ err }) => assert.fail(err))]))
+  await own.dmq('queue', 'receive', 'waits', '--wait', '60s', '--accept')
+  const { code, out, err } = await waited
+  assert.deepEqual([code, out, err], [0, 'the job has completed without a result\n', ''])
+})
+
 test('dmq cron lists and deletes a job scheduler of BullMQ, by the name of its queue', async t => {
   const app = new Application(bullmq, dmqBackend({ urls: cluster.storage[0]!.url, timeoutMs: 150_000 }))
   t.after(() => app.close())

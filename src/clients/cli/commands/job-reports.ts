@@ -2,6 +2,8 @@ import type { Command } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import type { AnswerOf, BodyOf, Sendable } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { eventText } from '../queues/job-texts.ts'
@@ -61,19 +63,26 @@ export async function statusOf(
   return { status: jobs[0], log }
 }
 
-async function followEvents(session: Session, groupId: string, flags: EventsFlags): Promise<void> {
+type EventReader = (
+  body: Sendable<BodyOf<typeof routes.readJobEvents>>,
+) => Promise<AnswerOf<typeof routes.readJobEvents>>
+
+/** Every storage node serves the events of a queue, so the reader goes on at another one when its own stops. */
+export async function eventReader(session: Session, groupId: string): Promise<EventReader> {
   let storage = await storageClient(session, WAIT_MS)
+  return async body => {
+    const request = requestOf(routes.readJobEvents, { params: { groupId }, body })
+    const response = await storage.askOne(storage.urls[0]!, request)
+    if (response !== null) return response
+    storage = await storageClient(session, WAIT_MS)
+    return (await storage.exchange(request)).body
+  }
+}
+
+async function followEvents(session: Session, groupId: string, flags: EventsFlags): Promise<void> {
+  const read = await eventReader(session, groupId)
   for (let { after } = flags, count = 1; flags.follow || count > 0; ) {
-    const ask = () =>
-      storage.call(routes.readJobEvents, {
-        params: { groupId },
-        body: { after, waitMs: flags.follow ? WAIT_MS : 0 },
-      })
-    const { events, next, hasGap } = await ask().catch(async error => {
-      if (!(error instanceof RequestFailed && error.mayRetry)) throw error
-      storage = await storageClient(session, WAIT_MS)
-      return ask()
-    })
+    const { events, next, hasGap } = await read({ after, waitMs: flags.follow ? WAIT_MS : 0 })
     if (hasGap) session.note('EVENTS_MISSED', 'events before the next one are no longer kept')
     for (const event of events) session.printLine(event, () => eventText(event))
     after = next

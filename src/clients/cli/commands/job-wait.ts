@@ -4,12 +4,11 @@ import { printable } from '../../../shared/base/printable.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import { phaseOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { duration } from '../arguments.ts'
-import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
+import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'
-import { statusOf, WAIT_MS } from './job-reports.ts'
+import { eventReader, statusOf, WAIT_MS } from './job-reports.ts'
 import { findJobs, jobCommand, whichOf } from './job-show.ts'
 
 /** A job that is not tracked has no events. */
@@ -101,14 +100,13 @@ function failed(reason: string | null | undefined): RequestFailed {
 type Watch = (id: string, end: number) => Promise<void>
 
 async function watchEvents(session: Session, groupId: string): Promise<Watch> {
-  const storage = await storageClient(session, WAIT_MS)
+  const read = await eventReader(session, groupId)
   // Only those who may read results may read events.
-  let { next: after } = await storage.call(routes.readJobEvents, { params: { groupId }, body: {} })
+  let { next: after } = await read({})
   return async (id, end) => {
     const recheckAt = Math.min(end, Date.now() + WAIT_MS)
     for (let isMeant = false; !isMeant && Date.now() < recheckAt; ) {
-      const body = { after, waitMs: Math.max(0, recheckAt - Date.now()) }
-      const { events, next } = await storage.call(routes.readJobEvents, { params: { groupId }, body })
+      const { events, next } = await read({ after, waitMs: Math.max(0, recheckAt - Date.now()) })
       isMeant = events.some(event => event.id === id)
       after = next
     }
