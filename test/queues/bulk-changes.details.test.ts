@@ -6,6 +6,7 @@ import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
+import { Transaction } from '../../src/storage-node/delivery/job-store/transaction.ts'
 import { Reconciler } from '../../src/storage-node/delivery/on-topic/reconciler.ts'
 import { Queues } from '../../src/storage-node/delivery/operators/queues.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
@@ -351,6 +352,25 @@ describe('changes of many jobs', () => {
         /2 of the jobs have a parent in many-\d+, such as parent\./,
       )
     assert.equal((await lower.phases()).available, 2)
+  })
+
+  test('a job that does not fit into its transaction is counted once among the relatives', async t => {
+    const [upper, lower] = [await newQueue('direct'), await newQueue('direct')]
+    await upper.add(['parent'], {
+      descendants: named('child', 3).map(id => ({ queue: lower.name, id, value: id })),
+    })
+    await lower.untilPhases({ available: 3 })
+    const { keepIfItFits } = Transaction.prototype
+    let undone = 0
+    t.mock.method(Transaction.prototype, 'keepIfItFits', function (this: Transaction, since: any) {
+      if (this.store !== lower.tracked().store || since.isEmpty || undone > 0)
+        return keepIfItFits.call(this, since)
+      undone += 1
+      this.rollBack(since)
+      return false
+    })
+    const { changed, flows } = await lower.changeAll({ action: 'remove', state: 'unfinished' })
+    assert.deepEqual([undone, changed, flows!.relatives[0]!.jobs], [1, 3, 3])
   })
 
   test('a purge takes a parent before its children in the same queue, so that it does not die of them', async () => {

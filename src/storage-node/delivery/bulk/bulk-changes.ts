@@ -133,12 +133,16 @@ export class BulkChanges {
     for (; walk.next < end && !transaction.isHalfFull; walk.next++) {
       const selected = walk.selection.at(walk.next)
       const savepoint = transaction.savepoint()
-      const taken = await transaction.run(own =>
+      const met = await transaction.run(own =>
         (selected.part.list === 'notes' ? freeId : take)(own, selected, run),
       )
       if (!transaction.keepIfItFits(savepoint)) {
         if (!transaction.isEmpty) break
-      } else if (taken) tally[taken] = (tally[taken] ?? 0) + 1
+      } else if (met === 'spared') walk.spared += 1
+      else if (met !== undefined) {
+        if (met.countsAs !== null) tally[met.countsAs] = (tally[met.countsAs] ?? 0) + 1
+        if (run.wanted.action !== 'retry') noteRelatives(walk.relatives, met.status)
+      }
     }
     stepped.tally = tally
     stepped.followUps.push(...transaction.effects.take('followUp', 0))
@@ -158,26 +162,24 @@ function laterOf(given: Tally, stored: StoredNote | undefined): Tally {
   return { ...given, ...(stored && JSON.parse(stored.value)) }
 }
 
-/** Returns the phase in which the job is to be counted. Null: it is not. */
-function take(transaction: Transaction, { id, part }: Selected, run: Run): Phase | null {
+type Taken = { readonly status: Status; readonly countsAs: Phase | null }
+
+/** It counts nothing itself: a change that does not fit into its transaction is undone, and made again in the next one. */
+function take(transaction: Transaction, { id, part }: Selected, run: Run): Taken | 'spared' | undefined {
   const { store } = transaction
-  const { wanted, boundary, test, walk } = run
+  const { wanted, boundary, test } = run
   const status = transaction.statusAt(store.table.get(id))
-  if (status === undefined) return null
+  if (status === undefined) return
   const phase = phaseOfStatus(status, transaction.now, part.waitsForKey === true)
   const verdict = verdictOn(status, phase, wanted, {
     boundary,
     hasLetterTopic: store.rules.letterTopic !== null,
   })
-  if (verdict === 'left' || !matches(transaction, status, test)) return null
-  if (verdict === 'spared') {
-    walk.spared += 1
-    return null
-  }
+  if (verdict === 'left' || !matches(transaction, status, test)) return
+  if (verdict === 'spared') return verdict
 
   const isChanged = run.isDryRun || change(transaction, status, wanted)
-  if (wanted.action !== 'retry') noteRelatives(walk.relatives, status)
-  return isChanged && verdict === 'taken' ? phase : null
+  return { status, countsAs: isChanged && verdict === 'taken' ? phase : null }
 }
 
 function matches(transaction: Transaction, status: Status, test: JobTest | null): boolean {
