@@ -29,7 +29,8 @@ export async function purge(queue: NamedQueue & Queue<unknown>, options: PurgeOp
   try {
     return (await changeAllAnywhere(calls, change, ({ changed }) => (dropped = changed))).changed
   } catch (cause) {
-    if (dropped === 0) keysNeedUpgrade(cause)
+    if (dropped === 0 && key !== undefined) keysNeedUpgrade(cause)
+    if (dropped === 0) throw cause
     const { code, message } = cause as QueueError
     throw new QueueError(code, `the purge has dropped ${dropped} jobs, and others may be left: ${message}`, {
       cause,

@@ -40,3 +40,19 @@ test('a purge without a cursor goes on when it outlasts its request, and its cli
 test('a client gives up on such a purge if it makes no progress', async () => {
   await assert.rejects(slowQueue(0).purgeAll(), /the purge of mails has not finished yet, and goes on/)
 })
+
+for (const dryRun of [false, true])
+  test(`a ${dryRun ? 'preview' : 'purge'} that meets an older node after a newer one counts each job once`, async () => {
+    let left = 300
+    const calls = {
+      async change({ after }: { after?: unknown }) {
+        if (after !== undefined) throw Object.assign(new Error('no such route'), { code: 'NOT_FOUND' })
+        if (!dryRun) left -= 100
+        return { changed: 100, spared: 0, next: 'more' }
+      },
+      purge: async () => ({ jobs: left, scheduled: 0, dead: 0 }),
+      other: () => assert.fail('a purge without a filter is one request'),
+    }
+    const sums = await changeAllAnywhere(calls, { action: 'purge', state: 'unfinished', dryRun }, () => {})
+    assert.deepEqual([sums.changed, sums.counts.jobs], [300, 300])
+  })

@@ -43,7 +43,7 @@ export async function changeAll(
   }
 }
 
-export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'>): ChangeSums {
+export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'> | ChangeSums): ChangeSums {
   const { deleted, unusable, idTaken, stalled } = page.staysDead ?? NOTHING_CHANGED.staysDead
   const before = sums.staysDead
   return {

@@ -30,9 +30,17 @@ export function changeAllAnywhere(
   change: Change,
   onProgress: (sums: ChangeSums) => void,
 ): Promise<ChangeSums> {
-  return changeAll(calls.change, change, onProgress).catch(error =>
-    isOlderNode(error) ? olderChangeAll(calls, change) : Promise.reject(error),
-  )
+  let done = NOTHING_CHANGED
+  const noteProgress = (sums: ChangeSums): void => {
+    done = sums
+    onProgress(sums)
+  }
+  return changeAll(calls.change, change, noteProgress).catch(async error => {
+    if (!isOlderNode(error)) throw error
+    const rest = await olderChangeAll(calls, change)
+    // During an upgrade a newer node may have served the first requests. What it has only counted or spared is met again.
+    return change.dryRun === true ? rest : withPage({ ...done, spared: 0 }, rest)
+  })
 }
 
 function isOlderNode({ code, message }: { readonly code?: string; readonly message: string }): boolean {
