@@ -56,3 +56,17 @@ for (const dryRun of [false, true])
     const sums = await changeAllAnywhere(calls, { action: 'purge', state: 'unfinished', dryRun }, () => {})
     assert.deepEqual([sums.changed, sums.counts.jobs], [300, 300])
   })
+
+test('a retry that meets an older node after a newer one counts the jobs that stay dead once', async () => {
+  const left = { spared: 2, staysDead: { deleted: 3, unusable: 0, idTaken: 0, stalled: null } }
+  const calls = {
+    async change({ after }: { after?: unknown }) {
+      if (after !== undefined) throw Object.assign(new Error('no such route'), { code: 'NOT_FOUND' })
+      return { changed: 10, ...left, next: 'more' }
+    },
+    purge: () => assert.fail('it is no purge'),
+    other: async () => ({ changed: 5, ...left }),
+  }
+  const sums = await changeAllAnywhere(calls, { action: 'retry', state: 'dead' }, () => {})
+  assert.deepEqual([sums.changed, sums.spared, sums.staysDead], [15, left.spared, left.staysDead])
+})

@@ -38,8 +38,9 @@ export function changeAllAnywhere(
   return changeAll(calls.change, change, noteProgress).catch(async error => {
     if (!isOlderNode(error)) throw error
     const rest = await olderChangeAll(calls, change)
-    // During an upgrade a newer node may have served the first requests. What it has only counted or spared is met again.
-    return change.dryRun === true ? rest : withPage({ ...done, spared: 0 }, rest)
+    // During an upgrade a newer node may have served the first requests. The jobs that it has left are met again.
+    const { changed, counts, mayMiscount, flows } = change.dryRun === true ? NOTHING_CHANGED : done
+    return withPage({ ...NOTHING_CHANGED, changed, counts, mayMiscount, flows }, rest)
   })
 }
 
