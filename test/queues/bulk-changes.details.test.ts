@@ -6,6 +6,8 @@ import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
+import { checkQueue } from '../../src/shared/protocol/peers/messages.ts'
+import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
 import { Transaction } from '../../src/storage-node/delivery/job-store/transaction.ts'
 import { Reconciler } from '../../src/storage-node/delivery/on-topic/reconciler.ts'
 import { Queues } from '../../src/storage-node/delivery/operators/queues.ts'
@@ -34,8 +36,12 @@ describe('changes of many jobs', () => {
     assert.deepEqual([changed, statuses], [1, [0, 0, 0, 0]])
   })
 
-  for (const ends of ['lock', 'backoff'])
-    test(`a purge of the available jobs takes a tracked one whose ${ends} ends after the statuses were passed`, async t => {
+  for (const [ends, beside] of [
+    ['lock', ''],
+    ['backoff', ''],
+    ['backoff', ', beside another purge'],
+  ])
+    test(`a purge of the available jobs takes a tracked one whose ${ends} ends after the statuses were passed${beside}`, async t => {
       const queue = await newQueue('tracked', { order: 'key', lockMs: HOUR_MS / 2 })
       const { check } = Reconciler.prototype
       t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
@@ -50,10 +56,12 @@ describe('changes of many jobs', () => {
           await shared.scene.advance(HOUR_MS)
           await queue.untilPhases({ available: 1 })
           const dropped = await drop.apply(this, given)
+          if (beside) await queue.changeAll({ action: 'purge', state: 'retrying' })
           // At this moment the job has a status, and no record.
           await check.call(onTopic!.reconciler)
           return dropped
         },
+        { times: 1 },
       )
       const { changed } = await queue.changeAll({ action: 'purge', state: 'available' })
       assert.deepEqual([changed, await queue.states('a'), onTopic!.reconciler.repairs], [1, [undefined], 0])
@@ -432,4 +440,27 @@ test('a purge survives the loss of its leader, and counts each job once', async 
   const first = await queue.page({ limit: 2 })
   await scene.bounce(await scene.leaderOf('mails.scheduled'), topics)
   await assert.rejects(queue.page({ after: first.next }), /cannot go on without missing or repeating some/)
+})
+
+describe('where share consumers accept records without a trace', () => {
+  const shared = sharedScene(1, { level: 19 })
+
+  test('a purged job whose lock has just ended does not pass for completed', async t => {
+    const queue = await queueIn(shared.scene, 'old', 'tracked', {
+      lockMs: 1_000,
+      backoff: 'off',
+      direct: undefined,
+    })
+    t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
+    const { askOnce } = PeerClient.prototype
+    t.mock.method(PeerClient.prototype, 'askOnce', async function (this: PeerClient, ...given: any) {
+      const response: any = await askOnce.apply(this, given)
+      return given[1] === checkQueue ? { ...response, hadConsumers: true } : response
+    })
+    await queue.send(['a'])
+    await shared.scene.take(queue.name, 1)
+    await until('the lock has ended', async () => (await queue.phases()).available === 1)
+    const { changed } = await queue.changeAll({ action: 'purge', state: 'available' })
+    assert.deepEqual([changed, await queue.states('a')], [1, [undefined]])
+  })
 })

@@ -32,6 +32,8 @@ export class Reconciler {
   /** The offsets of the statuses whose records a recall is taking out of the queue. */
   #recalled = new Set<number>()
   #repairsAt = 0
+  /** The purges that are between their first and their last pass. It counts only until `#repairsAt`. */
+  #purges = 0
 
   constructor(store: Store) {
     this.#store = store
@@ -55,11 +57,15 @@ export class Reconciler {
   async duringPurge({ boundary, wanted }: Step, work: () => Promise<Stepped>): Promise<Stepped> {
     const { table, broker } = this.#store
     const isLastPass = wanted.droppedBefore !== undefined
-    this.#repairsAt = broker.clock.monotonic() + PURGE_PAUSE_MS
-    if (isLastPass && boundary === undefined)
-      await this.#check(table.slice('active', 0, Number.POSITIVE_INFINITY))
+    const now = broker.clock.monotonic()
+    if (now >= this.#repairsAt) this.#purges = 0
+    if (!isLastPass && boundary === undefined) this.#purges += 1
+    this.#repairsAt = now + PURGE_PAUSE_MS
+
+    // In the first pass too: where share consumers leave no trace, a record that was dropped passes for accepted.
+    if (boundary === undefined) await this.#check(table.slice('active', 0, Number.POSITIVE_INFINITY))
     const stepped = await work()
-    if (isLastPass && stepped.left === 0) this.#repairsAt = 0
+    if (isLastPass && stepped.left === 0 && --this.#purges <= 0) this.#repairsAt = 0
     return stepped
   }
 
