@@ -45,6 +45,7 @@ export class JobTable {
   #mayHaveSuspects = false
   #waiting = new Heap<Waiting>([], isDueBefore)
   readonly #lines: KeyLines
+  readonly #isRunning = (offset: number): boolean => this.job(offset)?.state === 'acquired'
   readonly #passedOver = new Set<number>()
   /** Jobs that are due by this time are ready. */
   #now: number
@@ -100,8 +101,19 @@ export class JobTable {
 
     if (job === null || job.state === 'dead') this.#leave(offset, key)
     else if (before === undefined) this.#join(offset, key)
+    else if (before.state === 'acquired' && job.state === 'available') this.#giveWay(key)
     if (job !== null) this.#index(offset, job)
     if (this.#waiting.size > 2 * this.state.jobs.size + SPARE_ENTRIES) this.#pruneWaiting()
+  }
+
+  /** Makes a finished job available again, before the later ones of its key that do not run. */
+  reopen(offset: number, job: Job, key: number): void {
+    assert(this.job(offset) === undefined && job.state === 'available', 'only a finished job is reopened')
+    this.state.set(offset, job, key)
+    this.#changed.add(offset)
+    if (key !== 0 && this.rules.runningPerKey > 0) this.#lines.rejoin(key, offset, this.#isRunning)
+    this.#index(offset, job)
+    this.#giveWay(key)
   }
 
   rememberDeath(death: Death): void {
@@ -165,6 +177,11 @@ export class JobTable {
   #leave(offset: number, key: number): void {
     const following = key === 0 ? null : this.#lines.leave(key, offset)
     if (following !== null) this.#index(following, this.job(following)!)
+  }
+
+  #giveWay(key: number): void {
+    const earlier = key === 0 ? null : this.#lines.giveWay(key, this.#isRunning)
+    if (earlier !== null) this.#index(earlier, this.job(earlier)!)
   }
 
   #index(offset: number, job: Job): void {

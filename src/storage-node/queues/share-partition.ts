@@ -645,7 +645,7 @@ export class SharePartition {
     if (job !== undefined) return job.state === 'dead' ? 'notYet' : 'reopened'
     if (offset >= this.state.progress.nextOffset) return 'reopened'
     if (this.#room === 0) return 'notYet'
-    this.#table.set(offset, isMarked ? REDRIVEN_JOB : NEW_JOB, key)
+    this.#table.reopen(offset, isMarked ? REDRIVEN_JOB : NEW_JOB, key)
     return 'reopened'
   }
 }

@@ -4,6 +4,7 @@ import { Chance } from '../../../../harness/chance.ts'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { acknowledgeRanges } from '../../../../src/storage-node/queues/acknowledgements.ts'
 import { backoffMs } from '../../../../src/storage-node/queues/backoff.ts'
+import { JobTally } from '../../../../src/storage-node/queues/job-tally.ts'
 import { DEATH_BYTES, DEATHS_MAX } from '../../../../src/storage-node/queues/recent-deaths.ts'
 import {
   GRACE_MS,
@@ -288,6 +289,55 @@ test('under order by key a job waits for the one before it, also in a backoff an
   scene.partition.setRules(shareRulesFrom({}), scene.now)
   assert.deepEqual(scene.take('other', 9), [0, 5])
 })
+
+test('a redriven job goes before the later ones of its key that do not run, also before one in its backoff', () => {
+  const scene = new Scene(4, { ...LETTERS, 'dmq.share.order': 'key' })
+  scene.keys = [7, 7, 7, 7]
+  for (const offset of [0, 1]) {
+    scene.take('w', 9)
+    scene.say('w', offset, 'reject')
+    scene.partition.archive(offset)
+  }
+  assert.deepEqual(scene.take('w', 9), [2])
+  scene.partition.reopen(1, 7)
+  assert.deepEqual(scene.take('w', 9), [])
+  scene.say('w', 2, 'release', { delayMs: 100 })
+  scene.partition.reopen(0, 7)
+
+  const finishOne = () => scene.take('w', 9).filter(offset => scene.say('w', offset, 'accept'))
+  assert.deepEqual([finishOne(), finishOne(), finishOne()], [[0], [1], []])
+  scene.now += 100
+  assert.deepEqual([finishOne(), finishOne()], [[2], [3]])
+})
+
+for (const config of [{ 'dmq.share.order': 'key' }, { 'dmq.share.max.running.per.key': '3' }])
+  test(`through redrives a worker gets just the jobs that count as available: ${JSON.stringify(config)}`, () => {
+    for (let seed = 0; seed < 40; seed++) {
+      const chance = new Chance(seed)
+      const scene = new Scene(40, { ...LETTERS, ...config })
+      scene.keys = Array.from({ length: 40 }, () => chance.between(1, 3))
+      const held = scene.take('w', 40)
+      const dead: number[] = []
+      for (let step = 0; step < 150; step++) {
+        for (const offset of held.splice(chance.between(0, held.length), 3))
+          scene.say('w', offset, chance.pick(['release', 'reject']), { delayMs: chance.pick([0, 50]) })
+        for (const offset of [...scene.partition.dead]) {
+          scene.partition.archive(offset)
+          dead.push(offset)
+        }
+        for (const offset of dead.splice(chance.between(0, 2 * dead.length), 3))
+          scene.partition.reopen(offset, scene.keys[offset]!)
+        if (chance.happens(0.05)) scene.failOver()
+        scene.now += 10
+
+        const { state, rules } = scene.partition
+        const counted = JobTally.at(state, { rules, now: scene.now, logStart: 0 }).list(['available'], 0, 40)
+        const taken = scene.take('w', 40)
+        assert.deepEqual(taken, counted, `seed ${seed}, step ${step}`)
+        held.push(...taken)
+      }
+    }
+  })
 
 test('whatever happens, the changes give the coordinator the state of the leader, and every job ends', () => {
   for (let seed = 0; seed < 40; seed++) {
