@@ -155,6 +155,8 @@ export const EXCUSES = {
   // Tiers and restores.
   'last-object-answered':
     'A partition leads only when the operator puts its last object back or gives it up, because nothing else tells where the bucket ended.',
+  'orphan-passes-for-listed':
+    'An orphan stays until its records expire, because the listed object with its number is lost, and so is a footer that names it.',
   'expiry-forgotten':
     'Records from the log start on need not be readable, because they had expired before a recovery brought back an older start.',
   'restore-elects-uncleanly':

@@ -269,9 +269,18 @@ export class TierInvariants {
       if (topic === undefined) return `${key} of a deleted topic is left`
       const row = image.tierOf(topicId, Number(id))
       if (isTiered(topic.config) && !isAdopted(image.cluster, topic, row)) return `${key} is not adopted`
-      const isListed = this.#of(`${topicId}/${id}`).listed.some(footer => footer.key === key)
-      if (!isListed && name.number <= row.number) return `${key} is left`
+      const listed = this.#of(`${topicId}/${id}`).listed.map(footer => footer.key)
+      if (listed.includes(key) || name.number > row.number) continue
+      if (!excused('orphan-passes-for-listed', this.#isUnknown(listed, name.number), key))
+        return `${key} is left`
     }
     return null
+  }
+
+  /** True if the listed object with this number is lost, and so is the footer that names it. */
+  #isUnknown(listed: readonly string[], number: number): boolean {
+    const at = listed.findIndex(key => nameIn(key)!.number === number)
+    const damaged = this.#bucket.damagedKeys()
+    return this.#bucket.lost.has(listed[at] ?? '') && listed.slice(at + 1).some(key => damaged.includes(key))
   }
 }
