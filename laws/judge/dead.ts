@@ -10,8 +10,8 @@ export const DEAD: Law = {
 }
 
 /** `historyMax`, `keepFailed` and `removeOnFail` still apply. So does an id that another job has taken. */
-function mayBeDropped({ world }: Facts, job: Job): boolean {
-  return job.keepsNothing || job.isIdShared || world.settings.historyMax !== undefined
+function mayBeDropped({ world, outlastsHistory }: Facts, job: Job): boolean {
+  return outlastsHistory || job.keepsNothing || job.isIdShared || world.settings.historyMax !== undefined
 }
 
 /** True if the node may have been full without any completed flow. A child takes a row, and its link another. */

@@ -20,6 +20,9 @@ import { QUEUES, type World } from '../world.ts'
 
 export const NEVER = Number.POSITIVE_INFINITY
 
+/** For so long a queue keeps finished jobs and dead letters, less the time that a seed may really take. */
+const HISTORY_MS = (7 * 24 - 1) * 3_600_000
+
 export class Facts {
   readonly world: World
   readonly events: readonly Event[]
@@ -33,6 +36,8 @@ export class Facts {
   readonly acts: readonly Act[]
   readonly listings: readonly Listing[]
   readonly leaps: readonly Leap[]
+  /** True if the clock has leapt so far that finished jobs expire. One key with many backoffs can take that long. */
+  readonly outlastsHistory: boolean
   readonly standstills: readonly Standstill[]
   readonly #runs: ReadonlyMap<string, Run[]>
   readonly #children: ReadonlyMap<string | null, Job[]>
@@ -49,6 +54,7 @@ export class Facts {
     this.acts = events.filter(event => event.type === 'act')
     this.listings = events.filter(event => event.type === 'listing')
     this.leaps = events.filter(event => event.type === 'leap')
+    this.outlastsHistory = this.leaps.reduce((sum, { ms }) => sum + ms, 0) >= HISTORY_MS
     this.standstills = events.filter(event => event.type === 'standstill')
     for (const sent of this.sends)
       if ((this.sent.get(sent.job.name)?.outcome ?? 'refused') === 'refused')
@@ -154,7 +160,7 @@ export class Facts {
   keepsStatus(job: Job): boolean {
     const { kind, has, settings, room } = this.world
     const isTrimmed = job.keepsNothing || job.isIdShared || settings.historyMax !== undefined || room !== null
-    return !isTrimmed && (job.asksForStatus || (kind !== 'plain' && !has.switches))
+    return !isTrimmed && !this.outlastsHistory && (job.asksForStatus || (kind !== 'plain' && !has.switches))
   }
 
   haveLocksEnded(from: Tick, to: Tick): boolean {

@@ -27,6 +27,7 @@ function mayBeGone(facts: Facts, job: Job, { at }: Standstill): boolean {
   if (facts.mayBeRemoved(job, at)) return true
   // A dead job that has lost its status still has its dead letter. BullMQ's have none, and those of flows go with it.
   const mayLackLetter =
+    facts.outlastsHistory ||
     job.keepsNothing ||
     job.isIdShared ||
     job.parent !== null ||
