@@ -68,6 +68,27 @@ describe('changes of many jobs', () => {
       assert.equal(store.table.count('waiting'), 0)
     })
 
+  for (const ends of ['before', 'after'])
+    test(`a purge counts the tracked jobs that begin meanwhile by their fate, if they end ${ends} their records go`, async t => {
+      const { scene } = shared
+      const queue = await newQueue('tracked', { backoff: 'off' })
+      t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
+      await scene.send(queue.name, named('job', 5))
+      const { dropAll } = Queues.prototype
+      t.mock.method(Queues.prototype, 'dropAll', async function (this: Queues, group: string) {
+        const [first, second] = await scene.take(queue.name, 4)
+        const end = () =>
+          scene.acknowledge(queue.name, { accept: [first!.receipt], release: [{ receipt: second!.receipt }] })
+        if (ends === 'before') await end()
+        const dropped = await dropAll.call(this, group)
+        if (ends === 'after') await end()
+        return dropped
+      })
+      const { changed } = await queue.changeAll({ action: 'purge', state: 'unfinished' })
+      const left = await queue.list({ state: 'all' })
+      assert.deepEqual([changed, left.length, (await queue.phases()).completed], [4, 1, 1])
+    })
+
   test('after a purge, a tracked job that has lost its record gets a new one at once', async t => {
     const queue = await newQueue('tracked')
     const { check } = Reconciler.prototype

@@ -62,8 +62,10 @@ export class Reconciler {
     if (!isLastPass && boundary === undefined) this.#purges += 1
     this.#repairsAt = now + PURGE_PAUSE_MS
 
-    // In the first pass too: where share consumers leave no trace, a record that was dropped passes for accepted.
-    if (boundary === undefined) await this.#check(table.slice('active', 0, Number.POSITIVE_INFINITY))
+    // A job whose lock has ended is available, and its status says active. The first pass looks too: where share consumers leave no
+    // trace, a record that was dropped passes for accepted.
+    if (boundary === undefined && !wanted.phases.includes('running'))
+      await this.#check(table.slice('active', 0, Number.POSITIVE_INFINITY))
     const stepped = await work()
     if (isLastPass && stepped.left === 0 && --this.#purges <= 0) this.#repairsAt = 0
     return stepped

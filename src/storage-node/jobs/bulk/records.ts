@@ -46,7 +46,10 @@ async function dropAll(bulk: Bulk): Promise<true> {
   await untilLettersAreWritten(bulk)
   const partitions = await bulk.access.jobs.queues.dropAll(bulk.topics.queue)
   const dropped = phasesOfRecords(partitions)
-  for (const phase of IN_TOPIC) countRecords(bulk, phase, dropped[phase]!)
+  // Where all jobs are tracked, a running one may still end by its status. The next stage counts those that it takes.
+  const { tracksAll } = shareRulesOf(bulk.access.node.image.cluster, bulk.topics.queue)
+  for (const phase of IN_TOPIC)
+    if (phase !== 'running' || !tracksAll) countRecords(bulk, phase, dropped[phase]!)
   // Those that have died since were running when the purge began. The others cannot get their dead letters.
   count(bulk, 'running', dropped.dead!)
   bulk.cursor.ends = ownEndsOf(bulk, partitions)
