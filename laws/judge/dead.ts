@@ -1,6 +1,6 @@
 // Dead jobs can be retried, until their time is over or an operator drops them. What the alert counts is what a redrive would run.
 
-import type { Job } from '../history.ts'
+import { type Job, type Listed, UNFINISHED } from '../history.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -65,10 +65,12 @@ function* redriveRunsAll(facts: Facts): Iterable<true | Breach> {
         facts.cancelOf(job, act.asked) === undefined,
     )
     const isWhole = (key ?? lot) === undefined && facts.world.settings.historyMax === undefined
+    const { jobs } = after.views[act.queue]!
+    // The runs of a cron share an id, so a redrive revives one at a time.
+    const isTaken = ({ id }: Listed): boolean =>
+      jobs.some(one => one.id === id && UNFINISHED.some(state => state === one.state))
     const runsOfCron = isWhole
-      ? after.views[act.queue]!.jobs.filter(
-          ({ name, state }) => state === 'dead' && facts.job(name) === undefined,
-        )
+      ? jobs.filter(one => one.state === 'dead' && facts.job(one.name) === undefined && !isTaken(one))
       : []
     yield left.length + runsOfCron.length === 0 ||
       breach(
