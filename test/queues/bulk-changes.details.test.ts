@@ -89,6 +89,25 @@ describe('changes of many jobs', () => {
       assert.deepEqual([changed, left.length, (await queue.phases()).completed], [4, 1, 1])
     })
 
+  for (const action of ['purge', 'remove'] as const)
+    test(`a ${action} keeps a worker from the record of a job whose status it has just taken`, async t => {
+      const { scene } = shared
+      const queue = await newQueue('tracked', { order: 'key', backoff: 'off' })
+      await scene.send(queue.name, ['job'])
+      const [job] = await scene.take(queue.name, 1)
+      await scene.acknowledge(queue.name, { release: [{ receipt: job!.receipt }] })
+      await until('it waits', () => queue.tracked().store.table.count('waiting') === 1)
+      const { leaders } = scene.cluster.nodes.running[0]!.jobs
+      const change = leaders.change.bind(leaders)
+      const received: unknown[] = []
+      t.mock.method(leaders, 'change', async (...given: Parameters<typeof change>) => {
+        received.push(await scene.receive(queue.name))
+        return change(...given)
+      })
+      const { changed } = await queue.changeAll({ action, state: 'unfinished' })
+      assert.deepEqual([changed, received, await queue.list({ state: 'all' })], [1, [[]], []])
+    })
+
   test('after a purge, a tracked job that has lost its record gets a new one at once', async t => {
     const queue = await newQueue('tracked')
     const { check } = Reconciler.prototype

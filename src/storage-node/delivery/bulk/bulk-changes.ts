@@ -6,7 +6,6 @@ import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { move } from '../job-store/changes/changes.ts'
-import { RemovedRecords } from '../job-store/changes/removed-records.ts'
 import { carryOut, leaveLetter } from '../job-store/changes/steps.ts'
 import { type JobTest, jobTestOf, searchedIn } from '../job-store/job-filter.ts'
 import type { Store } from '../job-store/store.ts'
@@ -46,7 +45,6 @@ type Run = Step & {
 }
 
 export class BulkChanges {
-  readonly removed: RemovedRecords
   readonly walks: Walks<Walk>
   readonly #store: Store
   readonly #betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
@@ -56,7 +54,6 @@ export class BulkChanges {
     this.#store = store
     this.walks = new Walks(store.broker.clock, REST_MS, () => store.table.size)
     this.#betweenLetters = betweenLetters
-    this.removed = new RemovedRecords(store.broker.clock)
   }
 
   async step(step: Step): Promise<Stepped> {
@@ -93,7 +90,7 @@ export class BulkChanges {
   #begin({ counters }: Transaction, step: Step, test: JobTest | null): Run {
     const boundary = step.boundary ?? { offset: this.#store.schedule.held.end, sequence: counters.lastTurn }
     if (step.boundary === undefined && step.wanted.removedBefore)
-      this.removed.add(step.wanted.removedBefore, test)
+      this.#store.removedRecords.add(step.wanted.removedBefore, test)
     const known = step.boundary && this.walks.get(step.id)
     const walk = known ?? this.walks.set(step.id, this.#select(step.wanted, test))
     const stepped = {

@@ -10,6 +10,7 @@ import type { Status } from '../../queues/tracked/status.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import { hashOf, hasKind, type Kind } from '../schedule/tracked-keys.ts'
+import { RemovedRecords } from './changes/removed-records.ts'
 import { type Counters, countersOfNewLeader } from './counters.ts'
 import { jobBytesMaxOf, resultBytesMaxOf } from './job-size.ts'
 import { Keys } from './keys/keys.ts'
@@ -67,6 +68,7 @@ export class Store {
   readonly schedule: ScheduleLeader
   readonly keys = new Keys(this)
   readonly overlap: Overlap
+  readonly removedRecords: RemovedRecords
   readonly capacity: StoreParts['capacity']
   readonly passingRows: StoreParts['passingRows']
   /** The jobs for which others wait may pass the queue's limit by so many rows. */
@@ -86,6 +88,7 @@ export class Store {
     this.broker = parts.broker
     this.schedule = schedule
     this.overlap = new Overlap(parts.broker.clock)
+    this.removedRecords = new RemovedRecords(parts.broker.clock)
 
     this.capacity = parts.capacity
     this.passingRows = parts.passingRows

@@ -93,6 +93,7 @@ export class JobLeader {
     this.#upkeep = new Upkeep(store, this.history, () => {
       this.bulkChanges.walks.dropOld()
       this.lists.walks.dropOld()
+      this.store.removedRecords.dropOld()
     })
     this.#onTopic = this.onTopic
     this.#invariants = parts.checksInvariants ? new Invariants(store, this.direct.locks) : null
@@ -106,7 +107,6 @@ export class JobLeader {
       this.#onTopic = new OnTopic(this.store, {
         writer: this.#parts.writer,
         times: this.#times,
-        removed: this.bulkChanges.removed,
         takenIn: () => this.direct.intake.takenIn(),
       })
     return this.#onTopic

@@ -9,7 +9,6 @@ import type { StatusTable } from '../../queues/table/status-table.ts'
 import { MARKS } from '../../queues/table/turn.ts'
 import { capacityCheck } from '../job-store/capacity.ts'
 import type { AdoptionContext } from '../job-store/changes/adoption.ts'
-import type { RemovedRecords } from '../job-store/changes/removed-records.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Written } from '../job-store/transaction.ts'
 import { Routine } from '../schedule/routine.ts'
@@ -25,7 +24,6 @@ const RECONCILE_MS = { min: 20, max: 2_000 }
 export type OnTopicParts = {
   readonly writer: TargetWriter
   readonly times: () => JobTimes
-  readonly removed: RemovedRecords
   /** Resolves with a test for the records that have had their statuses while the queue was direct. */
   readonly takenIn: () => Promise<AdoptionContext['wasTakenIn']>
 }
@@ -85,7 +83,8 @@ export class OnTopic {
 
   async begin({ worker, jobs, window, wanted }: RequestIn<typeof messages.beginAttempts>): Promise<Begun[]> {
     const store = this.#store
-    const { times, removed, takenIn } = this.#parts
+    const { times, takenIn } = this.#parts
+    const removed = this.#store.removedRecords
     const beginner = { worker, window, times: times(), removed, wasTakenIn: await takenIn() }
     // A record that does not fit into a write has no status yet, and goes without.
     const results = jobs.map((): Begun => 'untracked')

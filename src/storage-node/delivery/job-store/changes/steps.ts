@@ -22,6 +22,7 @@ import {
   hasDeadLetter,
   isFinished,
   isInFlow,
+  isInQueue,
   type Status,
   stateOf,
 } from '../../../queues/tracked/status.ts'
@@ -116,6 +117,9 @@ export function carryOut(transaction: Transaction, before: Status, command: Comm
   const { status, events } = withResultApart(transaction, step)
   for (const event of events) transaction.emit(event)
   tellQueue(transaction, step)
+  // A record that was sent without a status has no run by which it would be known as outdated. If this is undone, its status counts.
+  if (command.type === 'remove' && isInQueue(before) && before.run === before.origin)
+    transaction.store.removedRecords.addOne(before.position)
   if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
   if (status.postponed !== before.postponed) transaction.effects.add('postponed', status.id)
   if (command.type !== 'lock' && isDirect(before.claim)) noteDirectEnd(transaction, before, command, status)
