@@ -41,7 +41,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'the intake does not know the job that a record has become before the switch',
     'storage-node/delivery/direct/intake.ts',
     'jobIdOf(headers, job)',
-    "jobIdOf(headers, { ...job, partition: -1 - job.partition })",
+    'jobIdOf(headers, { ...job, partition: -1 - job.partition })',
   ),
   foundByTest(
     'test/queues/direct.test.ts',
