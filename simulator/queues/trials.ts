@@ -151,7 +151,7 @@ export class Trials {
   async #backlog(): Promise<void> {
     const lock = { 'share.record.lock.duration.ms': '600000' }
     const [ordered, other] = [
-      await this.#queue('ordered', { ...lock, 'dmq.share.order': 'key' }, 4, 1),
+      await this.#queue('backlog', { ...lock, 'dmq.share.order': 'key' }, 4, 1),
       await this.#queue('other', lock, 1, 1),
     ]
     const values = Array.from({ length: 10 }, (_, i) => `${i}`)
