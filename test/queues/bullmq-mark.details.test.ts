@@ -52,6 +52,10 @@ test("a queue stays BullMQ's or not, whatever its attempts are, also if it is ol
   await connection.createQueue('shop--new', { attempts: 100 })
   assert.equal(await shown('shop--new'), 'shop:new')
 
+  await connection.createQueue('switched', { attempts: 100 })
+  await dmq('queue', 'create', 'switched', '--direct')
+  assert.equal(await shown('switched'), false)
+
   // This is how an administrator creates a queue for BullMQ.
   const told = await dmq('queue', 'create', 'by-hand', '--direct', '--attempts', '100')
   assert.equal(await shown('by-hand'), 'by-hand')

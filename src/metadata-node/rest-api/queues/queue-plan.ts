@@ -146,7 +146,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
 /** A queue is marked before a change of its attempts can change the guess. One that tracks no jobs may still become BullMQ's. */
 function bullmqMark(
   image: Image,
-  { name, isBullmq }: CreateQueueBody,
+  { name, isBullmq, attempts }: CreateQueueBody,
   before: Config,
   after: Config,
 ): Config {
@@ -154,7 +154,9 @@ function bullmqMark(
   const next = shareRulesFrom(after)
   if (!supports(image.cluster, BULLMQ_QUEUES_ARE_MARKED) || next.isBullmq !== null || !next.tracksAll)
     return {}
-  const mark = isBullmq ?? isQueueOfBullmq(name, old.tracksAll ? old : next)
+  // The attempts that a queue had for its plain jobs are no sign of BullMQ.
+  const mark =
+    isBullmq ?? isQueueOfBullmq(name, old.tracksAll ? old : { ...next, deliveriesMax: attempts ?? 0 })
   // Each start of an application calls this, and must not need a write.
   return old.tracksAll && mark === isQueueOfBullmq(name, next) ? {} : { [OF_BULLMQ]: `${mark}` }
 }
