@@ -75,6 +75,30 @@ test('a bulk that is partly refused says what it has stored', async () => {
   assert.equal((await failureOf(addTo(app.queue('bulk'), 'acme', 2))).mayBeStored, false)
 })
 
+test('a job whose deduplication reads first keeps its place in its group, also if that is full', async () => {
+  const queue = app.queue('reading')
+  const bulkOf = (count: number, id: string) =>
+    Array.from({ length: count }, (_, i) => ({
+      name: `${i}`,
+      data: {},
+      opts: {
+        group: { id: 'acme' },
+        ...(i % 10 === 0 && { deduplication: { id: id + i, keepLastIfActive: true } }),
+      },
+    }))
+  const { outcomes } = await failureOf(queue.addBulk(bulkOf(22, 'sync')))
+  assert.deepEqual(
+    outcomes!.map((one: any) => one.code ?? 'stored'),
+    [...Array(20).fill('stored'), 'KEY_IS_FULL', 'KEY_IS_FULL'],
+  )
+  const ran: number[] = []
+  app.worker('reading', async ({ name }: any) => void ran.push(Number(name)))
+  await until('all have run', async () => ran.length === 20)
+  assert.deepEqual(ran, [...Array(20).keys()])
+  await queue.addBulk(bulkOf(2, 'later'))
+  await until('the group has taken adds again', async () => (await queue.getCompletedCount()) === 22)
+})
+
 test('a job ends and adds its successor although its group is full', async () => {
   const queue = app.queue('successor')
   const options = { group: { id: 'acme' }, deduplication: { id: 'sync', keepLastIfActive: true } }
