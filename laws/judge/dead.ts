@@ -14,7 +14,7 @@ function mayBeDropped({ world, outlastsHistory }: Facts, job: Job): boolean {
   return outlastsHistory || job.keepsNothing || job.isIdShared || world.settings.historyMax !== undefined
 }
 
-/** True if the node may have been full without any completed flow. A child takes a row, and its link another. */
+/** True if the node may have been full without any completed flow that could give way. A child takes a row, and its link another. */
 function mayLackRoom(facts: Facts, from: number, to: number): boolean {
   const { room } = facts.world
   if (room === null) return false
@@ -22,8 +22,10 @@ function mayLackRoom(facts: Facts, from: number, to: number): boolean {
     const { asked, outcome } = facts.sendOf(job)
     return asked < to && outcome !== 'refused'
   })
+  // A completed job gives way only after a minute, and each leap is longer than that.
+  const leaptAt = facts.leaps.findLast(({ at }) => at < from)?.at ?? 0
   const isOpen = (job: Job | undefined): number =>
-    Number(job !== undefined && !facts.mayHaveSucceeded(job, from))
+    Number(job !== undefined && !facts.mayHaveSucceeded(job, leaptAt))
   return kept.reduce((rows, job) => rows + isOpen(job) + isOpen(facts.job(job.parent ?? '')), 0) >= room
 }
 

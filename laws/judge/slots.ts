@@ -15,9 +15,10 @@ const CONTEST_RUNS_MIN = 60
 
 function* limitsOfRunningJobsHold(facts: Facts): Iterable<true | Breach> {
   const { maxRunning, maxRunningPerKey, order } = facts.world.settings
-  // A handler that goes on without its lock does not count, and a purge of a topic forgets which jobs run.
-  const isOver = ({ effect }: (typeof facts.acts)[number]): boolean =>
-    effect === 'limit' || (effect === 'remove' && !staysDirect(facts.world))
+  // A handler that goes on without its lock does not count, and a purge of a topic forgets which jobs run. BullMQ's
+  // `obliterate` lifts the limit, as on Redis.
+  const isOver = ({ effect, call }: (typeof facts.acts)[number]): boolean =>
+    effect === 'limit' || call.endsWith('obliterate') || (effect === 'remove' && !staysDirect(facts.world))
   const until = Math.min(
     facts.acts.find(isOver)?.asked ?? NEVER,
     facts.leaps.find(({ endsLocks }) => endsLocks)?.at ?? NEVER,
