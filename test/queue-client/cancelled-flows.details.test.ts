@@ -107,6 +107,14 @@ test("a child of BullMQ that DMQ's commands remove or purge has failed, so its p
   assert.equal(await phaseOf(totals, 'p'), 'blocked')
 })
 
+test('a delayed child of BullMQ that a sender cancels has failed, so its parent waits', async t => {
+  const [totals, parts] = await newQueues()
+  await bullmqFlow(t, totals, parts, [{ delay: 3_600_000 }])
+  await parts.cancel('c0')
+  await untilStates(totals, 'p', ['failed'])
+  assert.equal(await phaseOf(totals, 'p'), 'blocked')
+})
+
 test('a worker of dmq-queue does not begin a parent of BullMQ that a child has failed', async t => {
   const [orders, payments] = await newQueues()
   await bullmqFlow(t, orders, payments, [{ failParentOnFailure: true }])

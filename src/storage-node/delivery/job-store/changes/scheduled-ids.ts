@@ -30,7 +30,7 @@ export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): 
   const writing = store.committed(() =>
     store.writeEach(held, (transaction, id) => {
       const status = isDelayed(id) ? transaction.status(id) : undefined
-      if (status !== undefined && isOfSenders(status)) remove(transaction, status, { id })
+      if (status !== undefined && isOfSenders(status)) remove(transaction, status, { id }, { by: 'command' })
       if (isReserved(id)) freeId(transaction, id)
     }),
   )
