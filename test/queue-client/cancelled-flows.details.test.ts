@@ -109,9 +109,11 @@ test("a child of BullMQ that DMQ's commands remove or purge has failed, so its p
 
 test('a delayed child of BullMQ that a sender cancels has failed, so its parent waits', async t => {
   const [totals, parts] = await newQueues()
-  await bullmqFlow(t, totals, parts, [{ delay: 3_600_000 }])
+  await bullmqFlow(t, totals, parts, [{ delay: 3_600_000 }, {}])
+  parts.work(() => 'done')
+  await parts.result('c1')
   await parts.cancel('c0')
-  await untilStates(totals, 'p', ['failed'])
+  await untilStates(totals, 'p', ['failed', 'completed'])
   assert.equal(await phaseOf(totals, 'p'), 'blocked')
 })
 
