@@ -68,26 +68,41 @@ describe('changes of many jobs', () => {
       assert.equal(store.table.count('waiting'), 0)
     })
 
-  for (const ends of ['before', 'after'])
-    test(`a purge counts the tracked jobs that begin meanwhile by their fate, if they end ${ends} their records go`, async t => {
-      const { scene } = shared
-      const queue = await newQueue('tracked', { backoff: 'off' })
-      t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
-      await scene.send(queue.name, named('job', 5))
-      const { dropAll } = Queues.prototype
-      t.mock.method(Queues.prototype, 'dropAll', async function (this: Queues, group: string) {
-        const [first, second] = await scene.take(queue.name, 4)
-        const end = () =>
-          scene.acknowledge(queue.name, { accept: [first!.receipt], release: [{ receipt: second!.receipt }] })
-        if (ends === 'before') await end()
-        const dropped = await dropAll.call(this, group)
-        if (ends === 'after') await end()
-        return dropped
+  for (const order of ['none', 'key'] as const)
+    for (const [ends, purged] of [
+      ['before', 4],
+      ['after', 5],
+    ] as const)
+      test(`a purge counts tracked jobs that begin meanwhile by their fate: they end ${ends} it has come to them, order ${order}`, async t => {
+        const { scene } = shared
+        const queue = await newQueue('tracked', { order, backoff: 'off' })
+        await scene.send(queue.name, named('job', 5))
+        let end = async () => {}
+        const { count } = TopicSource.prototype
+        t.mock.method(
+          TopicSource.prototype,
+          'count',
+          async function (this: TopicSource) {
+            const [first, second] = await scene.take(queue.name, 4)
+            const outcomes = { accept: [first!.receipt], release: [{ receipt: second!.receipt }] }
+            if (ends === 'before') await scene.acknowledge(queue.name, outcomes)
+            else end = async () => void (await scene.acknowledge(queue.name, outcomes))
+            return count.call(this)
+          },
+          { times: 1 },
+        )
+        const { dropAll } = Queues.prototype
+        t.mock.method(Queues.prototype, 'dropAll', async function (this: Queues, group: string) {
+          assert.deepEqual(await scene.receive(queue.name), [])
+          return dropAll.call(this, group).finally(end)
+        })
+        const { changed } = await queue.changeAll({ action: 'purge', state: 'unfinished' })
+        const left = await queue.list({ state: 'all' })
+        assert.deepEqual(
+          [changed, left.length, (await queue.phases()).completed],
+          [purged, 5 - purged, 5 - purged],
+        )
       })
-      const { changed } = await queue.changeAll({ action: 'purge', state: 'unfinished' })
-      const left = await queue.list({ state: 'all' })
-      assert.deepEqual([changed, left.length, (await queue.phases()).completed], [4, 1, 1])
-    })
 
   for (const action of ['purge', 'remove'] as const)
     test(`a ${action} keeps a worker from the record of a job whose status it has just taken`, async t => {

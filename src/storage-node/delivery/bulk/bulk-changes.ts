@@ -171,7 +171,6 @@ function take(transaction: Transaction, { id, part }: Selected, run: Run): Taken
   const verdict = verdictOn(status, phase, wanted, {
     boundary,
     hasLetterTopic: store.rules.letterTopic !== null,
-    tracksAll: store.rules.tracksAll,
   })
   if (verdict === 'left' || !matches(transaction, status, test)) return
   if (verdict === 'spared') return verdict

@@ -37,18 +37,14 @@ export function wasThereAt({ dataAt, revision }: Status, offset: number): boolea
 /** `spared`: a job scheduler of BullMQ would end without this job; in a retry, it is cancelled. `uncounted`: the caller counts its record or its dead letter. */
 export type Verdict = 'taken' | 'uncounted' | 'spared' | 'left'
 
-export type Circumstances = {
-  readonly boundary: Boundary
-  readonly hasLetterTopic: boolean
-  readonly tracksAll: boolean
-}
+export type Circumstances = { readonly boundary: Boundary; readonly hasLetterTopic: boolean }
 
 /** Judges a job by all but the filter of a change. */
 export function verdictOn(
   status: Status,
   phase: Phase,
   wanted: Wanted,
-  { boundary, hasLetterTopic, tracksAll }: Circumstances,
+  { boundary, hasLetterTopic }: Circumstances,
 ): Verdict {
   const { action, phases, takesQueued, takesLettered, adoptedSince, droppedBefore } = wanted
   if (!phases.includes(phase) || !wasThereAt(status, boundary.offset)) return 'left'
@@ -62,8 +58,7 @@ export function verdictOn(
     adoptedSince !== undefined && (status.origin === undefined || status.dataAt < adoptedSince)
   if (wasJudged && !hasLostRecord) return 'left'
   if (!isFinished(status) && status.fields?.[NEXT_RUN]) return wasJudged ? 'left' : 'spared'
-  const isRecordCounted = hasLostRecord && !(tracksAll && phase === 'running')
-  return isRecordCounted || (takesLettered && hasLetterTopic && isLettered(status, wanted))
+  return hasLostRecord || (takesLettered && hasLetterTopic && isLettered(status, wanted))
     ? 'uncounted'
     : 'taken'
 }

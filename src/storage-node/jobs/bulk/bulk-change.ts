@@ -18,12 +18,20 @@ import { changeDelayed } from './delayed.ts'
 import { changeLetters } from './letters.ts'
 import { countElsewhere, epochsOf } from './miscounts.ts'
 import { changeRecords } from './records.ts'
-import { changeAdopted, changeStatuses, purgeLateDead, scheduleFactsOf, selectStatuses } from './statuses.ts'
+import {
+  changeAdopted,
+  changeStatuses,
+  purgeLateDead,
+  scheduleFactsOf,
+  selectStatuses,
+  stopAdoption,
+} from './statuses.ts'
 
 /** Statuses go before the topic, since a job whose record alone is dropped runs again. */
 const STAGES: readonly Stage[] = [
   changeStatuses,
   changeDelayed,
+  stopAdoption,
   changeRecords,
   changeAdopted,
   changeLetters,

@@ -31,7 +31,7 @@ export const changeRecords: Stage = async bulk => {
 }
 
 /** Statuses name only records of the topic with the name of their queue. */
-function ownEndsOf({ topics }: Bulk, partitions: readonly QueuePartition[]): number[] {
+export function ownEndsOf({ topics }: Bulk, partitions: readonly QueuePartition[]): number[] {
   return endsOf(partitions.filter(({ topic }) => topic === topics.queue))
 }
 
@@ -46,10 +46,7 @@ async function dropAll(bulk: Bulk): Promise<true> {
   await untilLettersAreWritten(bulk)
   const partitions = await bulk.access.jobs.queues.dropAll(bulk.topics.queue)
   const dropped = phasesOfRecords(partitions)
-  // Where all jobs are tracked, a running one may still end by its status. The next stage counts those that it takes.
-  const { tracksAll } = shareRulesOf(bulk.access.node.image.cluster, bulk.topics.queue)
-  for (const phase of IN_TOPIC)
-    if (phase !== 'running' || !tracksAll) countRecords(bulk, phase, dropped[phase]!)
+  for (const phase of IN_TOPIC) countRecords(bulk, phase, dropped[phase]!)
   // Those that have died since were running when the purge began. The others cannot get their dead letters.
   count(bulk, 'running', dropped.dead!)
   bulk.cursor.ends = ownEndsOf(bulk, partitions)

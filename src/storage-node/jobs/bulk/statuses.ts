@@ -12,6 +12,7 @@ import type { LeaderRequest } from '../../delivery/leader/tracked-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { statusesNotServed } from '../faults.ts'
 import { type Bulk, count, dropsTopicRanges, hasAll, IN_TOPIC, type Stage } from './bulk.ts'
+import { ownEndsOf } from './records.ts'
 
 /** Lets the leader select the jobs that are there now. Resolves with their number. */
 export async function selectStatuses(bulk: Bulk, facts: ScheduleFacts): Promise<number> {
@@ -20,6 +21,23 @@ export async function selectStatuses(bulk: Bulk, facts: ScheduleFacts): Promise<
 
 export const changeStatuses: Stage = async bulk =>
   bulk.cursor.leader === undefined || step(bulk, await wantedFirst(bulk))
+
+/**
+ * Where all jobs are tracked on a topic, a running job ends by its status, whatever becomes of its record. So before all records are
+ * dropped and counted, the leader takes the jobs that have begun since the start, and lets no more begin.
+ */
+export const stopAdoption: Stage = async bulk => {
+  const { cursor, access, topics, sources } = bulk
+  const { isDirect, tracksAll } = shareRulesOf(access.node.image.cluster, topics.queue)
+  if (!(dropsTopicRanges(bulk) && hasAll(bulk, IN_TOPIC) && tracksAll && !isDirect)) return true
+  cursor.ends ??= ownEndsOf(bulk, (await sources.topic.count()).partitions)
+  return selectAndStep(bulk, {
+    ...wantedOf(bulk),
+    phases: bulk.phases.filter(phase => phase !== 'dead'),
+    adoptedSince: Math.max(0, cursor.scheduleEnd),
+    removedBefore: cursor.ends,
+  })
+}
 
 /** A record may have got a status after the leader has selected its jobs, and before the stage of the topic has come to it. */
 export const changeAdopted: Stage = async bulk => {
