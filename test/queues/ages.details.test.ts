@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
+import { until } from '../../harness/until.ts'
 import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
 test('a new job that goes first does not hide the age of those behind it', async () => {
@@ -17,4 +18,15 @@ test('a new job that goes first does not hide the age of those behind it', async
     })
     assert.equal(Math.round((await scene.describe(name)).oldestAvailableMs / HOUR_MS), 2)
   }
+})
+
+test('a job keeps its age when its queue is no longer direct', async () => {
+  await using cluster = await InnerCluster.start()
+  const scene = new QueueScene(cluster)
+  await scene.create({ name: 'mails', direct: true })
+  const changes = [{ add: { value: '1', addedAt: Date.now() - 2 * HOUR_MS } }]
+  await scene.atStorage('POST', '/queues/mails/tracked/change', { changes })
+  await scene.create({ name: 'mails', direct: false })
+  await until('it has a record', async () => (await scene.recordsOf('mails')).length === 1)
+  assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)
 })

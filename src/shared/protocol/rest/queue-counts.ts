@@ -104,7 +104,11 @@ export function figuresOf(
       (limitedUntil !== null && sum('available') + unsent > 0 ? 'rate' : null),
     heldUntil:
       partitions.reduce((last, one) => Math.max(last, one.heldUntil ?? 0), direct?.heldUntil ?? 0) || null,
-    oldestAvailableMs: Math.max(oldest('oldestAvailableMs'), oldestAvailableMs),
+    // A status does not know that a share consumer runs its job.
+    oldestAvailableMs: Math.max(
+      oldest('oldestAvailableMs'),
+      sum('available') + unsent > 0 ? oldestAvailableMs : 0,
+    ),
     oldestRunningMs: Math.max(oldest('oldestRunningMs'), direct?.oldestRunningMs ?? 0),
     oldestBlockedMs: Math.max(oldest('oldestBlockedMs'), keys?.oldestBlockedMs ?? 0),
   }

@@ -52,13 +52,22 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
     },
   }
   const { lanes } = store.keys
-  if (lanes === null) return { ...counts, oldestAvailableMs: await ageOf(store, longestWaiting(table)) }
+  if (lanes === null) {
+    const ages = await Promise.all([ageOf(store, longestWaiting(table)), ageInTopic(store)])
+    return { ...counts, oldestAvailableMs: Math.max(...ages) }
+  }
   lanes.wake()
   const [keys, oldestAvailableMs] = await Promise.all([
     keyCountsOf(store, lanes),
     oldestAvailableMsOf(store, lanes, longestWaiting(table)),
   ])
   return { ...counts, oldestAvailableMs, keys }
+}
+
+/** The jobs of a queue that was direct are older than their records. Where keys matter, only the topic knows which are available. */
+async function ageInTopic(store: Store): Promise<number> {
+  const [first] = store.rules.runningPerKey === 0 ? store.table.slice('waiting', 0, 1) : []
+  return (await store.statusAt(first))?.starts === 0 ? ageOf(store, first) : 0
 }
 
 /** A job with a priority gets a new record whenever it was recalled, so the topic cannot tell its age. */
