@@ -28,12 +28,12 @@ function* parentBeginsAfterChildren(facts: Facts): Iterable<true | Breach> {
       const causes = open
         .slice(0, 1)
         .flatMap(child => [...facts.removalsOf(child), ...facts.retriesOf(child)])
-      // As on Redis, BullMQ's own retry of a failed parent runs it without its failed children.
+      // As on Redis, BullMQ's own retry of a failed parent runs it at once, also without the children that are still open.
       const isRetried = facts
         .retriesOf(parent)
         .some(({ isOfBullmq, asked }) => isOfBullmq && asked < run.begun)
       yield isReleased ||
-        (isRetried && open.every(mayHaveFailed)) ||
+        (isRetried && children.some(mayHaveFailed)) ||
         open.length === 0 ||
         breach(
           `${parent.name} has begun before ${open[0]!.name} has succeeded`,
