@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { after, before, test } from 'node:test'
 import { until } from '../../harness/until.ts'
+import { GroupOrder } from '../../src/clients/bullmq-backend/group-order.ts'
 import { dmqBackend, rateLimitGroup } from '../../src/clients/bullmq-backend/index.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
@@ -97,6 +98,37 @@ test('a job whose deduplication reads first keeps its place in its group, also i
   assert.deepEqual(ran, [...Array(20).keys()])
   await queue.addBulk(bulkOf(2, 'later'))
   await until('the group has taken adds again', async () => (await queue.getCompletedCount()) === 22)
+})
+
+test('adds with one deduplication id keep their order, also if the first waits for its group', async () => {
+  const queue = app.queue('latest')
+  const job = (name: string, group: string, id: string) => ({
+    name,
+    data: {},
+    opts: { group: { id: group }, delay: HOUR_MS, deduplication: { id, replace: true } },
+  })
+  await queue.addBulk([job('other', 'g', 'x'), job('old', 'g', 'y'), job('new', 'h', 'y')])
+  assert.deepEqual((await queue.getDelayed()).map(({ name }: any) => name).sort(), ['new', 'other'])
+})
+
+test('in an outage the adds behind one that reads fail with it, and later ones are tried', async () => {
+  const order = new GroupOrder()
+  const away = Object.assign(new Error('no answer'), { code: 'UNREACHABLE' })
+  const tried: string[] = []
+  const ends = await Promise.allSettled([
+    order.addAfterReading('g', () => Promise.reject(away)),
+    order.addAfterReading('g', before => before!.then(() => tried.push('reads'))),
+    order.add('g', async () => tried.push('plain')),
+    order.add('h', async () => tried.push('other')),
+  ])
+  await order.add('g', async () => tried.push('later'))
+  assert.deepEqual(
+    [ends.map((one: any) => one.reason), tried],
+    [
+      [away, away, away, undefined],
+      ['other', 'later'],
+    ],
+  )
 })
 
 test('a job ends and adds its successor although its group is full', async () => {
