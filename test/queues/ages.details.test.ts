@@ -24,8 +24,9 @@ test('a job keeps its age when its queue is no longer direct', async () => {
   await using cluster = await InnerCluster.start()
   const scene = new QueueScene(cluster)
   await scene.create({ name: 'mails', direct: true })
-  const changes = [{ add: { value: '1', addedAt: Date.now() - 2 * HOUR_MS } }]
+  const changes = ['1', '2'].map(value => ({ add: { value, addedAt: Date.now() - 2 * HOUR_MS } }))
   await scene.atStorage('POST', '/queues/mails/tracked/change', { changes })
+  await scene.acknowledge('mails', { accept: [(await scene.take('mails', 1))[0]!.receipt] })
   await scene.create({ name: 'mails', direct: false })
   await until('it has a record', async () => (await scene.recordsOf('mails')).length === 1)
   assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)

@@ -67,6 +67,7 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
 /** The jobs of a queue that was direct are older than their records. Where keys matter, only the topic knows which are available. */
 async function ageInTopic(store: Store): Promise<number> {
   const [first] = store.rules.runningPerKey === 0 ? store.table.slice('waiting', 0, 1) : []
+  if (first === undefined || (await store.counters()).direct === undefined) return 0
   return (await store.statusAt(first))?.starts === 0 ? ageOf(store, first) : 0
 }
 
