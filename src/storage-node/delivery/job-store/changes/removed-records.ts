@@ -38,7 +38,8 @@ export class RemovedRecords {
   }
 
   has(partition: number, offset: number, searched: () => Searched): boolean {
-    if (this.#single.size > 0 && this.#single.has(`${partition}-${offset}`)) return true
+    if (this.#single.size > 0 && (this.#single.get(`${partition}-${offset}`) ?? 0) > this.#clock.monotonic())
+      return true
     return this.#recent().some(
       ({ ends, test }) => offset < (ends[partition] ?? 0) && (test?.(searched()) ?? true),
     )
