@@ -111,7 +111,7 @@ describe('changes of many jobs', () => {
       await scene.send(queue.name, ['job'])
       const [job] = await scene.take(queue.name, 1)
       await scene.acknowledge(queue.name, { release: [{ receipt: job!.receipt }] })
-      await until('it waits', () => queue.tracked().store.table.count('waiting') === 1)
+      await until('it waits', async () => queue.tracked().store.table.count('waiting') === 1)
       const { leaders } = scene.cluster.nodes.running[0]!.jobs
       const change = leaders.change.bind(leaders)
       const received: unknown[] = []
@@ -501,11 +501,9 @@ describe('where share consumers accept records without a trace', () => {
   const shared = sharedScene(1, { level: 19 })
 
   test('a purged job whose lock has just ended does not pass for completed', async t => {
-    const queue = await queueIn(shared.scene, 'old', 'tracked', {
-      lockMs: 1_000,
-      backoff: 'off',
-      direct: undefined,
-    })
+    // This level does not know the setting `direct`.
+    const settings = { lockMs: 1_000, backoff: 'off', direct: undefined as never } as const
+    const queue = await queueIn(shared.scene, 'old', 'tracked', settings)
     t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
     const { askOnce } = PeerClient.prototype
     t.mock.method(PeerClient.prototype, 'askOnce', async function (this: PeerClient, ...given: any) {
