@@ -1,11 +1,11 @@
 import { nullIfRefused } from '../../../shared/base/errors.ts'
 import type { RecordFate } from '../../../shared/protocol/peers/job-codes.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Row } from '../../queues/table/status-table.ts'
 import { findingOf } from '../../queues/tracked/finding.ts'
 import { type Active, isInQueue, type Queued } from '../../queues/tracked/status.ts'
-import type { Step, Stepped } from '../bulk/bulk-changes.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -54,7 +54,10 @@ export class Reconciler {
    * Runs a step of a purge that drops ranges of records. A job whose lock or backoff ends meanwhile loses its record first, and its status
    * in the purge's last pass. Until that has ended, no job without a record gets a new one.
    */
-  async duringPurge({ boundary, wanted }: Step, work: () => Promise<Stepped>): Promise<Stepped> {
+  async duringPurge<Stepped extends { readonly left: number }>(
+    { boundary, wanted }: Pick<RequestIn<typeof messages.changeMany>, 'boundary' | 'wanted'>,
+    work: () => Promise<Stepped>,
+  ): Promise<Stepped> {
     const { table, broker } = this.#store
     const isLastPass = wanted.droppedBefore !== undefined
     const now = broker.clock.monotonic()
