@@ -10,9 +10,10 @@ export const KNOWN: Readonly<Record<string, Excuse>> = {
     clauses: ['countsAgree'],
     harmsJobs: true,
     applies: ({ events: [standstill], jobs, text }, { world, leaps }) => {
-      if (standstill?.type !== 'standstill' || staysDirect(world) || !/\bmain\b/.test(text)) return false
+      const queue = /\b(main|side)\b/.exec(text)?.[0]
+      if (standstill?.type !== 'standstill' || staysDirect(world) || queue === undefined) return false
       const namesIn = (state: State): Set<string> =>
-        new Set(standstill.views.main!.jobs.filter(one => one.state === state).map(({ name }) => name))
+        new Set(standstill.views[queue]!.jobs.filter(one => one.state === state).map(({ name }) => name))
       const both = namesIn('dead').intersection(namesIn('completed'))
       return (
         leaps.some(({ endsLocks }) => endsLocks) && both.size > 0 && jobs.every(({ name }) => both.has(name))
