@@ -23,6 +23,7 @@ test('a purge of a schedule goes on through steps that have time only to free id
     committed: async () => true,
     prove: async () => true,
   }
+  // Stand-ins with only what the two functions use, so that each read can take a minute.
   const askLeader = async (_partition: unknown, _message: unknown, _request: unknown, stepOf: any) =>
     stepOf(await clearAll(schedule as any, { monotonic: () => now } as any))
   const step = () => cancelDelayed({ peerClient: { askLeader } } as any, { id: '1', name: 's' } as any, true)

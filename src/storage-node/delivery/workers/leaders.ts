@@ -104,7 +104,7 @@ export class Leaders {
   #inPartitions<Request extends Partitions & { readonly topicId: string }>(
     message: PeerMessage<Request, Partitions>,
     request: NoInfer<Request>,
-    patience: { readonly timeoutMs?: number; readonly isPartial?: boolean },
+    options: { readonly timeoutMs?: number; readonly isPartial?: boolean },
   ): Promise<('done' | Unknown)[]> {
     const items = request.partitions.map(partition => ({ topicId: request.topicId, partition }))
     return this.#client.askLeaders(items, {
@@ -112,7 +112,7 @@ export class Leaders {
       requestOf: own => ({ ...request, partitions: own.map(({ partition }) => partition) }),
       resultsOf: doneIn,
       ifDeleted: 'done',
-      ...patience,
+      ...options,
     })
   }
 }
