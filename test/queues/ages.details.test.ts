@@ -20,14 +20,23 @@ test('a new job that goes first does not hide the age of those behind it', async
   }
 })
 
-test('a job keeps its age when its queue is no longer direct', async () => {
+test('a job keeps its age when its queue is no longer direct, whatever has run before', async () => {
   await using cluster = await InnerCluster.start()
   const scene = new QueueScene(cluster)
-  await scene.create({ name: 'mails', direct: true })
-  const changes = ['1', '2'].map(value => ({ add: { value, addedAt: Date.now() - 2 * HOUR_MS } }))
-  await scene.atStorage('POST', '/queues/mails/tracked/change', { changes })
-  await scene.acknowledge('mails', { accept: [(await scene.take('mails', 1))[0]!.receipt] })
-  await scene.create({ name: 'mails', direct: false })
-  await until('it has a record', async () => (await scene.recordsOf('mails')).length === 1)
-  assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)
+  for (const [name, left] of Object.entries({ none: 2, accept: 1, release: 2 })) {
+    await scene.create({ name, direct: true })
+    const changes = ['1', '2'].map(value => ({ add: { value, addedAt: Date.now() - 2 * HOUR_MS } }))
+    await scene.atStorage('POST', `/queues/${name}/tracked/change`, { changes })
+    if (name !== 'none') {
+      const { receipt } = (await scene.take(name, 1))[0]!
+      await scene.acknowledge(
+        name,
+        name === 'accept' ? { accept: [receipt] } : { release: [{ receipt, delayMs: 0, counts: false }] },
+      )
+    }
+    await scene.create({ name, direct: false })
+    await until('each has a record', async () => (await scene.describe(name)).tracked!.unsent === 0)
+    const { available, oldestAvailableMs } = await scene.describe(name)
+    assert.deepEqual([available, Math.round(oldestAvailableMs / HOUR_MS)], [left, 2], name)
+  }
 })

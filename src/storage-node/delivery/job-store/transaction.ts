@@ -397,8 +397,10 @@ export class Transaction extends Reader {
         turn: turnOf(now),
       })
     }
-    if (this.counters !== this.#before)
+    if (this.counters !== this.#before) {
+      if (store.rules.isDirect && this.counters.direct === undefined) this.direct = NO_DIRECT_STATE
       this.setRow('counters', '', this.counters, { list: 'counters', sortKey: 0 })
+    }
 
     const records: (OwnRecord | KeyAndValue)[] = this.#records.map(record =>
       typeof record === 'function' ? record(base) : record,

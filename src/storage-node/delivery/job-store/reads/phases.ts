@@ -53,8 +53,9 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
   }
   const { lanes } = store.keys
   if (lanes === null) {
-    const ages = await Promise.all([ageOf(store, longestWaiting(table)), ageInTopic(store)])
-    return { ...counts, oldestAvailableMs: Math.max(...ages) }
+    // The jobs of a queue that was direct are older than their records. Where keys matter, only the topic knows which are available.
+    const withRecords = rules.runningPerKey === 0 && (await store.counters()).direct !== undefined
+    return { ...counts, oldestAvailableMs: await ageOf(store, longestWaiting(table, withRecords)) }
   }
   lanes.wake()
   const [keys, oldestAvailableMs] = await Promise.all([
@@ -64,17 +65,15 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
   return { ...counts, oldestAvailableMs, keys }
 }
 
-/** The jobs of a queue that was direct are older than their records. Where keys matter, only the topic knows which are available. */
-async function ageInTopic(store: Store): Promise<number> {
-  const [first] = store.rules.runningPerKey === 0 ? store.table.slice('waiting', 0, 1) : []
-  if (first === undefined || (await store.counters()).direct === undefined) return 0
-  return (await store.statusAt(first))?.starts === 0 ? ageOf(store, first) : 0
-}
-
 /** A job with a priority gets a new record whenever it was recalled, so the topic cannot tell its age. */
-function longestWaiting(table: StatusTable): Row | undefined {
+function longestWaiting(table: StatusTable, withRecords = false): Row | undefined {
   let oldest: Row | undefined
-  for (const list of ['ready', 'prioritized', 'offered'] as const)
+  for (const list of [
+    'ready',
+    'prioritized',
+    'offered',
+    ...(withRecords ? ['waiting' as const] : []),
+  ] as const)
     for (let end = table.count(list), looks = 0; end > 0 && looks < PRIORITIES_MAX; looks++) {
       const { sortKey } = table.slice(list, end - 1, end)[0]!
       // Jobs that go first have negative numbers, so the oldest stands next to zero.
