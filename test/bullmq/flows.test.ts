@@ -112,6 +112,32 @@ test('each option for a failed child has the effect that it has on Redis', async
   await untilState(upper, 'none', 'completed')
 })
 
+test("an ignored child that is retried holds up a parent that has gone on only if BullMQ's own call has retried it", async () => {
+  const [upper, lower] = [newQueue(), app.queue('ignored')]
+  const ignored = (id: string) => node(lower, id, { ignoreDependencyOnFailure: true })
+  const trees = await app
+    .flows()
+    .addBulk([
+      node(upper, 'gone on', {}, [ignored('a')]),
+      node(upper, 'blocked', {}, [ignored('b'), node(newQueue(), 'slow')]),
+      node(upper, 'as on Redis', {}, [ignored('c')]),
+    ])
+  const ofEach = (count: string) =>
+    Promise.all(trees.map(async ({ job }: any) => (await job.getDependenciesCount())[count])).then(String)
+  const worker = app.worker(lower.name, failing)
+  await until('each parent has heard', async () => (await ofEach('ignored')) === '1,1,1')
+  await worker.close()
+
+  const ofDmq = scene.connect({ user: 'root', password }).queue(lower.name)
+  for (const id of ['a', 'b']) assert.equal(await ofDmq.retry(id), true)
+  await (await lower.getJob('c')).retry()
+  await until('the last has heard', async () => (await ofEach('unprocessed')).endsWith(',2,1'))
+  assert.equal(await ofEach('unprocessed'), '0,2,1')
+  app.worker(upper.name, async () => {})
+  await untilState(upper, 'gone on', 'completed')
+  await untilState(upper, 'as on Redis', 'failed')
+})
+
 test('a handler adds children to its job and waits, and cannot complete beside an open one', async () => {
   const [upper, lower] = [newQueue(), newQueue()]
   await upper.add('p', {}, { jobId: 'p' })

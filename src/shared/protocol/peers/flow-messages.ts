@@ -52,6 +52,7 @@ const Report = Type.Object({
   reason: optional(text),
   result: optional(text),
   takesParent: optional(Type.Boolean()),
+  isRedriven: optional(Type.Boolean()),
   /** With it the report says nothing of its child, and is only passed up. */
   probe: optional(Type.Object({ queue: text, id: text, token: text, hops: number })),
 })

@@ -67,7 +67,7 @@ export function itemOfReport(
   reader: Reader,
   stored: StoredReport,
 ): Extract<FlowItem, { readonly type: 'report' }> {
-  const { id, parent, outcome, reason, takesParent, probe } = stored
+  const { id, parent, outcome, reason, takesParent, isRedriven, probe } = stored
   const result = resultOf(reader, reportName(stored), stored)
   const report = {
     type: 'report',
@@ -85,6 +85,7 @@ export function itemOfReport(
     ...(reason !== undefined && { reason }),
     ...(result !== undefined && { result }),
     ...(takesParent && { takesParent }),
+    ...(isRedriven && { isRedriven }),
     ...(probe && { probe }),
   }
 }

@@ -2,6 +2,7 @@
 
 import { tooLargeFor } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { isOfBullmq, type Link, linkAfter, type Report } from '../../queues/tracked/family.ts'
+import { staysIgnored } from '../../queues/tracked/parent-steps.ts'
 import { isCancelled, type Status } from '../../queues/tracked/status.ts'
 import type { StoredLink } from '../job-store/changes/flow-rows.ts'
 import { dropLink, linkName, putLink, withoutJobs, withResult } from '../job-store/changes/flow-rows.ts'
@@ -36,6 +37,7 @@ export function settleLink(transaction: Transaction, before: StoredLink, given: 
         }
       : given
   const parent = parentOf(transaction, before)
+  if (parent !== undefined && staysIgnored(parent, before, word)) return
   const after = linkAfter(before, word, parent !== undefined && isCancelled(parent))
   if (after === null) dropLink(transaction, before)
   else

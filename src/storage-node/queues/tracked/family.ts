@@ -76,7 +76,12 @@ export type Link = ChildName & {
 
 /** `open`: it has been retried. `removed`: by a call for which BullMQ's rules hold. `lost`: it is gone in any other way. */
 export type Outcome = 'open' | 'completed' | 'failed' | 'removed' | 'lost' | 'detached'
-export type Report = { readonly outcome: Outcome; readonly reason?: string | undefined }
+export type Report = {
+  readonly outcome: Outcome
+  readonly reason?: string | undefined
+  /** True: the child is retried by a command of DMQ, for which BullMQ's rules do not hold. */
+  readonly isRedriven?: boolean | undefined
+}
 
 /**
  * A job with children that is adopted may be above its new parent. So this goes up from parent to parent, and if it comes back, the job

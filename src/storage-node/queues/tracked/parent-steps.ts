@@ -3,7 +3,7 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { isDirect } from './attempt.ts'
 import { finishedDirectly } from './direct-steps.ts'
-import { childCount, type Family, familyAfter, isOfBullmq, type Link } from './family.ts'
+import { childCount, type Family, familyAfter, isOfBullmq, type Link, type Report } from './family.ts'
 import { type Blocked, CANCELLED, isCancelled, isFinished, type Status, stateOf } from './status.ts'
 import {
   finished,
@@ -56,6 +56,11 @@ export function afterLinkChange(status: Status, { before, after }: LinkChange, m
   }
   const isRun = hasJustFailed && after.ifFailed === 'runParent'
   return job.list === 'blocked' && (isRun || hasNoneOpen(children)) ? released(job, moment) : stepTo(job)
+}
+
+/** BullMQ fails a job that completes with an open child. So a redrive leaves the link of a parent that has gone on without that child. */
+export function staysIgnored({ list, children }: Status, { state }: Link, { isRedriven }: Report): boolean {
+  return isRedriven === true && state === 'ignored' && isOfBullmq(children!) && list !== 'blocked'
 }
 
 function hasNoneOpen({ open, isRetrying }: Family): boolean {

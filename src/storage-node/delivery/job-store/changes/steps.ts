@@ -124,7 +124,7 @@ export function carryOut(transaction: Transaction, before: Status, command: Comm
   if (status.postponed !== before.postponed) transaction.effects.add('postponed', status.id)
   if (command.type !== 'lock' && isDirect(before.claim)) noteDirectEnd(transaction, before, command, status)
   if (status.parent !== undefined && isFinished(status) !== isFinished(before))
-    reportState(transaction, status, step.status.result)
+    reportState(transaction, status, step.status.result, command.type !== 'move' || !command.leavesChildren)
   if (command.type === 'move' && status.list === 'blocked') giveOrder(transaction, status, 'retry')
 
   if (!step.isKept)

@@ -14,11 +14,16 @@ export function isAwaited(status: Status): boolean {
 }
 
 /** `result`: of a job that has completed. */
-export function reportState(transaction: Transaction, status: Status, result: string | undefined): void {
+export function reportState(
+  transaction: Transaction,
+  status: Status,
+  result: string | undefined,
+  isRedriven = false,
+): void {
   const { id, list, parent, failures } = status
   const own = { id, parent: parent! }
   if (list === 'completed') return report(transaction, { ...own, outcome: list, result })
-  if (list !== 'failed') return report(transaction, { ...own, outcome: 'open' })
+  if (list !== 'failed') return report(transaction, { ...own, outcome: 'open', isRedriven })
   return report(transaction, { ...own, outcome: list, reason: failures?.at(-1)?.reason })
 }
 
