@@ -9,7 +9,7 @@ import { forget, strandLetter } from '../job-store/changes/steps.ts'
 import { recordOfJob } from '../job-store/job-record.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
-import { Routine } from '../schedule/routine.ts'
+import type { Routine } from '../schedule/routine.ts'
 import { type DeadLetters, type Death, LETTERS_AT_ONCE, LetterBatch } from '../shares/dead-letters.ts'
 
 const RETRY_MS = 250
@@ -30,7 +30,7 @@ export class DirectLetters {
   constructor(store: Store, letters: DeadLetters) {
     this.#store = store
     this.#letters = letters
-    this.routine = new Routine(store.broker.clock, () => this.#turns.run(() => this.#writeSome()))
+    this.routine = store.routine(store.broker.clock, () => this.#turns.run(() => this.#writeSome()))
     this.written()
   }
 
@@ -68,7 +68,7 @@ export class DirectLetters {
 
   async #writeSome(): Promise<number> {
     const store = this.#store
-    if (!store.schedule.isOurs || this.count === 0) {
+    if (this.count === 0) {
       this.error = null
       return Number.POSITIVE_INFINITY
     }

@@ -8,11 +8,12 @@ import type { JobTimes } from '../../queues/job-times.ts'
 import type { DirectState } from '../../queues/tracked/direct-limits.ts'
 import { NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
 import { end } from '../job-store/changes/end-attempt.ts'
+import { carryOut } from '../job-store/changes/steps.ts'
 import { hashOldKeys } from '../job-store/older-rows.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Written } from '../job-store/transaction.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
-import { LOOK_MS, Routine } from '../schedule/routine.ts'
+import { LOOK_MS, type Routine } from '../schedule/routine.ts'
 import type { DeadLetters } from '../shares/dead-letters.ts'
 import { IdleWorkers } from '../shares/idle-workers.ts'
 import { Departures } from '../workers/departures.ts'
@@ -20,7 +21,6 @@ import { Assigner, type TakeRequest } from './assigner.ts'
 import { DirectLetters } from './direct-letters.ts'
 import { type HeldLock, HeldLocks } from './held-locks.ts'
 import { Intake, type IntakeParts } from './intake.ts'
-import { LockExpiry } from './lock-expiry.ts'
 import { countRunnable } from './next-jobs.ts'
 import { RemoteWorkers } from './remote-workers.ts'
 import { countOutcomes } from './statistics.ts'
@@ -46,7 +46,7 @@ export class DirectQueue {
   readonly #store: Store
   readonly #parts: DirectParts
   readonly #assigner: Assigner
-  readonly #expiry: LockExpiry
+  readonly #expiry: Routine
   readonly #assigning: Routine
   readonly #hashing: Routine
   readonly #idle = new IdleWorkers()
@@ -62,9 +62,12 @@ export class DirectQueue {
     this.#remote = new RemoteWorkers(store, parts.receiver)
     this.locks = new HeldLocks(store)
     this.letters = new DirectLetters(store, parts.letters)
-    this.#expiry = new LockExpiry(store, this.locks, isOver => this.endDropped(isOver))
-    this.#assigning = new Routine(broker.expiryClock, () => this.#assignAgain())
-    this.#hashing = new Routine(broker.clock, () => this.#hashOldKeys())
+    this.#expiry = store.routine(broker.expiryClock, () => this.#expireLocks())
+    if (!this.locks.isLoaded) void this.#expiry.run()
+    this.#assigning = store.routine(broker.expiryClock, () => this.#assignAgain())
+    this.#hashing = store.routine(broker.clock, () =>
+      hashOldKeys(store).then(() => void this.#assigning.run()),
+    )
     this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#assigner.hasRequests })
     this.#assigner = new Assigner({
       store,
@@ -78,8 +81,6 @@ export class DirectQueue {
   }
 
   stop(): void {
-    for (const routine of [this.#expiry.routine, this.#assigning, this.#hashing, this.letters.routine])
-      routine.stop()
     this.intake.stop()
     this.#assigner.dismissAll(() => true, false)
     this.#remote.wake()
@@ -235,7 +236,7 @@ export class DirectQueue {
         now - before.startedAt!,
         outcome === 'accepted' || hasDied,
       )
-    this.#expiry.written()
+    if (this.locks.size + this.locks.droppedCount > 0) this.#expiry.runWithin(LOOK_MS)
     this.letters.written()
     this.intake.written()
     this.#wakeIfRunnable(counters.direct ?? NO_DIRECT_STATE, now)
@@ -255,7 +256,6 @@ export class DirectQueue {
 
   async #assignAgain(): Promise<void> {
     const store = this.#store
-    if (!store.schedule.isOurs) return
     try {
       const isByKey = store.keys.lanes !== null
       await store.writeMany(transaction => {
@@ -268,8 +268,16 @@ export class DirectQueue {
     }
   }
 
-  async #hashOldKeys(): Promise<void> {
-    await hashOldKeys(this.#store)
-    void this.#assigning.run()
+  /** Ends the locks that their workers have not renewed. */
+  async #expireLocks(): Promise<number> {
+    const { schedule } = this.#store
+    const { locks } = this
+    const isOver = ({ until }: HeldLock): boolean => until <= schedule.now
+    locks.cutTo(schedule.now)
+    this.endDropped(isOver)
+    await locks.change(isOver, (transaction, status) => carryOut(transaction, status, { type: 'expire' }))
+    const { now } = schedule
+    const first = locks.droppedCount > 0 ? LOOK_MS : Number.POSITIVE_INFINITY
+    return locks.all.reduce((ms, { until }) => Math.min(ms, LOOK_MS, Math.max(1, until - now)), first)
   }
 }

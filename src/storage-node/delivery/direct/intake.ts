@@ -19,7 +19,7 @@ import { jobIdOf } from '../job-store/job-id.ts'
 import { beginningAt, runHeaderAmong } from '../job-store/job-record.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
-import { Routine } from '../schedule/routine.ts'
+import type { Routine } from '../schedule/routine.ts'
 import { type Acknowledgement, askFinished, type JobPosition, type Leaders } from '../workers/leaders.ts'
 import type { Receiver } from '../workers/receiver.ts'
 import { type End, type Entry, IntakeRow } from './intake-row.ts'
@@ -76,14 +76,12 @@ export class Intake {
   constructor(parts: IntakeParts) {
     this.#parts = parts
     this.barriers = new TopicBarriers(parts.store)
-    this.routine = new Routine(parts.store.broker.clock, () => this.#run())
+    this.routine = parts.store.routine(parts.store.broker.clock, () => this.#run())
     // An earlier leader may have left records locked.
     if (parts.store.rowOf('intake') !== undefined) this.routine.runWithin(0)
   }
 
   stop(): void {
-    this.routine.stop()
-    this.barriers.routine.stop()
     this.#left.end()
     this.#looked.resolve()
   }

@@ -19,7 +19,7 @@ import {
 import { spareRowsOf } from '../job-store/capacity.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
-import { Routine } from '../schedule/routine.ts'
+import type { Routine } from '../schedule/routine.ts'
 import { IntakeRow } from './intake-row.ts'
 
 /** A send waits no longer for the leaders of the topic. */
@@ -41,7 +41,7 @@ export class TopicBarriers {
 
   constructor(store: Store) {
     this.#store = store
-    this.routine = new Routine(store.broker.clock, () => this.#lift())
+    this.routine = store.routine(store.broker.clock, () => this.#lift())
     if (this.#rows().length === 0) this.#all = []
     else this.routine.runWithin(0)
   }
@@ -155,7 +155,7 @@ export class TopicBarriers {
 
   async #lift(): Promise<number> {
     const store = this.#store
-    const all = store.schedule.isOurs ? await this.#load() : []
+    const all = await this.#load()
     // What the leaders tell now says nothing of a barrier that is raised meanwhile.
     const known = all.length
     if (known === 0) return Number.POSITIVE_INFINITY

@@ -12,7 +12,7 @@ import type { Outgoing } from '../job-store/effects.ts'
 import type { Reader } from '../job-store/reader.ts'
 import { areStatusesCopied, statusesOf } from '../job-store/statuses-of.ts'
 import type { Store } from '../job-store/store.ts'
-import { Routine } from '../schedule/routine.ts'
+import type { Routine } from '../schedule/routine.ts'
 import type { Carried, CarryResponse } from './inbox.ts'
 import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
 
@@ -57,7 +57,7 @@ export class Outbox {
     this.#carry = carry
     this.#about = about
     this.#queue = queue
-    this.routine = new Routine(store.broker.clock, () => this.#sendAll())
+    this.routine = store.routine(store.broker.clock, () => this.#sendAll())
   }
 
   get size(): number {
@@ -85,7 +85,6 @@ export class Outbox {
   }
 
   stop(): void {
-    this.routine.stop()
     this.#due.clear()
     this.#tellWaiters()
   }

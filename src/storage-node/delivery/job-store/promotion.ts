@@ -1,6 +1,6 @@
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Row } from '../../queues/table/status-table.ts'
-import { LOOK_MS, Routine } from '../schedule/routine.ts'
+import { LOOK_MS, type Routine } from '../schedule/routine.ts'
 import { carryOut } from './changes/steps.ts'
 import type { Store } from './store.ts'
 import type { Transaction } from './transaction.ts'
@@ -22,7 +22,7 @@ export class Promotion {
   constructor(store: Store, promoted: () => Promise<void> | undefined) {
     this.#store = store
     this.#promoted = promoted
-    this.routine = new Routine(store.broker.expiryClock, () => this.#promoteAll())
+    this.routine = store.routine(store.broker.expiryClock, () => this.#promoteAll())
     this.routine.runWithin(0)
   }
 
@@ -47,7 +47,6 @@ export class Promotion {
 
   async #promoteAll(): Promise<number> {
     const store = this.#store
-    if (!store.schedule.isOurs) return Number.POSITIVE_INFINITY
     const isDue = this.#untilDueMs === 0
     this.error = isDue && !store.isCommitting ? CANNOT_COMMIT : null
     if (!isDue || this.error !== null) return this.#nextMs

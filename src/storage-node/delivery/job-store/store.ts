@@ -1,4 +1,5 @@
 import type { Soon } from '../../../shared/base/soon.ts'
+import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -8,6 +9,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { Row, StatusTable } from '../../queues/table/status-table.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
+import { Routine, type RoutineWork } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import { hashOf, hasKind, type Kind } from '../schedule/tracked-keys.ts'
 import { RemovedRecords } from './changes/removed-records.ts'
@@ -78,6 +80,7 @@ export class Store {
   readonly #parts: StoreParts
   readonly #owner: number
   readonly #waiting: Work[] = []
+  readonly #routines: Routine[] = []
   #isWriting = false
   #known: Facts | null = null
   #counters: Counters | null = null
@@ -149,6 +152,16 @@ export class Store {
   /** A full disk does not count here: jobs must finish, and be removed, to free it. */
   get isCommitting(): boolean {
     return this.schedule.isLoaded && this.schedule.isOurs && this.schedule.held.isCommitting
+  }
+
+  /** Returns a routine that runs only while this node leads the schedule. A deposed leader would go on sending what its successor has changed. */
+  routine(clock: Clock, work: RoutineWork): Routine {
+    this.#routines.push(new Routine(clock, () => (this.schedule.isOurs ? work() : Promise.resolve())))
+    return this.#routines.at(-1)!
+  }
+
+  stopRoutines(): void {
+    for (const routine of this.#routines) routine.stop()
   }
 
   rowOf(kind: Kind, name?: string | number): Row | undefined {

@@ -6,7 +6,6 @@ import type { Row } from '../../queues/table/status-table.ts'
 import { OLD_SNAPSHOT_WIDTH, SNAPSHOT_WIDTH } from '../../queues/table/status-table.ts'
 import { timeOf } from '../../queues/table/turn.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
-import { Routine } from '../schedule/routine.ts'
 import type { Snapshot } from '../schedule/tracked-index.ts'
 import { keyOf, tombstone } from '../schedule/tracked-keys.ts'
 import type { JobHistory } from './history.ts'
@@ -21,40 +20,24 @@ const EXPIRING = ['notes', 'keyHolds', 'keyRates'] as const
 /** The key and the batch of a snapshot's part take no more. */
 const PART_OVERHEAD = 256
 
-export class Upkeep {
-  readonly routine: Routine
-  readonly #store: Store
-  readonly #history: JobHistory
-  readonly #dropOld: () => void
+/** Returns in how many milliseconds {@link keepUp} is due after a transaction. */
+export function upkeepMsOf(store: Store): number {
+  return needsSnapshot(store) ? 0 : UPKEEP_MS
+}
 
-  /** `dropOld`: lets go of what other rooms keep in memory for a while. */
-  constructor(store: Store, history: JobHistory, dropOld: () => void) {
-    this.#store = store
-    this.#history = history
-    this.#dropOld = dropOld
-    this.routine = new Routine(store.broker.expiryClock, () => this.#keepUp())
-    this.routine.runWithin(0)
+/** Resolves with the milliseconds until it is due again. */
+export async function keepUp(store: Store, history: JobHistory): Promise<number> {
+  store.removedRecords.dropOld()
+  if (store.table.size === 0) return Number.POSITIVE_INFINITY
+  await history.trimAsAsked()
+  for (let hasMore = true; hasMore; ) {
+    hasMore = await expire(store)
+    hasMore = (await history.expire()) || hasMore
   }
-
-  /** Called after each transaction. */
-  written(): void {
-    this.routine.runWithin(needsSnapshot(this.#store) ? 0 : UPKEEP_MS)
-  }
-
-  async #keepUp(): Promise<number> {
-    const store = this.#store
-    this.#dropOld()
-    if (!store.schedule.isOurs || store.table.size === 0) return Number.POSITIVE_INFINITY
-    await this.#history.trimAsAsked()
-    for (let hasMore = true; hasMore; ) {
-      hasMore = await expire(store)
-      hasMore = (await this.#history.expire()) || hasMore
-    }
-    store.keys.dropIfUnused()
-    if (store.schedule.isWritable) await markOldRows(store)
-    if (needsSnapshot(store) && store.schedule.isWritable) await writeSnapshot(store)
-    return UPKEEP_MS
-  }
+  store.keys.dropIfUnused()
+  if (store.schedule.isWritable) await markOldRows(store)
+  if (needsSnapshot(store) && store.schedule.isWritable) await writeSnapshot(store)
+  return UPKEEP_MS
 }
 
 /** Deletes the notes, events, holds and rates that have expired. Resolves with whether there is more of that. */

@@ -20,9 +20,10 @@ import { JobSchedulers } from '../job-store/reads/job-schedulers.ts'
 import type { StoreParts } from '../job-store/store.ts'
 import { Store } from '../job-store/store.ts'
 import type { Written } from '../job-store/transaction.ts'
-import { Upkeep } from '../job-store/upkeep.ts'
+import { keepUp, upkeepMsOf } from '../job-store/upkeep.ts'
 import { OnTopic } from '../on-topic/on-topic.ts'
 import type { Markers } from '../schedule/markers.ts'
+import type { Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { Invariants } from './invariants.ts'
@@ -57,7 +58,7 @@ export class JobLeader {
   readonly readers = new Set<number>()
   readonly #parts: JobLeaderParts
   readonly promotion: Promotion
-  readonly #upkeep: Upkeep
+  readonly #upkeep: Routine
   readonly #invariants: Invariants | null
   #onTopic: OnTopic | null = null
   #rules: ShareRules
@@ -90,11 +91,12 @@ export class JobLeader {
     this.history = new JobHistory(store, () => this.flows.ordersDone())
     this.jobSchedulers = new JobSchedulers(store)
     this.promotion = new Promotion(store, () => this.onTopic?.dispatch())
-    this.#upkeep = new Upkeep(store, this.history, () => {
+    this.#upkeep = store.routine(parts.broker.expiryClock, () => {
       this.bulkChanges.walks.dropOld()
       this.lists.walks.dropOld()
-      this.store.removedRecords.dropOld()
+      return keepUp(store, this.history)
     })
+    this.#upkeep.runWithin(0)
     this.#onTopic = this.onTopic
     this.#invariants = parts.checksInvariants ? new Invariants(store, this.direct.locks) : null
   }
@@ -118,9 +120,7 @@ export class JobLeader {
   }
 
   stop(): void {
-    this.promotion.routine.stop()
-    this.#upkeep.routine.stop()
-    this.#onTopic?.stop()
+    this.store.stopRoutines()
     this.direct.stop()
     this.flows.stop()
     this.#wakeReaders()
@@ -159,7 +159,7 @@ export class JobLeader {
     this.flows.written(written)
     this.promotion.written()
     this.onTopic?.written(written)
-    this.#upkeep.written()
+    this.#upkeep.runWithin(upkeepMsOf(store))
     this.#invariants?.check(written)
   }
 

@@ -1,7 +1,7 @@
 import { CANNOT_COMMIT } from '../job-store/promotion.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Written } from '../job-store/transaction.ts'
-import { Routine } from '../schedule/routine.ts'
+import type { Routine } from '../schedule/routine.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { PriorityWindow, QUIET_MS, RECALLS_BELOW } from './priority-window.ts'
 import type { Reconciler } from './reconciler.ts'
@@ -25,7 +25,7 @@ export class Dispatcher {
     this.#reconciler = reconciler
     this.#store = store
     this.#sender = new RecordSender(store, writer)
-    this.routine = new Routine(store.broker.expiryClock, () => this.#dispatch())
+    this.routine = store.routine(store.broker.expiryClock, () => this.#dispatch())
   }
 
   get #monotonic(): number {
@@ -68,7 +68,6 @@ export class Dispatcher {
 
   async #dispatch(): Promise<number> {
     const store = this.#store
-    if (!store.schedule.isOurs) return Number.POSITIVE_INFINITY
     if (!this.#hasWork && !this.#sender.hasBatches) {
       this.error = null
       return this.#nextMs

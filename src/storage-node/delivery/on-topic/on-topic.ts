@@ -11,7 +11,7 @@ import { capacityCheck } from '../job-store/capacity.ts'
 import type { AdoptionContext } from '../job-store/changes/adoption.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Written } from '../job-store/transaction.ts'
-import { Routine } from '../schedule/routine.ts'
+import type { Routine } from '../schedule/routine.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { beginAttempt } from './begin-attempt.ts'
 import { Dispatcher } from './dispatcher.ts'
@@ -47,14 +47,9 @@ export class OnTopic {
     this.#parts = parts
     this.reconciler = new Reconciler(store)
     this.#dispatcher = new Dispatcher(store, parts.writer, this.reconciler)
-    this.#reconciling = new Routine(store.broker.expiryClock, () => this.#reconcile())
+    this.#reconciling = store.routine(store.broker.expiryClock, () => this.#reconcile())
     this.#dispatcher.routine.runWithin(0)
     this.#reconciling.runWithin(0)
-  }
-
-  stop(): void {
-    this.#dispatcher.routine.stop()
-    this.#reconciling.stop()
   }
 
   /** Why jobs that are due are not in the topic; null: they are. */
@@ -114,9 +109,9 @@ export class OnTopic {
   }
 
   async #reconcile(): Promise<number> {
-    const { schedule, table, broker } = this.#store
+    const { table, broker } = this.#store
     const { window } = this.#dispatcher
-    if (!schedule.isOurs || countInTopic(table) === 0) return Number.POSITIVE_INFINITY
+    if (countInTopic(table) === 0) return Number.POSITIVE_INFINITY
     const { ended, unknown } = await this.reconciler.check()
     window.stuck = unknown
     // For share consumers, this is all that tells how fast jobs begin.
