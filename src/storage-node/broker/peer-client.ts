@@ -237,17 +237,16 @@ export class PeerClient {
     return Promise.resolve(isDeleted ? own.map(() => ifDeleted) : [])
   }
 
-  /** Asks the leader of one partition until `resultOf` finds a result in its response. */
-  async askLeader<Request, Response, Result>(
-    partition: TopicIdPartition,
+  /** Asks the leader of a schedule until `resultOf` finds a result in its response. Null is none. */
+  async askSchedule<Request extends { readonly topicId: string }, Response, Result>(
     message: PeerMessage<Request, Response>,
     request: NoInfer<Request>,
-    resultOf: (response: NoInfer<Response>) => Result | Unknown,
+    resultOf: (response: NoInfer<Response>) => Result | Unknown | null,
   ): Promise<Result | Unknown> {
-    const [result] = await this.askLeaders([partition], {
+    const [result] = await this.askLeaders([{ topicId: request.topicId, partition: 0 }], {
       message,
       requestOf: () => request,
-      resultsOf: response => [resultOf(response)],
+      resultsOf: response => [resultOf(response) ?? UNKNOWN],
       ifDeleted: UNKNOWN,
     })
     return result as Result | Unknown

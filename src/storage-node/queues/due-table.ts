@@ -35,6 +35,10 @@ export class DueTable {
     return this.#size === 0 ? undefined : this.#jobAt(0)
   }
 
+  get firstDue(): number {
+    return this.first?.due ?? Number.POSITIVE_INFINITY
+  }
+
   get(id: IdHash): DueJob | undefined {
     const index = this.#slots[this.#find(id[0], id[1])]! - 1
     return index < 0 ? undefined : this.#jobAt(index)

@@ -82,11 +82,7 @@ export class LedSchedule {
   }
 
   get #firstDue(): number {
-    const { jobs, repeats } = this.schedule
-    return Math.min(
-      jobs.first?.due ?? Number.POSITIVE_INFINITY,
-      repeats.first?.due ?? Number.POSITIVE_INFINITY,
-    )
+    return Math.min(this.schedule.jobs.firstDue, this.schedule.repeats.firstDue)
   }
 
   /** For so long the first job has been due, by this node's clock. */

@@ -32,9 +32,7 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   }
   broker.peers.serve(messages.showSchedule, async request => {
     const led = await ledOf(request.topicId)
-    return {
-      schedule: led && (await show(led, request, schedules.capacityOf(led.schedule) === 0)),
-    }
+    return { schedule: led && (await show(led, request, schedules.capacityOf(led.schedule) === 0)) }
   })
   broker.peers.serve(messages.listScheduled, async request => {
     const led = await ledOf(request.topicId)
@@ -60,11 +58,8 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   async function put(topicId: string, jobs: readonly UniqueJob[]): Promise<{ results: PutResult[] }> {
     const led = await ledOf(topicId)
     if (led === null) return { results: jobs.map(() => UNKNOWN) }
-    const capacityOf = await roomFor(
-      led,
-      jobs.map(({ record }) => record.key),
-    )
-    return { results: await led.unique.put(jobs, capacityOf) }
+    const keys = jobs.map(({ record }) => record.key)
+    return { results: await led.unique.put(jobs, await roomFor(led, keys)) }
   }
   broker.peers.serve(messages.putUniqueJobs, ({ topicId, queue, jobs }) => {
     const all = jobs.map(({ id: key, value, headers, sendId, forMs }) => ({
@@ -84,14 +79,9 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   broker.peers.serve(messages.changeRepeat, async request => {
     const led = await ledOf(request.topicId)
     if (led === null) return { result: UNKNOWN, version: 0 } as const
-    const capacityOf = await roomFor(
-      led,
-      request.change.action === 'define' ? [repeatKeyOf(request.name)] : [],
-    )
-    return {
-      result: await changeRepeat(led, request, capacityOf),
-      version: led.schedule.held.highWatermark,
-    }
+    const keys = request.change.action === 'define' ? [repeatKeyOf(request.name)] : []
+    const result = await changeRepeat(led, request, await roomFor(led, keys))
+    return { result, version: led.schedule.held.highWatermark }
   })
   broker.peers.serve(messages.pauseRepeat, async ({ topicId, change, ...request }) => {
     const led = await ledOf(topicId)
@@ -140,8 +130,7 @@ function changeRepeat(
 async function clear(led: LedSchedule, clock: Clock): Promise<Cancelled> {
   const { schedule } = led
   // To cut the log would take the finished jobs too. And it would not tell which jobs have left meanwhile.
-  const mayCut =
-    led.trackedIfAny == null && (schedule.jobs.first?.due ?? Number.POSITIVE_INFINITY) > schedule.now + CUT_MS
+  const mayCut = led.trackedIfAny == null && schedule.jobs.firstDue > schedule.now + CUT_MS
   if (!mayCut) return clearAll(schedule, clock)
   const { count, isDone } = await cut(led)
 

@@ -23,19 +23,18 @@ export async function show(
 ): Promise<ShownSchedule | null> {
   const { schedule } = led
   schedule.followStart()
-  const tracked =
-    led.trackedIfAny === null ? undefined : await unlessNotReady(summaryOf(led.trackedIfAny), undefined)
+  const tracked = led.trackedIfAny && (await unlessNotReady(summaryOf(led.trackedIfAny), null))
   // The lookup of one job is not to pay for them.
   const counting = id === null ? led.trackedIfAny?.jobSchedulers.summary() : undefined
   const ofBullmq = counting && (await unlessNotReady(counting, undefined))
-  const lateMs = Math.max(led.lateMs, tracked?.lateMs ?? 0)
+  const lateMs = Math.max(
+    led.lateMs,
+    Math.floor(schedule.now - (tracked?.nextDueAt ?? Number.POSITIVE_INFINITY)),
+  )
   const error = led.error ?? led.trackedIfAny?.error ?? null
   const { refused } = led.rounds
-  const { size: count, first } = schedule.jobs
-  const nextRunAt = Math.min(
-    schedule.repeats.first?.due ?? Number.POSITIVE_INFINITY,
-    ofBullmq?.nextRunAt ?? Number.POSITIVE_INFINITY,
-  )
+  const { size: count, firstDue } = schedule.jobs
+  const nextRunAt = Math.min(schedule.repeats.firstDue, ofBullmq?.nextRunAt ?? Number.POSITIVE_INFINITY)
   const wanted =
     id === null ? [...schedule.jobs.inOrder().take(limit)] : [schedule.jobs.get(idHash(id)) ?? []].flat()
   if (wanted.some(({ offset }) => offset >= schedule.held.highWatermark) && !(await schedule.committed()))
@@ -60,15 +59,13 @@ export async function show(
     listedBytes += contentBytes(record)
     if (listedBytes >= LISTED_BYTES) break
   }
-  const delayed = tracked === undefined ? [] : await unlessNotReady(trackedJobs(led.tracked, id, limit), null)
+  const delayed = tracked === null ? [] : await unlessNotReady(trackedJobs(led.tracked, id, limit), null)
   if (delayed === null) return null
-  const dueTimes = [
-    first?.due,
-    schedule.tracked.table.following('scheduled', null, 1, false)[0]?.sortKey,
-  ].filter(at => at != null)
+  const [scheduled] = schedule.tracked.table.following('scheduled', null, 1, false)
+  const nextDueAt = Math.ceil(Math.min(firstDue, scheduled?.sortKey ?? firstDue))
   return {
     count: count + schedule.tracked.table.count('scheduled'),
-    nextDueAt: dueTimes.length === 0 ? -1 : Math.ceil(Math.min(...dueTimes)),
+    nextDueAt: Number.isFinite(nextDueAt) ? nextDueAt : -1,
     lateMs,
     fault: error,
     refused,
@@ -84,17 +81,7 @@ export async function show(
     isFull,
     selectsJobs: true,
     end: schedule.held.end,
-    tracked: JSON.stringify(
-      tracked === undefined
-        ? null
-        : {
-            ...tracked.counts,
-            ofStatuses: tracked.ofStatuses,
-            ...(tracked.direct && {
-              direct: { workers: tracked.direct.workers, dyingJobs: tracked.direct.dyingJobs },
-            }),
-          },
-    ),
+    tracked: JSON.stringify(tracked),
     takenUntil: id === null ? -1 : await led.unique.takenUntil(id),
   }
 }

@@ -6,9 +6,8 @@ import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/sched
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Cancelled, ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
-import type { DirectFacts } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { Summary } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
-import type { TrackedSummary } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 
@@ -20,15 +19,14 @@ export async function cancelDelayed(
   { id: topicId, name }: Topic,
   freesIds: boolean,
 ): Promise<Cancelled> {
-  const partition = { topicId, partition: 0 }
   const request = { topicId, counts: true }
   const stepOf = (response: Cancelled | boolean | null): Cancelled | Unknown => {
     if (response === true) return { count: 0, isDone: true }
     return response && (response.isDone || response.count + (response.freedIds ?? 0) > 0) ? response : UNKNOWN
   }
   const step = await (freesIds
-    ? peerClient.askLeader(partition, messages.clearSchedule, request, stepOf)
-    : peerClient.askLeader(partition, messages.cancelAllJobs, request, stepOf))
+    ? peerClient.askSchedule(messages.clearSchedule, request, stepOf)
+    : peerClient.askSchedule(messages.cancelAllJobs, request, stepOf))
   if (step !== UNKNOWN) return step
   throw new DmqError(
     'COMMIT_TIMEOUT',
@@ -37,7 +35,7 @@ export async function cancelDelayed(
 }
 
 export type ScheduleFacts = Pick<QueueRow, 'schedule' | 'tracked' | 'ofStatuses'> & {
-  readonly direct?: Omit<DirectFacts, 'counts'>
+  readonly direct?: Summary['direct']
   /** Left out: it has not answered. */
   readonly leader?: Pick<ShownSchedule, 'selectsJobs' | 'end'>
 }
@@ -61,9 +59,7 @@ export async function scheduleOf(
     return { schedule: { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 } }
   const { count, nextDueAt, lateMs, fault, refused, repeating, nextRunAt, skipping, takenIds, isFull } = shown
   const { selectsJobs, end } = shown
-  const summary: (TrackedSummary & Pick<ScheduleFacts, 'ofStatuses' | 'direct'>) | null = JSON.parse(
-    shown.tracked,
-  )
+  const summary: Summary | null = JSON.parse(shown.tracked)
   const schedule = {
     topic,
     count,

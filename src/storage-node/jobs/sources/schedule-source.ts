@@ -1,7 +1,6 @@
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { NOTHING_KNOWN } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
@@ -30,11 +29,10 @@ export class ScheduleSource implements JobSource {
     const { schedule: source } = this.#topics
     if (source === null || request.phase !== 'scheduled') return NO_JOBS
     const { after, limit } = request
-    const listed = await this.#records.peers.askLeader(
-      { topicId: source.id, partition: 0 },
+    const listed = await this.#records.peers.askSchedule(
       messages.listScheduled,
       { topicId: source.id, after, limit, valueBytes: valueBytesFor(request) },
-      page => page ?? UNKNOWN,
+      page => page,
     )
     if (listed === UNKNOWN) throw scheduleNotServed(source, 'COORDINATOR_NOT_AVAILABLE')
     return {
@@ -55,11 +53,10 @@ export class ScheduleSource implements JobSource {
   async find({ id }: FindJobQuery, lookup: Lookup): Promise<Found[]> {
     const { schedule: source } = this.#topics
     if (source === null || id === undefined) return []
-    const shown: ShownSchedule | typeof UNKNOWN = await this.#records.peers.askLeader(
-      { topicId: source.id, partition: 0 },
+    const shown = await this.#records.peers.askSchedule(
       messages.showSchedule,
       { topicId: source.id, id: Buffer.from(id), limit: 0 },
-      ({ schedule }) => schedule ?? UNKNOWN,
+      ({ schedule }) => schedule,
     )
     if (shown === UNKNOWN) throw scheduleNotServed(source, 'COORDINATOR_NOT_AVAILABLE')
     lookup.isIdTaken = shown.jobs.length > 0 || shown.takenUntil >= 0
@@ -92,8 +89,7 @@ export class ScheduleSource implements JobSource {
   }
 
   async #move({ source, job }: Found, dueAt: number): Promise<(typeof MOVE_RESULTS)[number]> {
-    const result = await this.#records.peers.askLeader(
-      { topicId: source.id, partition: 0 },
+    const result = await this.#records.peers.askSchedule(
       messages.moveScheduledJob,
       { topicId: source.id, id: Buffer.from(job.id!), dueAt },
       ({ result }) => result,

@@ -202,11 +202,10 @@ function askToChange(
   named: Omit<RequestIn<typeof messages.changeRepeat>, 'change'>,
   change: Change,
 ): Promise<Changed | Unknown> {
-  const schedule = { topicId: named.topicId, partition: 0 }
   const decided = (found: Changed): Changed | Unknown => (found.result === UNKNOWN ? UNKNOWN : found)
   return change.action === 'define' || change.action === 'stop' || change.action === 'runNow'
-    ? peers.askLeader(schedule, messages.changeRepeat, { ...named, change }, decided)
-    : peers.askLeader(schedule, messages.pauseRepeat, { ...named, change }, decided)
+    ? peers.askSchedule(messages.changeRepeat, { ...named, change }, decided)
+    : peers.askSchedule(messages.pauseRepeat, { ...named, change }, decided)
 }
 
 async function listOf(
@@ -214,11 +213,10 @@ async function listOf(
   schedule: Topic,
   page: Omit<RequestIn<typeof messages.listRepeats>, 'topicId'>,
 ): Promise<RepeatList> {
-  const list = await context.peers.askLeader(
-    { topicId: schedule.id, partition: 0 },
+  const list = await context.peers.askSchedule(
     messages.listRepeats,
     { topicId: schedule.id, ...page },
-    found => found ?? UNKNOWN,
+    found => found,
   )
   if (list === UNKNOWN) throw scheduleNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
   return list

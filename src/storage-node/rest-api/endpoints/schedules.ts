@@ -23,12 +23,7 @@ export const handleShowSchedule = storageEndpoint(
       id: query.id === undefined ? null : Buffer.from(query.id),
       limit: query.limit ?? 0,
     }
-    const shown = await context.peers.askLeader(
-      { topicId: topic.id, partition: 0 },
-      messages.showSchedule,
-      request,
-      ({ schedule }) => schedule ?? UNKNOWN,
-    )
+    const shown = await context.peers.askSchedule(messages.showSchedule, request, ({ schedule }) => schedule)
     if (shown === UNKNOWN) throw scheduleNotServed(topic, 'COORDINATOR_NOT_AVAILABLE')
 
     const seesIds = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
@@ -64,11 +59,8 @@ export const handleMoveScheduledJob = storageEndpoint(
       dueAt,
       version: versionOf(context, headers[SCHEDULE_VERSION]),
     }
-    const response = await context.peers.askLeader(
-      { topicId: topic.id, partition: 0 },
-      messages.moveScheduledJob,
-      request,
-      found => (found.result === UNKNOWN ? UNKNOWN : found),
+    const response = await context.peers.askSchedule(messages.moveScheduledJob, request, found =>
+      found.result === UNKNOWN ? UNKNOWN : found,
     )
     if (response === UNKNOWN) throw scheduleNotServed(topic, 'COMMIT_TIMEOUT')
     const { version, result } = response
