@@ -3,6 +3,7 @@
 import { DmqError } from '../../shared/base/errors.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import type { ChangeError } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { UNKNOWN, type Unknown } from '../broker/peer-client.ts'
 
 type NotServed = 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT'
 
@@ -13,11 +14,21 @@ export function scheduleNotServed({ name }: Topic, code: NotServed): DmqError {
   )
 }
 
-export function statusesNotServed({ name }: Pick<Topic, 'name'>, code: NotServed): DmqError {
+export function statusesNotServed(
+  { name }: Pick<Topic, 'name'>,
+  code: NotServed = 'COORDINATOR_NOT_AVAILABLE',
+): DmqError {
   return new DmqError(
     code,
     `${name}, which has the statuses of the jobs, or its queue has no leader that is ready. Try again; dmq explain says more`,
   )
+}
+
+/** Resolves with the response of the leader of the statuses. Throws if none has come. */
+export async function served<T>(schedule: Topic, asking: Promise<T | Unknown>, code?: NotServed): Promise<T> {
+  const response = await asking
+  if (response === UNKNOWN) throw statusesNotServed(schedule, code)
+  return response
 }
 
 export function noRoom({ name }: Topic): DmqError {

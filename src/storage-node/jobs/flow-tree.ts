@@ -33,8 +33,7 @@ export async function flowTreeOf(
 ): Promise<FlowJob[]> {
   const tree = new FlowWalk(access, rights)
   const [status] = await tree.statuses(queue, [id])
-  if (status === UNKNOWN)
-    throw statusesNotServed({ name: scheduleNameOf(queue) }, 'COORDINATOR_NOT_AVAILABLE')
+  if (status === UNKNOWN) throw statusesNotServed({ name: scheduleNameOf(queue) })
   if (status == null) return []
   const root: Node = { job: tree.jobOf(queue, status, 0), below: [] }
   const open = [root]

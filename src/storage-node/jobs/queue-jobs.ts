@@ -28,7 +28,7 @@ import { type OldestJobs, oldestJobsOf } from './oldest-jobs.ts'
 import { onlyJobOf } from './only-job.ts'
 import { queueViewOf } from './queue-view.ts'
 import type { JobAccess } from './record-access.ts'
-import type { Found, FoundWithLookup, Lookup, OpenQueue, QueueTopics, Reach } from './source.ts'
+import type { Found, FoundWithLookup, Lookup, OpenQueue, QueueTopics, Reach, Sources } from './source.ts'
 import { newLookup, onlyTopicOf } from './source.ts'
 import { LetterSource } from './sources/letter-source.ts'
 import { ScheduleSource } from './sources/schedule-source.ts'
@@ -44,10 +44,7 @@ export class QueueJobs {
   readonly topics: QueueTopics
   readonly dead: DeadSet
   readonly #access: JobAccess
-  readonly #schedule: ScheduleSource
-  readonly #topic: TopicSource
-  readonly #letters: LetterSource
-  readonly #statuses: StatusSource
+  readonly #sources: Sources
   readonly #open: OpenQueue
 
   /** Throws UNKNOWN_GROUP. `sees`: whether the caller may know of a topic. The jobs of the others are left out. */
@@ -78,17 +75,11 @@ export class QueueJobs {
     this.topicNames = topicNames
     this.topics = topics
     this.#access = access
-    this.#schedule = new ScheduleSource(access, topics)
-    this.#letters = new LetterSource(access, topics)
-    this.#topic = new TopicSource(access, topics, this.#letters)
-    this.#statuses = new StatusSource(access, topics, { topic: this.#topic, letters: this.#letters })
-    const sources = {
-      schedule: this.#schedule,
-      topic: this.#topic,
-      statuses: this.#statuses,
-      letters: this.#letters,
-    }
-    this.#open = { access, topics, sources }
+    const letters = new LetterSource(access, topics)
+    const topic = new TopicSource(access, topics, letters)
+    const statuses = new StatusSource(access, topics, { topic, letters })
+    this.#sources = { schedule: new ScheduleSource(access, topics), topic, statuses, letters }
+    this.#open = { access, topics, sources: this.#sources }
     this.dead = new DeadSet(this.#open)
   }
 
@@ -97,10 +88,10 @@ export class QueueJobs {
     const { queue } = this.topics
     // In a direct queue jobs move from the topic to their statuses.
     const { isDirect } = shareRulesOf(this.#access.node.image.cluster, queue)
-    const before = isDirect ? null : await this.#statuses.count()
-    const topic = await this.#topic.count()
-    const schedule = before ?? (await this.#statuses.count())
-    const letters = await this.#letters.count([
+    const before = isDirect ? null : await this.#sources.statuses.count()
+    const topic = await this.#sources.topic.count()
+    const schedule = before ?? (await this.#sources.statuses.count())
+    const letters = await this.#sources.letters.count([
       ...(topic.dyingJobs ?? []),
       ...(schedule.direct?.dyingJobs ?? []),
     ])
@@ -128,12 +119,12 @@ export class QueueJobs {
     const isFirstOfAll = asked.partition === undefined && asked.from === 0 && asked.topics.includes(queue)
     if (hasMore || !isFirstOfAll || !shareRulesOf(this.#access.node.image.cluster, queue).isDirect)
       return { jobs: named, hasMore }
-    const all = [...named, ...(await directViewsOf(this.#statuses, queue, asked))]
+    const all = [...named, ...(await directViewsOf(this.#sources.statuses, queue, asked))]
     return { jobs: all.slice(0, asked.limit), hasMore: all.length > asked.limit }
   }
 
   oldest(): Promise<OldestJobs> {
-    return oldestJobsOf(this.#topic, this.#statuses)
+    return oldestJobsOf(this.#sources.topic, this.#sources.statuses)
   }
 
   /** `since`: a time before which none of these records was written. */
@@ -146,19 +137,19 @@ export class QueueJobs {
     this.#check(which)
     const lookup = newLookup()
     // A status answers at once. Only a job without one is searched for.
-    const tracked = await this.#statuses.find(which)
+    const tracked = await this.#sources.statuses.find(which)
     if (tracked.length > 0) {
       // It fills in the lookup.
       const all = await this.#withDelayed(tracked[0]!, which, lookup)
       return { ...lookup, all }
     }
-    const all = await this.#statuses.inPlaceOf(await this.#findRecords(which, lookup), which)
+    const all = await this.#sources.statuses.inPlaceOf(await this.#findRecords(which, lookup), which)
     return { ...lookup, all }
   }
 
   /** The schedule says whether the id is taken. A plain job may wait there with the id of a tracked one that has run. */
   async #withDelayed(tracked: Found, which: FindJobQuery, lookup: Lookup): Promise<Found[]> {
-    const delayed = await this.#schedule.find(which, lookup)
+    const delayed = await this.#sources.schedule.find(which, lookup)
     const { phase } = tracked.job
     // The schedule also shows a tracked job that waits for its first run.
     if (delayed.length === 0 || phase === 'scheduled') return [tracked]
@@ -182,12 +173,13 @@ export class QueueJobs {
     // A job that is being redriven is in the queue before its dead letter is finished.
     const isListed = ({ job }: Found): boolean =>
       found.some(one => one.job.partition === job.partition && one.job.offset === job.offset)
+    const { schedule, topic, letters } = this.#sources
     const hasRecord = which.partition !== NO_PARTITION
-    for (const source of hasRecord ? [this.#schedule, this.#topic, this.#letters] : [this.#letters]) {
+    for (const source of hasRecord ? [schedule, topic, letters] : [letters]) {
       found.push(...(await source.find(which, lookup)).filter(one => !isListed(one)))
       if (found.length > 0 && (which.first === true || which.id === undefined)) return found
     }
-    return found.length > 0 || !hasRecord ? found : this.#topic.findDone(which, lookup)
+    return found.length > 0 || !hasRecord ? found : topic.findDone(which, lookup)
   }
 
   /** Retries or removes one job. `allow` throws if the caller may not do that to it. */
@@ -199,6 +191,7 @@ export class QueueJobs {
   ): Promise<{ readonly found: Found; readonly isChanged: boolean }> {
     const { peers, broker } = this.#access
     const { queue } = this.topics
+    const { topic, letters, statuses } = this.#sources
     const changed = await peers.retry(async () => {
       const result = await this.find(which)
       // A job that is on its way is in the schedule and in the queue for a moment, and must not pass for two.
@@ -209,9 +202,9 @@ export class QueueJobs {
       allow(found)
       // It has a status in a moment, and then runs whatever becomes of its record.
       if (found.job.worker === INTAKE_WORKER) return UNKNOWN
-      const whole = found.owner === this.#topic ? await this.#letters.addedTo(found) : found
+      const whole = found.owner === topic ? await letters.addedTo(found) : found
       const acted = await found.owner.act(whole, action, found.job.status?.children && reachOf?.())
-      if (action === 'remove' && found.owner === this.#topic) await this.#statuses.removeIfTakenIn(found)
+      if (action === 'remove' && found.owner === topic) await statuses.removeIfTakenIn(found)
       return acted === 'moved' ? UNKNOWN : { found, isChanged: acted === 'changed' }
     })
     if (changed !== UNKNOWN) return changed
@@ -231,7 +224,7 @@ export class QueueJobs {
 
   /** For a change of statuses that has not gone through {@link act}. */
   async dropLeftLetters(all: readonly LeftLetter[]): Promise<void> {
-    await this.#statuses.dropLeftLetters(all)
+    await this.#sources.statuses.dropLeftLetters(all)
   }
 
   /** A whole purge, for the route that has no cursor. */

@@ -228,7 +228,7 @@ class WholeList {
   }
 
   #served<T>(response: T | 'lost' | Unknown): T {
-    if (response === UNKNOWN) throw statusesNotServed(this.#schedule!, 'COORDINATOR_NOT_AVAILABLE')
+    if (response === UNKNOWN) throw statusesNotServed(this.#schedule!)
     if (response !== 'lost') return response
     throw new DmqError(
       'SEARCH_INCOMPLETE',

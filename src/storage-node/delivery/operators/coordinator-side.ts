@@ -255,8 +255,7 @@ export class CoordinatorSide {
     for (let asked = first; ; ) {
       const peeked = await this.#peekOnce(asked, end)
       if (peeked === null && asked === first) return null
-      if (peeked === null)
-        throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${first.partition} has no leader now; try again`)
+      if (peeked === null) throw noLeader(topic, first.partition)
       const records = peeked.filter((one): one is [number, ShownRecord] => one[1] !== null)
       found.push(...records)
       if (records.length === peeked.length) return found
@@ -308,8 +307,7 @@ export class CoordinatorSide {
     const resets = shares.flatMap((share, i) => {
       const { topic, topicId, partition } = share
       const log = logs[i]
-      if (log == null)
-        throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
+      if (log == null) throw noLeader(topic, partition)
       return isMoved(share) ? { topicId, partition, leaderEpoch: log.leaderEpoch, next: log.end } : []
     })
     const dropped = movesToEnd === 'all' && shares.map((share, i) => this.#droppedIn(groups, share, logs[i]!))
@@ -458,6 +456,10 @@ function check(group: string, fault: Awaited<ReturnType<ShareGroups['reset']>>):
     default:
       throw noCoordinator(group)
   }
+}
+
+export function noLeader(topic: string, partition: number): DmqError {
+  return new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
 }
 
 export function noCoordinator(group: string): DmqError {

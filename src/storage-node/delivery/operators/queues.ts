@@ -14,7 +14,7 @@ import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { unknownQueue } from '../workers/receiver.ts'
-import { CoordinatorSide, noCoordinator } from './coordinator-side.ts'
+import { CoordinatorSide, noCoordinator, noLeader } from './coordinator-side.ts'
 import { serveLogSide } from './log-side.ts'
 import { LongPurges } from './long-purges.ts'
 import { serveSingleJobs } from './single-jobs.ts'
@@ -138,7 +138,7 @@ export class Queues {
       // For a leader of release 0.7.
       const count = one[state] + (state === 'available' ? one.blocked : 0)
       if (topicId !== undefined && end !== null) return { topicId, partition, offset: end, count }
-      throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
+      throw noLeader(topic, partition)
     })
     const counts = await this.#broker.peerClient.askLeaders(ends, {
       message: messages.dropJobs,
@@ -202,6 +202,6 @@ export class Queues {
 export function endsOf(partitions: readonly QueuePartition[]): number[] {
   return partitions.map(({ topic, partition, end }) => {
     if (end !== null) return end
-    throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
+    throw noLeader(topic, partition)
   })
 }

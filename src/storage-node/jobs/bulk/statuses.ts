@@ -10,7 +10,7 @@ import type { Stepped } from '../../delivery/bulk/bulk-changes.ts'
 import { statusesOf } from '../../delivery/job-store/statuses-of.ts'
 import type { LeaderRequest } from '../../delivery/leader/tracked-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
-import { statusesNotServed } from '../faults.ts'
+import { served, statusesNotServed } from '../faults.ts'
 import { type Bulk, count, dropsTopicRanges, hasAll, IN_TOPIC, type Stage } from './bulk.ts'
 import { ownEndsOf } from './records.ts'
 
@@ -100,7 +100,7 @@ export async function scheduleFactsOf({ access, topics, sources }: Bulk): Promis
       : told
   })
   if (facts !== UNKNOWN) return facts
-  throw statusesNotServed(statusesOf(access.node.image, topics.queue)!, 'COORDINATOR_NOT_AVAILABLE')
+  throw statusesNotServed(statusesOf(access.node.image, topics.queue)!)
 }
 
 async function select(bulk: Bulk, { tracked, leader }: ScheduleFacts, wanted: Wanted): Promise<number> {
@@ -180,15 +180,7 @@ async function tellQueue(
   }
 }
 
-async function ask(
-  { access }: Bulk,
-  schedule: Topic,
-  request: LeaderRequest<'changeMany'>,
-): Promise<Stepped> {
-  const stepped = await access.jobs.tracked.ask('changeMany', schedule, request)
-  if (stepped !== UNKNOWN) return stepped
-  throw statusesNotServed(
-    schedule,
-    request.boundary === undefined ? 'COORDINATOR_NOT_AVAILABLE' : 'COMMIT_TIMEOUT',
-  )
+function ask({ access }: Bulk, schedule: Topic, request: LeaderRequest<'changeMany'>): Promise<Stepped> {
+  const asking = access.jobs.tracked.ask('changeMany', schedule, request)
+  return served(schedule, asking, request.boundary && 'COMMIT_TIMEOUT')
 }

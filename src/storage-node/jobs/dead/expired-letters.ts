@@ -1,6 +1,5 @@
 // A failed status may be kept for longer than its dead letter. Its job is still dead then, and is counted and listed by its status.
 
-import { nullIfRefused } from '../../../shared/base/errors.ts'
 import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { JobView } from '../../../shared/protocol/rest/letter-schemas.ts'
@@ -20,70 +19,60 @@ const FOLLOW_UP_MS = 60_000
 /** The jobs that have failed before `since` have lost their dead letters. */
 export type ExpiredLetters = { readonly since: number; readonly count: number }
 
-/** Dead letters are written in the order of the failures and deleted from the oldest on, so the first that are left tell which are gone. */
-export class LetterExpiry {
-  readonly #access: JobAccess
-  readonly #queue: string
-  readonly #schedule: Topic
+/**
+ * Dead letters are written in the order of the failures and deleted from the oldest on, so the first that are left tell which are gone.
+ * Null: no status has outlived its dead letter.
+ */
+export async function expiredLettersOf(
+  access: JobAccess,
+  queue: string,
+  schedule: Topic,
+): Promise<ExpiredLetters | null> {
+  const { client, broker, jobs, node } = access
+  const letters = node.image.topic(shareRulesOf(node.image.cluster, queue).letterTopic ?? '')
+  if (letters === undefined) return null
+  const oldestIn = async (partition: number, limit: number): Promise<JobView[]> =>
+    (await jobs.queues.jobsIn(redriveGroupOf(queue), letters.name, { partition, from: 0, limit })).jobs
+  const ranges = await rangesFrom(client, letters.name, [...letters.rows.keys()], { kind: 'earliest' })
+  if (ranges.every(({ start }) => start === 0)) return null
+  // It looks in the order in which jobs move, so no letter is written unseen.
+  const now = broker.expiryClock.epoch()
+  const { dyingJobs = [] } = await jobs.queues.describeTopics(queue)
+  const dying = [...dyingJobs, ...((await scheduleOf(broker, queue, [queue])).direct?.dyingJobs ?? [])]
+  const times = [Math.min(now, ...dying.map(({ since }) => since)) - FOLLOW_UP_MS]
+  for (const { partition } of ranges)
+    for (const { sentAt } of await oldestIn(partition, 1)) times.push(sentAt ?? 0)
+  // Mostly the statuses go first, and the first letter is enough to show that.
+  if ((await failedBefore(access, schedule, Math.min(...times))) === null) return null
+  for (const { partition } of ranges)
+    times.push(await firstFailureAmong(access, queue, await oldestIn(partition, LETTERS_AT_ONCE)))
+  return failedBefore(access, schedule, Math.min(...times))
+}
 
-  constructor(access: JobAccess, queue: string, schedule: Topic) {
-    this.#access = access
-    this.#queue = queue
-    this.#schedule = schedule
-  }
+async function failedBefore(
+  { jobs }: JobAccess,
+  schedule: Topic,
+  time: number,
+): Promise<ExpiredLetters | null> {
+  const since = Math.floor(time)
+  const which = { phase: 'dead', after: null, limit: 1, lettersSince: since } as const
+  const listed = await jobs.tracked.ask('list', schedule, { which, valueBytes: 0 })
+  const count = listed === UNKNOWN ? 0 : (listed.expiredLetters ?? 0)
+  return count === 0 ? null : { since, count }
+}
 
-  /** Null: no status has outlived its dead letter, or that is not known now. */
-  async find(): Promise<ExpiredLetters | null> {
-    const { image } = this.#access.node
-    const letters = image.topic(shareRulesOf(image.cluster, this.#queue).letterTopic ?? '')
-    if (letters === undefined) return null
-    return this.#findIn(letters).catch(nullIfRefused)
-  }
-
-  async #findIn({ name, rows }: Topic): Promise<ExpiredLetters | null> {
-    const { client, broker, jobs } = this.#access
-    const ranges = await rangesFrom(client, name, [...rows.keys()], { kind: 'earliest' })
-    if (ranges.every(({ start }) => start === 0)) return null
-    // It looks in the order in which jobs move, so no letter is written unseen.
-    const now = broker.expiryClock.epoch()
-    const { dyingJobs = [] } = await jobs.queues.describeTopics(this.#queue)
-    const dying = [
-      ...dyingJobs,
-      ...((await scheduleOf(broker, this.#queue, [this.#queue])).direct?.dyingJobs ?? []),
-    ]
-    const times = [Math.min(now, ...dying.map(({ since }) => since)) - FOLLOW_UP_MS]
-    for (const { partition } of ranges)
-      for (const { sentAt } of await this.#oldest(name, partition, 1)) times.push(sentAt ?? 0)
-    // Mostly the statuses go first, and the first letter is enough to show that.
-    if ((await this.#before(Math.min(...times))) === null) return null
-    for (const { partition } of ranges) times.push(await this.#firstFailureIn(name, partition))
-    return this.#before(Math.min(...times))
-  }
-
-  async #before(time: number): Promise<ExpiredLetters | null> {
-    const since = Math.floor(time)
-    const which = { phase: 'dead', after: null, limit: 1, lettersSince: since } as const
-    const listed = await this.#access.jobs.tracked.ask('list', this.#schedule, { which, valueBytes: 0 })
-    const count = listed === UNKNOWN ? 0 : (listed.expiredLetters ?? 0)
-    return count === 0 ? null : { since, count }
-  }
-
-  async #oldest(topic: string, partition: number, limit: number): Promise<JobView[]> {
-    const group = redriveGroupOf(this.#queue)
-    return (await this.#access.jobs.queues.jobsIn(group, topic, { partition, from: 0, limit })).jobs
-  }
-
-  /** A batch of dead letters is in the order of their records, so the first failure may be that of any in the first batch. */
-  async #firstFailureIn(topic: string, partition: number): Promise<number> {
-    const oldest = await this.#oldest(topic, partition, LETTERS_AT_ONCE)
-    const dead = oldest.flatMap(({ record }): DeadJob | [] => {
-      const headers = record?.headers.map(({ name, value }) => ({ name, value: bytesOf(value) })) ?? []
-      const letter = letterIn(this.#queue, headers)
-      return letter === null ? [] : { letter, headers }
-    })
-    const { firstFailedAt } = await new LetterStatuses(this.#access, this.#queue).judge(dead)
-    if (firstFailedAt !== undefined) return firstFailedAt
-    // None of these has a status, but a later letter may.
-    return (oldest[LETTERS_AT_ONCE - 1]?.sentAt ?? Number.POSITIVE_INFINITY) - FOLLOW_UP_MS
-  }
+/** A batch of dead letters is in the order of their records, so the first failure may be that of any in the first batch. */
+async function firstFailureAmong(
+  access: JobAccess,
+  queue: string,
+  oldest: readonly JobView[],
+): Promise<number> {
+  const dead = oldest.flatMap(({ record }): DeadJob | [] => {
+    const headers = record?.headers.map(({ name, value }) => ({ name, value: bytesOf(value) })) ?? []
+    const letter = letterIn(queue, headers)
+    return letter === null ? [] : { letter, headers }
+  })
+  const { firstFailedAt } = await new LetterStatuses(access, queue).judge(dead)
+  // If none of these has a status, a later letter may.
+  return firstFailedAt ?? (oldest[LETTERS_AT_ONCE - 1]?.sentAt ?? Number.POSITIVE_INFINITY) - FOLLOW_UP_MS
 }

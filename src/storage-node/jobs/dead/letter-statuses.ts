@@ -11,7 +11,7 @@ import { runHeaderIn } from '../../delivery/job-store/job-record.ts'
 import { areStatusesCopied, statusesOf } from '../../delivery/job-store/statuses-of.ts'
 import { isAt } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
-import { statusesNotServed } from '../faults.ts'
+import { served, statusesNotServed } from '../faults.ts'
 import type { JobAccess } from '../record-access.ts'
 import { statusesOfRuns } from '../tracked-attempts.ts'
 import type { DeadJob } from './dead-ids.ts'
@@ -43,14 +43,15 @@ export class LetterStatuses {
     const schedule = hasRuns
       ? await statusesOfRuns(this.#records, this.#queue)
       : statusesOf(image, this.#queue)
-    if (schedule === UNKNOWN)
-      throw statusesNotServed({ name: scheduleNameOf(this.#queue) }, 'COORDINATOR_NOT_AVAILABLE')
+    if (schedule === UNKNOWN) throw statusesNotServed({ name: scheduleNameOf(this.#queue) })
     let open = own.flatMap(job => idsOf(job).map(id => ({ job, id })))
     // A response ends early when its statuses are large.
     while (schedule !== null && open.length > 0) {
       const ids = open.slice(0, TRACKED_LIMITS.page).map(({ id }) => id)
-      const answer = await this.#records.jobs.tracked.ask('read', schedule, { body: { ids } })
-      if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+      const answer = await served(
+        schedule,
+        this.#records.jobs.tracked.ask('read', schedule, { body: { ids } }),
+      )
       for (const [i, status] of answer.jobs.entries()) {
         const { job, id } = open[i]!
         if (status?.state === 'failed' && isAt(job.letter, status.position ?? undefined)) {

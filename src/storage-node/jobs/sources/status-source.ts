@@ -1,4 +1,5 @@
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
+import { nullIfRefused } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { LEADERS_SELECT_JOBS, QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -29,8 +30,8 @@ import { scheduleOf } from '../../delivery/operators/schedule-side.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { isAt, isDirect } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
-import { type ExpiredLetters, LetterExpiry } from '../dead/expired-letters.ts'
-import { errorOf, statusesNotServed } from '../faults.ts'
+import { type ExpiredLetters, expiredLettersOf } from '../dead/expired-letters.ts'
+import { errorOf, served, statusesNotServed } from '../faults.ts'
 import type { JobAccess } from '../record-access.ts'
 import {
   type Acted,
@@ -112,7 +113,7 @@ export class StatusSource implements JobSource {
   }
 
   #expiredLetters(schedule: Topic): Promise<ExpiredLetters | null> {
-    this.#expired ??= new LetterExpiry(this.#access, this.#topics.queue, schedule).find()
+    this.#expired ??= expiredLettersOf(this.#access, this.#topics.queue, schedule).catch(nullIfRefused)
     return this.#expired
   }
 
@@ -141,14 +142,8 @@ export class StatusSource implements JobSource {
     }
   }
 
-  async #askToList(
-    schedule: Topic,
-    which: LeaderRequest<'list'>['which'],
-    valueBytes: number,
-  ): Promise<Listed> {
-    const listed = await this.#access.jobs.tracked.ask('list', schedule, { which, valueBytes })
-    if (listed === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
-    return listed
+  #askToList(schedule: Topic, which: LeaderRequest<'list'>['which'], valueBytes: number): Promise<Listed> {
+    return served(schedule, this.#access.jobs.tracked.ask('list', schedule, { which, valueBytes }))
   }
 
   listedOf(schedule: Topic, listed: ListedStatus): Found {
@@ -215,11 +210,8 @@ export class StatusSource implements JobSource {
     if (schedule !== null && which.partition === NO_PARTITION)
       return this.#findDirect(schedule, which.offset!)
     if (schedule === null || id === undefined || id === '' || id.length > TRACKED_LIMITS.idLength) return []
-    const answer = await this.#access.jobs.tracked.ask('read', schedule, {
-      body: { ids: [id], withData: true },
-    })
-    if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
-    const [status] = answer.jobs
+    const reading = this.#access.jobs.tracked.ask('read', schedule, { body: { ids: [id], withData: true } })
+    const [status] = (await served(schedule, reading)).jobs
     if (status == null) return []
     const found = this.#foundOf(schedule, status)
     return [
@@ -281,8 +273,7 @@ export class StatusSource implements JobSource {
     if (all.length === 0 || areStatusesCopied(this.#access.node.image, queue)) return all
     const hasRuns = all.some(({ job }) => hasRunHeader(job))
     const schedule = hasRuns ? await statusesOfRuns(this.#access, queue) : this.#schedule
-    if (schedule === UNKNOWN)
-      throw statusesNotServed({ name: scheduleNameOf(queue) }, 'COORDINATOR_NOT_AVAILABLE')
+    if (schedule === UNKNOWN) throw statusesNotServed({ name: scheduleNameOf(queue) })
     if (which.id !== undefined) {
       const { isDirect: mayBeTakenIn } = shareRulesOf(this.#access.node.image.cluster, queue)
       const late = hasRuns || mayBeTakenIn ? await this.find(which, schedule) : []

@@ -9,7 +9,7 @@ import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { unknownJob } from '../../delivery/job-store/changes/steps.ts'
-import { errorOf, statusesNotServed } from '../../jobs/faults.ts'
+import { errorOf, served, statusesNotServed } from '../../jobs/faults.ts'
 import { flowTreeOf } from '../../jobs/flow-tree.ts'
 import { dropLeftLetters } from '../../jobs/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
@@ -31,8 +31,7 @@ export const handleReadChildren = storageEndpoint(routes.readChildren, async (co
     throw new DmqError('INVALID_REQUEST', 'give skip with a state, and without after')
   const schedule = requireStatuses(context, params.groupId)
   if (!supports(context.node.image.cluster, JOBS_HAVE_CHILDREN)) return { children: [], next: null, total: 0 }
-  const page = await context.jobs.tracked.ask('children', schedule, { body })
-  if (page === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+  const page = await served(schedule, context.jobs.tracked.ask('children', schedule, { body }))
   if (page === 'unknownJob') throw errorOf(unknownJob(body.id).error!)
   if (page === 'lockLost')
     throw new DmqError(

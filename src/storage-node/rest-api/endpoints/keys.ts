@@ -55,7 +55,7 @@ export const handleListKeys = storageEndpoint(routes.listKeysAtStorage, async (c
     left = list.unsearched!
     list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
   }
-  if (list === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+  if (list === UNKNOWN) throw statusesNotServed(schedule)
   if (access.sees(reading)) return list
   const hidden = asked.key === undefined && { key: null, isShown: false }
   return { ...list, keys: list.keys.map(one => ({ ...withoutReason(one), ...hidden })) }

@@ -149,7 +149,7 @@ class InOrder {
       const { group, topic } = this.#parts.find(({ direct }) => direct !== null)!.queues[0]!
       if (broker.clusterView.lacksController) await requireInTouch(broker, { group, topicId: topic.id })
       if (clock.monotonic() >= retryEnd || jobs.receiver.isStopped)
-        throw statusesNotServed({ name: scheduleNameOf(group) }, 'COORDINATOR_NOT_AVAILABLE')
+        throw statusesNotServed({ name: scheduleNameOf(group) })
       await sleep(clock, LEADERS_POLL_MS)
     }
   }

@@ -85,8 +85,7 @@ export async function receiveFromTopics(
       if (areWaiting.includes(true)) continue
       return got
     }
-    if (undecided !== null)
-      throw statusesNotServed({ name: scheduleNameOf(undecided) }, 'COORDINATOR_NOT_AVAILABLE')
+    if (undecided !== null) throw statusesNotServed({ name: scheduleNameOf(undecided) })
     // All were records of jobs that are removed or finished. Others may lie behind them.
     waitMs = end - clock.monotonic()
     if (waitMs < -PASS_OVER_MS || left.aborted) return got
