@@ -49,11 +49,10 @@ export class HeldLocks {
   /** To be called within a transaction. */
   async load(): Promise<void> {
     const store = this.#store
-    const all: (Status | undefined)[] = []
-    for (const row of store.table.slice('active', 0, Number.POSITIVE_INFINITY))
-      all.push(await store.statusAt(row))
-    const dropped: (DroppedLock | undefined)[] = []
-    for (const row of droppedRowsIn(store.table)) dropped.push(await store.valueAt(row, 'droppedLock'))
+    const all = await Array.fromAsync(store.table.slice('active'), row => store.statusAt(row))
+    const dropped = await Array.fromAsync(droppedRowsIn(store.table), row =>
+      store.valueAt<DroppedLock>(row, 'droppedLock'),
+    )
     for (const { ms, ...own } of dropped.filter(one => one !== undefined))
       this.#drop({ ...own, msMax: ms, id: '', request: '', startedAt: 0, suspectLimit: null, call: null })
     for (const status of all)

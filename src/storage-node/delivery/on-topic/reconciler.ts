@@ -67,8 +67,7 @@ export class Reconciler {
 
     // A job whose lock has ended is available, and its status says active. The first pass looks too: where share consumers leave no
     // trace, a record that was dropped passes for accepted.
-    if (boundary === undefined && !wanted.phases.includes('running'))
-      await this.#check(table.slice('active', 0, Number.POSITIVE_INFINITY))
+    if (boundary === undefined && !wanted.phases.includes('running')) await this.#check(table.slice('active'))
     const stepped = await work()
     if (isLastPass && stepped.left === 0 && --this.#purges <= 0) this.#repairsAt = 0
     return stepped
@@ -111,7 +110,7 @@ export class Reconciler {
   async recall(): Promise<boolean> {
     // A crash between the two steps would leave records that pass for accepted.
     if ((await this.#hasSilentEnds()) !== false) return false
-    const rows = this.#store.table.slice('offered', 0, Number.POSITIVE_INFINITY)
+    const rows = this.#store.table.slice('offered')
     this.#recalled = new Set(rows.map(({ offset }) => offset))
     try {
       const out = (await this.#inspect(rows, true)).filter(({ fate }) => fate === 'waiting')

@@ -86,7 +86,7 @@ export class RecordSender {
   }
 
   async #load(): Promise<void> {
-    const rows = this.#store.table.slice('batches', 0, Number.POSITIVE_INFINITY)
+    const rows = this.#store.table.slice('batches')
     const batches = await Array.fromAsync(rows, row => this.#store.valueAt<Batch>(row))
     for (const batch of batches) if (batch !== undefined) this.#pending.add(batch)
     this.#isLoaded = true

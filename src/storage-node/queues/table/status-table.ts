@@ -226,7 +226,7 @@ export class StatusTable {
   }
 
   /** Returns the rows of a list from one rank up to another. */
-  slice(list: List, from: number, end: number): Row[] {
+  slice(list: List, from = 0, end = this.count(list)): Row[] {
     return this.#sortedOf(list)
       .slice(from, end)
       .map(row => this.#rowAt(row))

@@ -174,7 +174,7 @@ export class ExpectedChildren {
     const store = this.#store
     const { table } = store
     const own = queueHashOf(store.queue)
-    for (const { id, keyHash } of table.slice('links', 0, table.count('links'))) {
+    for (const { id, keyHash } of table.slice('links')) {
       const row = keyHash === own ? table.get(id) : undefined
       const link = row !== undefined && isLive(row) ? await store.valueAt<StoredLink>(row, 'link') : undefined
       if (link === undefined || !this.#isOnItsWay(link)) continue

@@ -86,15 +86,25 @@ export async function oldestAvailableMsOf(
   return Math.max(0, ...(await Promise.all(ages)))
 }
 
-function oldestIn(table: StatusTable, { keyHash, waiting }: Lane): Row {
-  const at = (rank: number): Row => table.ofKey(keyHash, rank)!
-  let oldest = at(0)
-  for (let end = waiting, looks = 0; end > 0 && looks < LOOKED_AT.priorities; looks++) {
+function oldestIn(table: StatusTable, { keyHash, waiting }: Lane): Row | undefined {
+  return oldestAmong(waiting, rank => table.ofKey(keyHash, rank)!, LOOKED_AT.priorities)
+}
+
+/** For rows in the order in which they run. It looks among so many priorities, the least urgent first. `oldest`: of other rows. */
+export function oldestAmong(
+  count: number,
+  at: (rank: number) => Row,
+  priorities: number,
+  oldest?: Row,
+): Row | undefined {
+  let found = oldest ?? (count > 0 ? at(0) : undefined)
+  for (let end = count, looks = 0; end > 0 && looks < priorities; looks++) {
     const { sortKey } = at(end - 1)
+    // Jobs that go first have negative numbers, so the oldest stands next to zero.
     const zero = lowerBound(end, rank => at(rank).sortKey < sortKey || sequenceOf(at(rank).turn) < 0)
     for (const rank of [Math.max(0, zero - 1), Math.min(zero, end - 1)])
-      if (isOlder(sequenceOf(at(rank).turn), sequenceOf(oldest.turn))) oldest = at(rank)
+      if (isOlder(sequenceOf(at(rank).turn), sequenceOf(found!.turn))) found = at(rank)
     end = lowerBound(end, rank => at(rank).sortKey < sortKey)
   }
-  return oldest
+  return found
 }

@@ -21,14 +21,9 @@ export class JobSchedulers {
     this.#store = store
   }
 
-  get #rows(): Row[] {
-    const { table } = this.#store
-    return table.slice('sortedNotes', 0, table.count('sortedNotes'))
-  }
-
   /** `nextRunAt`: the first time that is still to come. A scheduler that has ended keeps that of its last run. */
   async summary(): Promise<{ readonly count: number; readonly nextRunAt: number }> {
-    const rows = this.#rows
+    const rows = this.#store.table.slice('sortedNotes')
     const offsets = new Set(rows.map(({ offset }) => offset))
     for (const offset of this.#nextTimes.keys()) if (!offsets.has(offset)) this.#nextTimes.delete(offset)
 
@@ -50,10 +45,14 @@ export class JobSchedulers {
 
   /** Yields the one with an id, or all whose hashes follow `after`, in the order of these. */
   async *list(id: string | undefined, after: number): AsyncGenerator<FoundScheduler> {
+    const store = this.#store
     const rows =
       id === undefined
-        ? this.#rows.filter(row => row.id[0] > after).sort((a, b) => a.id[0] - b.id[0])
-        : [this.#store.rowOf('note', schedulerNoteName(id)) ?? []].flat()
+        ? store.table
+            .slice('sortedNotes')
+            .filter(row => row.id[0] > after)
+            .sort((a, b) => a.id[0] - b.id[0])
+        : [store.rowOf('note', schedulerNoteName(id)) ?? []].flat()
     for (const row of rows) {
       const found = await this.#read(row)
       if (found !== null) yield found

@@ -5,11 +5,11 @@ import type { ShownRecord } from '../../../../shared/protocol/rest/letter-schema
 import type { StatusCounts } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Place, Row, StatusTable } from '../../../queues/table/status-table.ts'
 import { placeOf } from '../../../queues/table/status-table.ts'
-import { hasMark, isLetterDue, isOlder, MARKS, marksOf, sequenceOf } from '../../../queues/table/turn.ts'
+import { hasMark, isLetterDue, MARKS, marksOf, sequenceOf } from '../../../queues/table/turn.ts'
 import { isJobList, type JobList, originOf, type Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
 import { jobIn, keyHashOf } from '../changes/steps.ts'
-import { ageOf, keyCountsOf, oldestAvailableMsOf } from '../keys/key-ages.ts'
+import { ageOf, keyCountsOf, oldestAmong, oldestAvailableMsOf } from '../keys/key-ages.ts'
 import type { Store } from '../store.ts'
 import { LISTED_BYTES, viewWithResult } from './views.ts'
 
@@ -17,6 +17,7 @@ import { LISTED_BYTES, viewWithResult } from './views.ts'
 
 /** The oldest job is looked for among so many priorities, the least urgent first. */
 const PRIORITIES_MAX = 1_000
+const UNSENT_OR_OFFERED = ['ready', 'prioritized', 'offered'] as const
 /** Rows that one request looks at. */
 const ROWS_MAX = 20_000
 
@@ -68,20 +69,13 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
 /** A job with a priority gets a new record whenever it was recalled, so the topic cannot tell its age. */
 function longestWaiting(table: StatusTable, withRecords = false): Row | undefined {
   let oldest: Row | undefined
-  for (const list of [
-    'ready',
-    'prioritized',
-    'offered',
-    ...(withRecords ? ['waiting' as const] : []),
-  ] as const)
-    for (let end = table.count(list), looks = 0; end > 0 && looks < PRIORITIES_MAX; looks++) {
-      const { sortKey } = table.slice(list, end - 1, end)[0]!
-      // Jobs that go first have negative numbers, so the oldest stands next to zero.
-      const zero = table.countBefore(list, { sortKey, sequence: 0 })
-      for (const row of table.slice(list, Math.max(0, zero - 1), Math.min(end, zero + 1)))
-        if (oldest === undefined || isOlder(sequenceOf(row.turn), sequenceOf(oldest.turn))) oldest = row
-      end = table.countUpTo(list, sortKey - 1)
-    }
+  for (const list of withRecords ? [...UNSENT_OR_OFFERED, 'waiting' as const] : UNSENT_OR_OFFERED)
+    oldest = oldestAmong(
+      table.count(list),
+      rank => table.slice(list, rank, rank + 1)[0]!,
+      PRIORITIES_MAX,
+      oldest,
+    )
   return oldest
 }
 
