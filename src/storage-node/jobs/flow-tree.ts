@@ -115,14 +115,10 @@ class FlowWalk {
       links.push(...page.children)
     }
     const statuses = new Map<Child, JobStatus | null | Unknown>()
-    for (const [queue, own] of Map.groupBy(links, ({ queue }) => queue))
-      for (const [i, status] of (
-        await this.statuses(
-          queue,
-          own.map(({ id }) => id),
-        )
-      ).entries())
-        statuses.set(own[i]!, status)
+    for (const [queue, own] of Map.groupBy(links, ({ queue }) => queue)) {
+      const ids = own.map(({ id }) => id)
+      for (const [i, status] of (await this.statuses(queue, ids)).entries()) statuses.set(own[i]!, status)
+    }
     return links.map(link => {
       const status = statuses.get(link)!
       // Another job may have its id by now.

@@ -80,11 +80,7 @@ export async function beginTracked(
       const claim = { topicId: topic.id, partition, offset, stateEpoch, lock }
       if (result === 'accept') passed.push({ ...claim, type: result })
       else if (result === 'reject')
-        passed.push({
-          ...claim,
-          type: result,
-          reason: rejectionOf(received.headers),
-        })
+        passed.push({ ...claim, type: result, reason: rejectionOf(received.headers) })
       else passed.push({ ...claim, type: 'giveBack', delayMs: typeof result === 'object' ? 0 : UNDECIDED_MS })
     }
   }
@@ -216,37 +212,7 @@ async function endTracked(
   const schedule = await statusesOfRuns(context, group)
   if (schedule === UNKNOWN) return all.map(() => UNKNOWN)
   if (schedule === null) return all.map(one => (isDirect(one) ? 'lockLost' : one))
-  const endings = all.map(
-    ({
-      hash,
-      partition,
-      offset,
-      lock,
-      type,
-      result,
-      resultError,
-      reason,
-      delayMs,
-      holdsKey,
-      holdsQueue,
-    }): Ending => ({
-      hash: hash!,
-      partition,
-      offset,
-      ...(type === 'renew' && { renews: true }),
-      ...(resultError !== undefined && { resultError }),
-      ...(holdsQueue && { holdsQueue }),
-      end: {
-        lock,
-        outcome: OUTCOMES[type as keyof typeof OUTCOMES],
-        ...(result !== undefined && { result }),
-        ...(reason !== undefined && { reason }),
-        ...(delayMs !== undefined && { delayMs }),
-        ...(holdsKey && { holdsKeyMs: delayMs! }),
-      },
-    }),
-  )
-  const changed = await context.jobs.tracked.ask('end', schedule, { endings })
+  const changed = await context.jobs.tracked.ask('end', schedule, { endings: all.map(endingOf) })
   if (changed === UNKNOWN) return all.map(() => UNKNOWN)
   const followUps = changed.followUps.values()
   return all.map((one, i) => {
@@ -262,4 +228,24 @@ async function endTracked(
     const { type, delayMs, reason, countsAs } = followUps.next().value as FollowUp
     return { ...one, type: type as Acknowledgement['type'], delayMs, reason, countsAs }
   })
+}
+
+function endingOf(outcome: Outcome): Ending {
+  const { hash, partition, offset, lock, type, result, resultError, reason, delayMs, holdsQueue } = outcome
+  return {
+    hash: hash!,
+    partition,
+    offset,
+    ...(type === 'renew' && { renews: true }),
+    ...(resultError !== undefined && { resultError }),
+    ...(holdsQueue && { holdsQueue }),
+    end: {
+      lock,
+      outcome: OUTCOMES[type as keyof typeof OUTCOMES],
+      ...(result !== undefined && { result }),
+      ...(reason !== undefined && { reason }),
+      ...(delayMs !== undefined && { delayMs }),
+      ...(outcome.holdsKey && { holdsKeyMs: delayMs! }),
+    },
+  }
 }

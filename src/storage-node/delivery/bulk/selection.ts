@@ -33,10 +33,8 @@ export class Selection {
     { keyHash: key, since }: { readonly keyHash: number | undefined; readonly since: number | undefined },
     max = Number.POSITIVE_INFINITY,
   ) {
-    const {
-      table,
-      keys: { lanes },
-    } = store
+    const { table } = store
+    const { lanes } = store.keys
     const isWanted = keyTestOf(store, key, since)
     const isSmallKey =
       key !== undefined &&

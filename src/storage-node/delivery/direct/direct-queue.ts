@@ -65,9 +65,10 @@ export class DirectQueue {
     this.#expiry = store.routine(broker.expiryClock, () => this.#expireLocks())
     if (!this.locks.isLoaded) void this.#expiry.run()
     this.#assigning = store.routine(broker.expiryClock, () => this.#assignAgain())
-    this.#hashing = store.routine(broker.clock, () =>
-      hashOldKeys(store).then(() => void this.#assigning.run()),
-    )
+    this.#hashing = store.routine(broker.clock, async () => {
+      await hashOldKeys(store)
+      void this.#assigning.run()
+    })
     this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#assigner.hasRequests })
     this.#assigner = new Assigner({
       store,

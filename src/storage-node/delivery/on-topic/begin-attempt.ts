@@ -46,14 +46,8 @@ export function beginAttempt(transaction: Transaction, job: Beginning, beginner:
   const data = status.revision === revision ? null : transaction.record(status.dataAt)
   let active = status
   if (rule === 'begin') {
-    const claim = {
-      partition,
-      offset,
-      stateEpoch,
-      lock,
-      deliveryCount,
-      ...(windowEnd !== undefined && { windowEnd }),
-    }
+    const lockOfRecord = { partition, offset, stateEpoch, lock, deliveryCount }
+    const claim = windowEnd === undefined ? lockOfRecord : { ...lockOfRecord, windowEnd }
     active = carryOut(transaction, status, { type: 'begin', claim, worker })
     transaction.effects.add('begunOnTopic', status.id)
     // The leader of its partition has counted the wait of a record that was sent without a status.

@@ -93,14 +93,11 @@ async function changePage(bulk: Bulk, phases: readonly Phase[]): Promise<boolean
   const meant = jobs.filter(
     ({ job }) => phases.includes(job.phase as Phase) && (test?.(searchedOf(job)) ?? true),
   )
-  await changeTracked(
-    bulk,
-    meant.filter(({ owner }) => owner !== sources.topic),
+  const { plain = [], tracked = [] } = Object.groupBy(meant, ({ owner }) =>
+    owner === sources.topic ? 'plain' : 'tracked',
   )
-  await changePlain(
-    bulk,
-    meant.filter(found => found.owner === sources.topic),
-  )
+  await changeTracked(bulk, tracked)
+  await changePlain(bulk, plain)
   if (next !== null) cursor.after = next
   return next === null
 }

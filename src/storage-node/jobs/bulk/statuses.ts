@@ -157,15 +157,11 @@ async function tellQueue(
   { phases, droppedBefore }: Wanted,
   all: Stepped['followUps'],
 ): Promise<void> {
-  const {
-    access: { jobs, node },
-    topics: { queue },
-    cursor,
-  } = bulk
-  await jobs.tracked.followUp(
-    queue,
-    all.filter(({ type }) => type !== 'remove'),
-  )
+  const { access, topics, cursor } = bulk
+  const { jobs, node } = access
+  const { queue } = topics
+  const ends = all.filter(({ type }) => type !== 'remove')
+  await jobs.tracked.followUp(queue, ends)
   const topic = node.image.topic(queue)
   const removals = all
     .filter(({ type, partition }) => type === 'remove' && partition < (topic?.rows.length ?? 0))

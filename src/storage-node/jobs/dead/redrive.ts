@@ -109,7 +109,8 @@ export class Redrive {
   }
 
   /** Resolves with whether the partition may have more letters before `end`. */
-  async #redriveSome({ id: topicId, name, rows }: Topic, partition: number, end: number): Promise<boolean> {
+  async #redriveSome(topic: Topic, partition: number, end: number): Promise<boolean> {
+    const { id: topicId, name } = topic
     const { client } = this.#records
     const { leaders } = this.#records.jobs
     let all = await this.#receive(topicId, partition)
@@ -127,8 +128,7 @@ export class Redrive {
     const own = inTime
       .flatMap((job, i) => (letters[i] ? { ...job, letter: letters[i] } : []))
       .filter(job => this.#matches(job.letter, job))
-    const source = { queue: this.#queue, topic: name, partitionCount: rows.length }
-    const repeated = await repeatedIn(client, source, own)
+    const repeated = await repeatedIn(client, this.#queue, topic, own)
     this.#done.repeated += repeated.size
 
     // Letters of other queues are finished only for this one's redrives.

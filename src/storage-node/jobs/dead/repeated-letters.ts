@@ -1,3 +1,4 @@
+import type { Topic } from '../../../shared/metadata/topic.ts'
 import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
 import type { LeaderClient } from '../../kafka-api/leader-client.ts'
 import { rangesFrom } from '../../topics/records-from.ts'
@@ -25,11 +26,8 @@ function deathOf({ topic, death }: Letter): string {
  */
 export async function repeatedIn<One extends PlacedLetter>(
   client: LeaderClient,
-  {
-    queue,
-    topic,
-    partitionCount,
-  }: { readonly queue: string; readonly topic: string; readonly partitionCount: number },
+  queue: string,
+  { name: topic, rows }: Topic,
   all: readonly One[],
 ): Promise<Set<One>> {
   const letters = all.filter(({ letter }) => !Number.isNaN(deathTimeOf(letter)))
@@ -46,9 +44,8 @@ export async function repeatedIn<One extends PlacedLetter>(
   // A death ends with its time, and none of its letters is older.
   const since = Math.min(...letters.map(({ letter }) => deathTimeOf(letter)))
   const until = Math.max(...letters.map(({ timestamp }) => timestamp)) + 1
-  const partitions = Array.from({ length: partitionCount }, (_, partition) => partition)
   const [starts, ends] = await Promise.all(
-    [since, until].map(at => rangesFrom(client, topic, partitions, { kind: 'time', at })),
+    [since, until].map(at => rangesFrom(client, topic, [...rows.keys()], { kind: 'time', at })),
   )
   const ranges = starts!.map(({ partition, start }) => {
     const own = letters.findLast(one => one.partition === partition)

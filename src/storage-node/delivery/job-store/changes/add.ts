@@ -120,16 +120,8 @@ export function add(
     return duplicate(transaction, id, job, holder)
 
   const data = dataOfJob(job)
-  const {
-    name,
-    priority = 0,
-    addedAt = transaction.now,
-    attempts: attemptsMax,
-    backoff,
-    keepCompleted,
-    keepFailed,
-    unless,
-  } = job
+  const { name, priority = 0, addedAt = transaction.now, unless } = job
+  const { attempts: attemptsMax, backoff, keepCompleted, keepFailed } = job
   const status: Status = {
     id,
     name,

@@ -134,11 +134,7 @@ function adopt(
 
   const dueAt = Number(text(SCHEDULE_HEADERS.dueAt))
   // After a restore, the record may be all that is left of a tracked job.
-  const {
-    priority = 0,
-    attempts: attemptsMax,
-    backoff,
-  } = settingsIn(job.run ?? text(RUN_HEADER) ?? '', transaction.store)
+  const own = settingsIn(job.run ?? text(RUN_HEADER) ?? '', transaction.store)
   const status: Unsent = {
     id: job.id,
     name,
@@ -151,9 +147,9 @@ function adopt(
     firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,
     list: 'ready',
     turn: context.turnOf?.(job) ?? 0,
-    priority,
-    attemptsMax,
-    backoff,
+    priority: own.priority ?? 0,
+    attemptsMax: own.attempts,
+    backoff: own.backoff,
     addedAt: header?.addedAt ?? record.timestamp,
     dataAt: transaction.addPart('data', id, data),
     revision: header?.revision ?? 0,

@@ -24,10 +24,8 @@ export function hasOlderJob(a: Pick<Lane, 'sequence'>, b: Pick<Lane, 'sequence'>
 }
 
 export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCounts> {
-  const {
-    table,
-    schedule: { now },
-  } = store
+  const { table } = store
+  const { now } = store.schedule
   const { waiting, unblocked, held, behindBarrier } = lanes.sums
   let busy: Lane | undefined
   let paused: Lane | undefined

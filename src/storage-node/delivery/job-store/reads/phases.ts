@@ -158,17 +158,8 @@ function* rowsWith(store: Store, which: Exclude<Asked['which'], { phase: unknown
 }
 
 /** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
-function* rowsIn(
-  store: Store,
-  {
-    phase,
-    after,
-    limit,
-    lettersSince,
-    key,
-    keyHash = keyHashOf(key),
-  }: Extract<Asked['which'], { phase: unknown }>,
-): Generator<Candidate> {
+function* rowsIn(store: Store, which: Extract<Asked['which'], { phase: unknown }>): Generator<Candidate> {
+  const { phase, after, limit, lettersSince, key, keyHash = keyHashOf(key) } = which
   // The cursor of a node of release 0.7 has a fraction.
   const [first = 0, sortKey, sequence] = after?.split(' ').map(Number) ?? []
   const isReversed = phase === 'completed' || phase === 'dead'
