@@ -77,9 +77,9 @@ function* weightsShareSlots(facts: Facts): Iterable<true | Breach> {
     )) {
       const { key } = facts.job(run.job)!
       if (!left.has(key)) continue
-      left.set(key, left.get(key)! - 1)
-      if (left.get(key)! < 0) break
       contest.push(run)
+      left.set(key, left.get(key)! - 1)
+      if (left.get(key) === 0) break
     }
     const share = contest.filter(({ job }) => facts.job(job)!.key === keys[0]).length / contest.length
     const expected = weight / (weight + left.size - 1)
