@@ -38,12 +38,13 @@ function* unstorableResultFailsOnce(facts: Facts): Iterable<true | Breach> {
   }
 }
 
-/** BullMQ's own retry runs a parent without its failed children, and BullMQ then refuses to complete it. */
+/** BullMQ's own retry runs a parent without its failed children, and BullMQ refuses to complete it while one is failed or runs again. */
 function isRetriedBesideFailedChild(facts: Facts, job: Job, { begun }: Run): boolean {
+  const rest = facts.standstillBefore(begun)?.at ?? 0
   return (
     facts
       .childrenOf(job)
-      .some(child => facts.mayHaveDied(child, begun) && !facts.mayHaveSucceeded(child, begun)) &&
+      .some(child => facts.mayHaveDied(child, begun) && !facts.mayHaveSucceeded(child, rest)) &&
     facts.retriesOf(job).some(({ isOfBullmq, asked }) => isOfBullmq && asked < begun)
   )
 }
