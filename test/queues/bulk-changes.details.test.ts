@@ -123,6 +123,39 @@ describe('changes of many jobs', () => {
       assert.deepEqual([changed, received, await queue.list({ state: 'all' })], [1, [[]], []])
     })
 
+  test('the removal of one record takes the status that a worker has given it meanwhile', async t => {
+    const { scene } = shared
+    const queue = await newQueue('tracked', { order: 'key', backoff: 'off' })
+    await scene.send(queue.name, ['job'])
+    const { leaders } = scene.cluster.nodes.running[0]!.jobs
+    const change = leaders.change.bind(leaders)
+    const removal = t.mock.method(leaders, 'change')
+    removal.mock.mockImplementationOnce(async (...given: Parameters<typeof change>) => {
+      const [job] = await scene.take(queue.name, 1)
+      await scene.acknowledge(queue.name, { release: [{ receipt: job!.receipt }] })
+      return change(...given)
+    })
+    await scene.cluster.dmq('job', 'remove', queue.name, '0-0')
+    assert.deepEqual(
+      [queue.tracked().store.rowOf('status', '0-0'), await queue.list({ state: 'all' })],
+      [undefined, []],
+    )
+  })
+
+  test('a record that is removed while a worker has locked it gets no status', async t => {
+    const { scene } = shared
+    const queue = await newQueue('tracked')
+    await scene.send(queue.name, ['job'])
+    const { onTopic } = queue.tracked()
+    const begin = onTopic!.begin.bind(onTopic)
+    t.mock.method(onTopic!, 'begin', async (...given: Parameters<typeof begin>) => {
+      await scene.cluster.dmq('job', 'remove', queue.name, '0-0')
+      return begin(...given)
+    })
+    const received = await scene.receive(queue.name)
+    assert.deepEqual([received, queue.tracked().store.rowOf('status', '0-0')], [[], undefined])
+  })
+
   test('after a purge, a tracked job that has lost its record gets a new one at once', async t => {
     const queue = await newQueue('tracked')
     const { check } = Reconciler.prototype

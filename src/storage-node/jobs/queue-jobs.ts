@@ -204,7 +204,7 @@ export class QueueJobs {
       if (found.job.worker === INTAKE_WORKER) return UNKNOWN
       const whole = found.owner === topic ? await letters.addedTo(found) : found
       const acted = await found.owner.act(whole, action, found.job.status?.children && reachOf?.())
-      if (action === 'remove' && found.owner === topic) await statuses.removeIfTakenIn(found)
+      if (action === 'remove' && found.owner === topic) await statuses.removeIfAdopted(found, acted)
       return acted === 'moved' ? UNKNOWN : { found, isChanged: acted === 'changed' }
     })
     if (changed !== UNKNOWN) return changed

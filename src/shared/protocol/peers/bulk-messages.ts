@@ -1,6 +1,7 @@
 // To the leader of a schedule about many jobs at once. A leader knows these if its `showSchedule` says `selectsJobs`.
 
 import Type, { type Static } from 'typebox'
+import { LEADERS_SELECT_JOBS } from '../../metadata/features.ts'
 import { Nullable } from '../rest/fields.ts'
 import { PHASES } from '../rest/job-phases.ts'
 import { DeadFilter } from '../rest/letter-schemas.ts'
@@ -112,4 +113,12 @@ export const compareListed = toSchedule(
   'tracked-list-compare',
   { id: Type.String(), page: number, asked: Type.Array(Traces), shown: Type.Optional(Type.Array(Traces)) },
   Type.Union([Lost, Type.Array(Type.Boolean())]),
+)
+
+/** An operator has removed this record, which a worker may have locked. From the response on, it gets no status. */
+export const noteRemovedRecord = toSchedule(
+  'tracked-record-removed',
+  { partition: number, offset: number },
+  Type.Boolean(),
+  LEADERS_SELECT_JOBS,
 )

@@ -1,6 +1,6 @@
 // Every message that storage nodes send each other, beside the replication of records. The sender has checked all permissions.
 
-export { changeMany, compareListed, listUnfinishedStatuses } from './bulk-messages.ts'
+export { changeMany, compareListed, listUnfinishedStatuses, noteRemovedRecord } from './bulk-messages.ts'
 export * from './flow-messages.ts'
 export * from './job-messages.ts'
 export * from './key-messages.ts'

@@ -85,6 +85,12 @@ export const LEADER_CALLS = {
     const work = (): Promise<Stepped> => bulkChanges.step(step)
     return onTopic !== null && wanted.dropsRecords ? onTopic.reconciler.duringPurge(step, work) : work()
   }),
+  noteRemovedRecord: call(messages.noteRemovedRecord, async ({ store, direct }, position) => {
+    store.removedRecords.addOne(position)
+    await direct.intake.roundEnded()
+    // A transaction that is under way may have given it a status.
+    return store.committed(() => store.write(() => true))
+  }),
   listKeys: call(messages.listKeys, ({ store }, { asked }) => listKeys(store, asked)),
   setKey: call(messages.setKey, ({ store }, { body }) =>
     store.committed(async () => {

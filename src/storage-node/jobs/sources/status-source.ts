@@ -250,11 +250,22 @@ export class StatusSource implements JobSource {
     return own && this.listedOf(schedule, own)
   }
 
-  /** To be called when the record of a job is removed. A direct queue may have taken it in since it was found. */
-  async removeIfTakenIn({ job }: Found): Promise<void> {
-    if (!shareRulesOf(this.#access.node.image.cluster, this.#topics.queue).isDirect) return
+  /** To be called after the removal of a record. A direct queue or a worker may have given it a status since it was found, and that would run it. */
+  async removeIfAdopted({ job }: Found, acted: Acted): Promise<void> {
+    const { cluster } = this.#access.node.image
+    const { isDirect, tracksAll } = shareRulesOf(cluster, this.#topics.queue)
+    const schedule = this.#schedule
+    if (schedule === null || !(isDirect || tracksAll)) return
+    const position = { partition: job.partition!, offset: job.offset! }
+    if (acted === 'changed' && supports(cluster, LEADERS_SELECT_JOBS))
+      await served(
+        schedule,
+        this.#access.jobs.tracked.ask('noteRemovedRecord', schedule, position),
+        'COMMIT_TIMEOUT',
+      )
     const found = await this.ofRecord(job)
-    if (found?.job.status?.finishedAt === null) await this.act(found, 'remove')
+    if (found !== undefined && (acted === 'changed' || found.job.status!.finishedAt === null))
+      await this.act(found, 'remove')
   }
 
   /** Only the queue knows of the other jobs with its key. */
