@@ -36,7 +36,12 @@ export class Progress {
       },
       withinMs,
       async () => {
-        const known = (await observer.groups()).map(each => each.id)
+        const groups = await observer.groups()
+        const known = groups.map(each => each.id)
+        // It tells a consumer that is stuck from a rebalance that does not end.
+        const state = groups.flatMap(each =>
+          each.id === id ? `${id} is ${each.state}, with ${each.members.length} members. ` : [],
+        )
         const lines = left.map(({ what, records = [] }) => `${what}${listed(records)}`)
         // A group without records to commit may have had the wrong topics. So all topics are shown.
         const hasRecords = left.some(({ records }) => records !== undefined)
@@ -44,7 +49,7 @@ export class Progress {
         const verdict =
           observer.beginnings === undefined ? 'It has committed nothing' : 'It joined too late for them'
         const cause = left.some(({ isSkipped }) => isSkipped) ? [`${verdict}. ${LATE_JOIN}`] : []
-        return `group ${id} is not done: ${[...lines, ...cause, ...all].join('\n')}\nGroups: ${known.join(', ') || 'none'}. ${observer.lastLogLines}`
+        return `group ${id} is not done: ${[...lines, ...cause, ...all].join('\n')}\nGroups: ${known.join(', ') || 'none'}. ${state}${observer.lastLogLines}`
       },
     )
   }

@@ -65,7 +65,7 @@ describe('waiting for a group', () => {
     await failed.promise
     await assert.rejects(
       cluster.consumed('billing', WITHIN),
-      /group billing is not done: 1 records of orders-0\n {2}0\/1 o-2: bad\nGroups: billing\. /,
+      /group billing is not done: 1 records of orders-0\n {2}0\/1 o-2: bad\nGroups: billing\. billing is \w+, with [01] members\. /,
     )
   })
 
