@@ -25,7 +25,10 @@ function* staysAway(facts: Facts, act: Act): Iterable<true | Breach> {
   if (target === undefined || act.isChanged !== true || next === undefined) return
   const given: Job[] = []
   for (const job of [target, ...(act.takesDescendants ? reachedBy(facts, act, target) : [])]) {
-    const until = revivalOf(facts, job, act.heard, act.effect === 'remove' ? target : undefined)
+    const until = Math.min(
+      revivalOf(facts, job, act.heard, act.effect === 'remove' ? target : undefined),
+      lateRetryOf(facts, act, target),
+    )
     const runs = facts.runsOf(job).filter(({ begun }) => begun > act.heard && begun < until)
     const late = runs.find(({ begun }) => begun > next.at)
     if (runs.length > 0) given.push(job)
@@ -41,6 +44,14 @@ function* staysAway(facts: Facts, act: Act): Iterable<true | Breach> {
   const held = capacityOf(facts.world, 'main') + capacityOf(facts.world, 'side')
   yield given.length <= held ||
     breach(`${given.length} jobs began after ${act.call}, and the workers held ${held} at most`, given, act)
+}
+
+/** On a full node, the retry of an ancestor may still be on its way, also at a standstill. Returns when such a retry was asked. */
+function lateRetryOf(facts: Facts, { asked }: Act, target: Job): Tick {
+  if (facts.world.room === null) return NEVER
+  const since = facts.standstillBefore(facts.standstillBefore(asked)?.at ?? 0)?.at ?? 0
+  const revival = revivalOf(facts, target, since, target)
+  return revival < asked ? revival : NEVER
 }
 
 /** A purge takes a job without its children, which then belong to no flow. So does history that is trimmed. */
