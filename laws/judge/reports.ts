@@ -150,7 +150,9 @@ function changedBy(facts: Facts, [before, after]: readonly [Standstill, Standsti
   return facts.listableJobs.filter(job => {
     const was = facts.listedAt(before, job)
     const isTrimmed = !facts.keepsStatus(job) && was?.state === 'completed'
-    return !isTrimmed && stateOf(was) !== stateOf(facts.listedAt(after, job))
+    // Whatever frees room on a full node lets in the children that have waited for it.
+    const hasGotRoom = facts.world.room !== null && job.parent !== null && facts.seenAt(job.name) > before.at
+    return !isTrimmed && !hasGotRoom && stateOf(was) !== stateOf(facts.listedAt(after, job))
   })
 }
 
