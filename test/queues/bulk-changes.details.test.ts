@@ -469,6 +469,24 @@ describe('changes of many jobs', () => {
     assert.deepEqual([undone, changed, flows!.relatives[0]!.jobs], [1, 3, 3])
   })
 
+  test('a purge also takes a parent first that has gone on, and waits behind its other children', async () => {
+    const queue = await newQueue('direct')
+    const child = (id: string, more = {}) => ({ queue: queue.name, id, value: id, ...more })
+    const others = Array.from({ length: 450 }, (_, i) => child(`child-${i}`))
+    await queue.add(['parent'], {
+      priority: 2,
+      delayMs: HOUR_MS,
+      descendants: [child('fails', { ifFailed: 'runParent' }), ...others],
+    })
+    await until('all are there', async () => (await queue.phases()).available === 451)
+    await shared.scene.acknowledge(queue.name, {
+      reject: [{ receipt: (await shared.scene.take(queue.name, 1))[0]!.receipt }],
+    })
+    await until('the parent has gone on', async () => (await queue.phases()).scheduled === 1)
+    const { changed } = await queue.changeAll({ action: 'purge', state: 'unfinished' })
+    assert.deepEqual([changed, await queue.list({ state: 'all' })], [451, ['fails']])
+  })
+
   test('a purge takes a parent before its children in the same queue, so that it does not die of them', async () => {
     const queue = await newQueue('direct')
     await queue.add(['parent'], {

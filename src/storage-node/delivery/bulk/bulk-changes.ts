@@ -7,6 +7,7 @@ import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { move } from '../job-store/changes/changes.ts'
 import { carryOut, leaveLetter } from '../job-store/changes/steps.ts'
+import { isAwaited } from '../job-store/changes/tell-parent.ts'
 import { type JobTest, jobTestOf, searchedIn } from '../job-store/job-filter.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, StoredNote, Transaction } from '../job-store/transaction.ts'
@@ -23,6 +24,8 @@ export type Stepped = NonNullable<ResponseIn<typeof messages.changeMany>>
 const JOBS_AT_ONCE = 200
 /** A step ends after this time, or after so many jobs, or when its caller has so many records and dead letters to see to. */
 const STEP = { ms: 500, jobs: 20_000, leftovers: 2_000 }
+/** Adopted jobs can be each other's parents for a moment, so the way up to an ancestor must end. */
+const LEVELS_MAX = 8
 /** A step is repeated for no longer. After that the selection is made again. */
 const REST_MS = 120_000
 
@@ -139,6 +142,7 @@ export class BulkChanges {
       else if (met !== undefined) {
         if (met.countsAs !== null) tally[met.countsAs] = (tally[met.countsAs] ?? 0) + 1
         if (run.wanted.action !== 'retry') noteRelatives(walk.relatives, met.status)
+        if (met.isAncestor) walk.next -= 1
       }
     }
     stepped.tally = tally
@@ -159,10 +163,16 @@ function laterOf(given: Tally, stored: StoredNote | undefined): Tally {
   return { ...given, ...(stored && JSON.parse(stored.value)) }
 }
 
-type Taken = { readonly status: Status; readonly countsAs: Phase | null }
+/** `isAncestor`: it is taken in place of the selected job, which is still to be. */
+type Taken = { readonly status: Status; readonly countsAs: Phase | null; readonly isAncestor: boolean }
 
 /** It counts nothing itself: a change that does not fit into its transaction is undone, and made again in the next one. */
-function take(transaction: Transaction, { id, part }: Selected, run: Run): Taken | 'spared' | undefined {
+function take(
+  transaction: Transaction,
+  { id, part }: Selected,
+  run: Run,
+  level = 0,
+): Taken | 'spared' | undefined {
   const { store } = transaction
   const { wanted, boundary, test } = run
   const status = transaction.statusAt(store.table.get(id))
@@ -175,8 +185,26 @@ function take(transaction: Transaction, { id, part }: Selected, run: Run): Taken
   if (verdict === 'left' || !matches(transaction, status, test)) return
   if (verdict === 'spared') return verdict
 
+  // Blocked parents are selected first. One that has gone on beside its children would still die of their end, and stay.
+  const parent =
+    run.isDryRun || wanted.action === 'retry' || level === LEVELS_MAX
+      ? undefined
+      : releasedParentOf(store, status)
+  const ancestor = parent && take(transaction, parent, run, level + 1)
+  if (typeof ancestor === 'object') return ancestor
+
   const isChanged = run.isDryRun || change(transaction, status, wanted)
-  return { status, countsAs: isChanged && verdict === 'taken' ? phase : null }
+  return { status, countsAs: isChanged && verdict === 'taken' ? phase : null, isAncestor: level > 0 }
+}
+
+function releasedParentOf(store: Store, status: Status): Selected | undefined {
+  const row =
+    status.parent?.queue === store.queue && isAwaited(status)
+      ? store.rowOf('status', status.parent.id)
+      : undefined
+  if (row === undefined || row.list === 'blocked' || row.list === 'completed' || row.list === 'failed')
+    return undefined
+  return { id: row.id, part: { list: row.list, waitsForKey: store.keys.lanes?.isBlocked(row) ?? false } }
 }
 
 function matches(transaction: Transaction, status: Status, test: JobTest | null): boolean {
