@@ -2,6 +2,8 @@
 
 import type { Chance } from '../harness/chance.ts'
 
+/** By so much the clock of a sender may be wrong. */
+export const CLOCK_OFF_MS = 600_000
 export const HOUR_MS = 3_600_000
 
 /** The operator's own queues. Children go to both. */

@@ -2,7 +2,7 @@
 // time for which a limit has really held a job.
 
 import type { Details, Listed, Standstill } from '../history.ts'
-import { HOUR_MS, needsDirect } from '../world.ts'
+import { CLOCK_OFF_MS, HOUR_MS, needsDirect } from '../world.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -161,7 +161,12 @@ function waitedMsAt(facts: Facts, standstill: Standstill, isWaiting: (listed: Li
       settings.ratePerKey === undefined
         ? 0
         : 1.25 * (starts + earlier.length * 4) * intervalMsOf(settings.ratePerKey)
-    return standstill.since - first.time - heldMs
+    // An event that was still in the topic has only its timestamp to tell a direct queue how long it was there.
+    const isEvent =
+      has.clocksOff &&
+      facts.listedAt(first, job)!.priority === null &&
+      facts.listedAt(standstill, job)!.priority !== null
+    return standstill.since - first.time - heldMs - (isEvent ? CLOCK_OFF_MS : 0)
   })
   return waits.reduce((a, b) => Math.max(a, b), 0)
 }

@@ -3,7 +3,7 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { QueueError } from '../../src/clients/queue-library/index.ts'
 import type { Job, Sent } from '../history.ts'
-import { HOUR_MS, type World } from '../world.ts'
+import { CLOCK_OFF_MS, HOUR_MS, type World } from '../world.ts'
 import { DELAY_MS, type Draft, type Frame, LOTS, valueFor, withDescendants } from './drafts.ts'
 import { bullFlowOf, bullOptionsOf, newJobOf } from './options.ts'
 import { NEIGHBOUR, refusalOf, type Value } from './scene.ts'
@@ -12,8 +12,6 @@ import { hasBullmq, hasOwnSender, type Steps } from './step.ts'
 
 /** What a sender has heard of one job: its id, or its error. Null: nothing that tells. */
 type Heard = { readonly id?: string | undefined; readonly isDuplicate?: boolean } | Error | null
-
-const CLOCK_OFF_MS = 600_000
 
 /** Writes the jobs into the history before any can run, and their outcomes when the call has ended. */
 async function send(

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
+import { DeliveryScene } from './delivery-scene.ts'
 import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
 test('a new job that goes first does not hide the age of those behind it', async () => {
@@ -39,4 +40,15 @@ test('a job keeps its age when its queue is no longer direct, whatever has run b
     const { available, oldestAvailableMs } = await scene.describe(name)
     assert.deepEqual([available, Math.round(oldestAvailableMs / HOUR_MS)], [left, 2], name)
   }
+})
+
+test('an event with a timestamp in the future ages from when it becomes a job', async () => {
+  await using cluster = await InnerCluster.start()
+  const scene = new DeliveryScene(cluster)
+  await scene.create({ name: 'mails', direct: true, lockMs: 3 * HOUR_MS })
+  await scene.send('mails', ['first', { value: 'ahead', timestamp: Date.now() + HOUR_MS - 60_000 }])
+  await scene.take('mails', 1)
+  await until('both are jobs', async () => (await scene.describe('mails')).tracked!.unsent === 1)
+  await scene.advance(2 * HOUR_MS)
+  assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)
 })

@@ -135,6 +135,7 @@ function adopt(
   const dueAt = Number(text(SCHEDULE_HEADERS.dueAt))
   // After a restore, the record may be all that is left of a tracked job.
   const own = settingsIn(job.run ?? text(RUN_HEADER) ?? '', transaction.store)
+  const addedAt = header?.addedAt ?? record.timestamp
   const status: Unsent = {
     id: job.id,
     name,
@@ -150,7 +151,9 @@ function adopt(
     priority: own.priority ?? 0,
     attemptsMax: own.attempts,
     backoff: own.backoff,
-    addedAt: header?.addedAt ?? record.timestamp,
+    addedAt,
+    // A producer whose clock is ahead must not hide how long its job waits.
+    availableAt: addedAt > transaction.now ? transaction.now : undefined,
     dataAt: transaction.addPart('data', id, data),
     revision: header?.revision ?? 0,
     run,
