@@ -52,3 +52,16 @@ test('an event with a timestamp in the future ages from when it becomes a job', 
   await scene.advance(2 * HOUR_MS)
   assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)
 })
+
+test('a job that waits for its key has no age after a switch back', async () => {
+  await using cluster = await InnerCluster.start()
+  const scene = new QueueScene(cluster)
+  const queue = { name: 'mails', maxRunningPerKey: 1 } as const
+  await scene.create({ ...queue, direct: true })
+  const changes = ['1', '2'].map(value => ({ add: { key: 'k', value, addedAt: Date.now() - 2 * HOUR_MS } }))
+  await scene.atStorage('POST', '/queues/mails/tracked/change', { changes })
+  await scene.create({ ...queue, direct: false })
+  await until('each has a record', async () => (await scene.describe('mails')).tracked!.unsent === 0)
+  await scene.take('mails', 1)
+  assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 0)
+})

@@ -203,8 +203,8 @@ export class QueueJobs {
       // It has a status in a moment, and then runs whatever becomes of its record.
       if (found.job.worker === INTAKE_WORKER) return UNKNOWN
       const whole = found.owner === topic ? await letters.addedTo(found) : found
-      const acted = await found.owner.act(whole, action, found.job.status?.children && reachOf?.())
-      if (action === 'remove' && found.owner === topic) await statuses.removeIfAdopted(found, acted)
+      let acted = await found.owner.act(whole, action, found.job.status?.children && reachOf?.())
+      if (action === 'remove' && found.owner === topic) acted = await statuses.removeIfAdopted(found, acted)
       return acted === 'moved' ? UNKNOWN : { found, isChanged: acted === 'changed' }
     })
     if (changed !== UNKNOWN) return changed

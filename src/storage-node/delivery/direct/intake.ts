@@ -98,7 +98,8 @@ export class Intake {
 
   /** Resolves when the records that it holds now have their statuses, or are given back. */
   async roundEnded(): Promise<void> {
-    if (this.#state === 'busy') await this.#looked.promise
+    // A deposed leader runs no round.
+    if (this.#state === 'busy' && this.#parts.store.schedule.isOurs) await this.#looked.promise
   }
 
   /** Called after each transaction. */

@@ -251,11 +251,11 @@ export class StatusSource implements JobSource {
   }
 
   /** To be called after the removal of a record. A direct queue or a worker may have given it a status since it was found, and that would run it. */
-  async removeIfAdopted({ job }: Found, acted: Acted): Promise<void> {
+  async removeIfAdopted({ job }: Found, acted: Acted): Promise<Acted> {
     const { cluster } = this.#access.node.image
     const { isDirect, tracksAll } = shareRulesOf(cluster, this.#topics.queue)
     const schedule = this.#schedule
-    if (schedule === null || !(isDirect || tracksAll)) return
+    if (schedule === null || !(isDirect || tracksAll)) return acted
     const position = { partition: job.partition!, offset: job.offset! }
     if (acted === 'changed' && supports(cluster, LEADERS_SELECT_JOBS))
       await served(
@@ -264,8 +264,8 @@ export class StatusSource implements JobSource {
         'COMMIT_TIMEOUT',
       )
     const found = await this.ofRecord(job)
-    if (found !== undefined && (acted === 'changed' || found.job.status!.finishedAt === null))
-      await this.act(found, 'remove')
+    const isMeant = found !== undefined && (acted === 'changed' || found.job.status!.finishedAt === null)
+    return isMeant ? this.act(found, 'remove') : acted
   }
 
   /** Only the queue knows of the other jobs with its key. */

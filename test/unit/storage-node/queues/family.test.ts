@@ -11,7 +11,11 @@ import {
   retriedLink,
 } from '../../../../src/storage-node/queues/tracked/family.ts'
 import { minutesAfter } from '../../../../src/storage-node/queues/tracked/minutes.ts'
-import { afterLinkChange, afterReopening } from '../../../../src/storage-node/queues/tracked/parent-steps.ts'
+import {
+  afterLinkChange,
+  afterReopening,
+  staysIgnored,
+} from '../../../../src/storage-node/queues/tracked/parent-steps.ts'
 import type { Status } from '../../../../src/storage-node/queues/tracked/status.ts'
 import type { Moment } from '../../../../src/storage-node/queues/tracked/step.ts'
 
@@ -88,4 +92,17 @@ test('a clock that goes back ends no minute', () => {
     minutes: { count: 2, minuteAt: 120_000, countBefore: 0 },
     ended: [],
   })
+})
+
+test('a redrive leaves an ignored link only if its parent is of BullMQ and has gone on', () => {
+  const link = { ...linkWith('ignore'), state: 'ignored' } as const
+  const stays = (list: string, bullmqQueue?: string) =>
+    staysIgnored({ list, children: { ...newFamily(1, 'e'), bullmqQueue } } as Status, link, {
+      outcome: 'open',
+      isRedriven: true,
+    })
+  assert.deepEqual(
+    [stays('ready', 'bull:q'), stays('blocked', 'bull:q'), stays('ready')],
+    [true, false, false],
+  )
 })
