@@ -2,7 +2,7 @@
 // cannot be stored, only a child or a job of BullMQ may fail, once.
 
 import type { Job, Run } from '../history.ts'
-import { type Facts, NEVER } from './facts.ts'
+import { type Facts, mayHaveChanged, NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
 export const DONE: Law = {
@@ -41,11 +41,15 @@ function* unstorableResultFailsOnce(facts: Facts): Iterable<true | Breach> {
 /** BullMQ's own retry runs a parent without its failed children, and BullMQ refuses to complete it while one is failed or runs again. */
 function isRetriedBesideFailedChild(facts: Facts, job: Job, { begun }: Run): boolean {
   const rest = facts.standstillBefore(begun)?.at ?? 0
+  const hasSetback = (one: Job): boolean =>
+    facts.runsOf(one).some(run => run.begun < begun && run.end?.outcome !== 'succeeded') ||
+    facts.mayBeRemoved(one, begun)
+  // Without a setback below it, a child has only just succeeded for the first time.
+  const mayBeOpen = (child: Job): boolean =>
+    !facts.mayHaveSucceeded(child, [child, ...facts.descendantsOf(child)].some(hasSetback) ? rest : begun)
   return (
-    facts
-      .childrenOf(job)
-      .some(child => facts.mayHaveDied(child, begun) && !facts.mayHaveSucceeded(child, rest)) &&
-    facts.retriesOf(job).some(({ isOfBullmq, asked }) => isOfBullmq && asked < begun)
+    facts.childrenOf(job).some(child => facts.mayHaveDied(child, begun) && mayBeOpen(child)) &&
+    facts.retriesOf(job).some(act => act.isOfBullmq && act.asked < begun && mayHaveChanged(act))
   )
 }
 

@@ -261,3 +261,7 @@ export class Facts {
     return last?.effect === 'cancel' ? last : undefined
   }
 }
+
+export function mayHaveChanged({ refusal, isChanged, count }: Act): boolean {
+  return refusal === undefined && isChanged !== false && count !== 0
+}

@@ -3,7 +3,7 @@
 
 import type { Act, Job, Tick } from '../history.ts'
 import { capacityOf } from '../world.ts'
-import { type Facts, NEVER } from './facts.ts'
+import { type Facts, mayHaveChanged, NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
 export const GONE: Law = {
@@ -50,8 +50,9 @@ function* staysAway(facts: Facts, act: Act): Iterable<true | Breach> {
 function lateRetryOf(facts: Facts, { asked }: Act, target: Job): Tick {
   if (facts.world.room === null) return NEVER
   const since = facts.standstillBefore(facts.standstillBefore(asked)?.at ?? 0)?.at ?? 0
-  const revival = revivalOf(facts, target, since, target)
-  return revival < asked ? revival : NEVER
+  const parent = facts.ancestorsOf(target)[0]
+  const retries = parent === undefined ? [] : facts.retriesOf(parent)
+  return retries.find(act => act.asked > since && act.asked < asked && mayHaveChanged(act))?.asked ?? NEVER
 }
 
 /** A purge takes a job without its children, which then belong to no flow. So does history that is trimmed. */

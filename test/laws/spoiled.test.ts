@@ -291,3 +291,23 @@ test('each known fault names clauses that exist', () => {
     [],
   )
 })
+
+const breachesOf = (story: Story, clause: string) =>
+  judge(story).breaches.filter(one => one.clause === clause).length
+
+test('only a retry that has taken effect on a full node excuses a child that is back', () => {
+  const breaches = (room: number | null, isChanged: boolean) => {
+    const story = new Story().within({ room }).send('a a/0').look({ a: WAITING, 'a/0': 'available' })
+    story.act('retry', { id: 'a' }, { isChanged }).look({ a: WAITING, 'a/0': 'available' })
+    story.act('remove', { id: 'a/0' }, { isChanged: true, takesDescendants: true }).look({ a: 'dead' })
+    return breachesOf(story.run('a/0').look({ a: 'dead', 'a/0': 'completed' }), 'removedJobStaysAway')
+  }
+  assert.deepEqual([breaches(2_000, true), breaches(2_000, false), breaches(null, true)], [0, 1, 1])
+})
+
+test("BullMQ's retry excuses no parent whose descendants have all succeeded at once", () => {
+  const story = new Story().send('a a/0 a/0/0').act('retry', { id: 'a' }, { isOfBullmq: true })
+  story.look({ a: WAITING, 'a/0': WAITING, 'a/0/0': 'available' }).run('a/0/0 a/0 a')
+  story.look({ a: 'dead', 'a/0': 'completed', 'a/0/0': 'completed' })
+  assert.equal(breachesOf(story, 'successIsConfirmed'), 1)
+})
