@@ -123,6 +123,19 @@ test('a dead letter that is written back to a tracked queue is listed beside its
   )
 })
 
+test('a dead letter that is written back and dies too is redriven beside its original', async () => {
+  const [, queue] = await newQueues({ kind: 'plain' })
+  const worker = queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
+  await queue.send(1, { track: true })
+  await untilDead(queue, 1)
+  await writeBack(queue)
+  await untilDead(queue, 2)
+  await worker.stop()
+  await dmq('queue', 'redrive', queue.name)
+  await untilDead(queue, 0)
+  assert.equal((await queue.jobs({ state: 'available' })).length, 2)
+})
+
 test('the dead letter of a parent that is written back retries its flow, and is dead again if that is gone', async () => {
   const [upper, lower] = await newQueues()
   await deadFlow(upper, lower)

@@ -48,6 +48,8 @@ export const TRACKED_BODY_BYTES_MAX = 20 * 1024 * 1024
 
 /** The record of a tracked job has its run in this header, and its name in the other. */
 export const RUN_HEADER = 'dmq-tracked'
+/** Ends that header in the dead letter of a direct queue. */
+export const DEAD_MARK = ' dead'
 export const NAME_HEADER = 'dmq-job-name'
 /** The dead letter of a parent or a child has it. Without its status such a job cannot run again: it would lack its flow. */
 export const FLOW_HEADER = 'dmq-flow'

@@ -10,6 +10,7 @@ import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.
 import { OwnSettings } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import {
   ATTEMPTS_MARK,
+  DEAD_MARK,
   FLOW_HEADER,
   NAME_HEADER,
   RUN_HEADER,
@@ -72,8 +73,6 @@ export function settingsIn(header: string, queue: { readonly rules: ShareRules }
     return {}
   }
 }
-
-const DEAD_MARK = ' dead'
 
 /**
  * Returns the run header of a record in a queue's topic; null: it has none. A dead letter that a client has written back is a new job, and

@@ -11,7 +11,7 @@ import {
   type KeyAndValue,
 } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import { earlierAttemptsIn, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { DEAD_MARK, earlierAttemptsIn, RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { failureText } from '../../queues/job.ts'
 import { recordOf } from './acquisition.ts'
@@ -141,9 +141,19 @@ async function lettersOf(
   for (const offset of offsets) {
     const record = share.partition.rules.copiesRecords ? await recordOf(share, offset) : undefined
     if (record === null || !share.partition.dead.has(offset)) continue
-    if (!batch.add(offset, deathOf(share, offset, record), record)) break
+    const own = typeof record === 'object' ? withoutEarlierRun(record) : record
+    if (!batch.add(offset, deathOf(share, offset, own), own)) break
   }
   return batch.letters
+}
+
+/** A dead letter that a client has written back is a new job. With the run of its original, a redrive would drop its own dead letter as outdated. */
+function withoutEarlierRun(record: KeyAndValue): KeyAndValue {
+  const { headers = [] } = record
+  const isWrittenBack =
+    headers.findLastIndex(isLetterHeader) > headers.findLastIndex(({ name }) => name === RUN_HEADER) ||
+    `${headerIn(record, RUN_HEADER)}`.endsWith(DEAD_MARK)
+  return isWrittenBack ? { ...record, headers: headers.filter(({ name }) => name !== RUN_HEADER) } : record
 }
 
 function header(name: keyof typeof LETTER_HEADERS, value: string | number): Header {
