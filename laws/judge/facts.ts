@@ -188,8 +188,16 @@ export class Facts {
       this.world.room !== null &&
       !standstill.isEnd &&
       this.sendOf(job).outcome !== 'refused' &&
-      this.seenAt(job.name) > standstill.at &&
+      (this.seenAt(job.name) > standstill.at || this.#mayBeAddedAgain(job, standstill)) &&
       this.ancestorsOf(job).some(one => this.listedAt(standstill, one) !== undefined)
+    )
+  }
+
+  /** The retry of an ancestor adds a child again that is gone. */
+  #mayBeAddedAgain(job: Job, standstill: Standstill): boolean {
+    return (
+      this.listedAt(standstill, job) === undefined &&
+      this.ancestorsOf(job).some(one => this.mayBeRetried(one, 0, standstill.at))
     )
   }
 

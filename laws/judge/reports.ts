@@ -135,7 +135,10 @@ function* countOfRetryIsTrue(facts: Facts): Iterable<true | Breach> {
   for (const act of bulksOf(facts, 'retry')) {
     const around = facts.around(act)
     if (around === null || act.count === undefined || flows || cron || sharedIds) continue
-    const moved = changedBy(facts, around)
+    // No worker runs, so a job that is completed now was listed twice before. Law 3 judges that.
+    const moved = changedBy(facts, around).filter(
+      job => facts.listedAt(around[1], job)?.state !== 'completed',
+    )
     yield act.count === moved.length ||
       breach(
         `${act.call} has reported ${act.count} jobs, and has retried ${moved.length}`,
@@ -151,7 +154,7 @@ function changedBy(facts: Facts, [before, after]: readonly [Standstill, Standsti
     const was = facts.listedAt(before, job)
     const isTrimmed = !facts.keepsStatus(job) && was?.state === 'completed'
     // Whatever frees room on a full node lets in the children that have waited for it.
-    const hasGotRoom = facts.world.room !== null && job.parent !== null && facts.seenAt(job.name) > before.at
+    const hasGotRoom = was === undefined && facts.mayWaitForRoom(job, before)
     return !isTrimmed && !hasGotRoom && stateOf(was) !== stateOf(facts.listedAt(after, job))
   })
 }
