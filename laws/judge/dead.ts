@@ -18,9 +18,16 @@ function mayBeDropped({ world, outlastsHistory }: Facts, job: Job): boolean {
 function mayLackRoom(facts: Facts, from: number, to: number): boolean {
   const { room } = facts.world
   if (room === null) return false
+  // Dead jobs may give way for a flow that is refused all the same, unless it could never fit.
+  const mayFit = (job: Job): boolean => facts.descendantsOf(job).length < room
+  const tried = new Set(
+    facts.jobs
+      .filter(job => job.parent === null && mayFit(job))
+      .flatMap(root => [root, ...facts.descendantsOf(root)]),
+  )
   const kept = facts.jobs.filter(job => {
-    const { asked, outcome } = facts.sendOf(job)
-    return asked < to && outcome !== 'refused'
+    const { asked, heard, outcome } = facts.sendOf(job)
+    return asked < to && (outcome !== 'refused' || (heard > from && tried.has(job)))
   })
   // A completed job gives way only after a minute, and each leap is longer than that.
   const leaptAt = facts.leaps.findLast(({ at }) => at < from)?.at ?? 0

@@ -79,6 +79,18 @@ test('the links of a completed parent give way before any dead job, and dead job
   assert.partialDeepStrictEqual((await queue.read({})).counts, { waiting: 43, failed: 97 })
 })
 
+test('a flow that can never fit costs no dead job', async t => {
+  const { scene, queue, add } = await start(t)
+  await (await queueIn(scene, 'idle', 'direct')).read({})
+  await queue.add(named('dead', 100))
+  await scene.kill('jobs', 100)
+  await scene.advance(61_000)
+  scene.leaveRoom(t, 'jobs.scheduled', 0)
+  assert.equal((await add('huge', children('jobs', 'row', 500))).error.code, 'SCHEDULE_FULL')
+  assert.equal((await queue.read({})).counts.failed, 100)
+  assert.equal((await add('small', children('jobs', 'row', 20))).error, undefined)
+})
+
 test('a flow goes on at a node that is far beyond its limit, a thousand children at a time', async t => {
   const { scene, queue, add } = await start(t)
   const away = interceptCalls(

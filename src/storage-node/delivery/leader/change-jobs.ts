@@ -5,6 +5,7 @@ import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Changed } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Taken } from '../../../shared/protocol/rest/take-schemas.ts'
+import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Family } from '../../queues/tracked/family.ts'
 import { rowsBelow } from '../../queues/tracked/flow-rows-needed.ts'
 import type { TakeRequest } from '../direct/assigner.ts'
@@ -12,6 +13,7 @@ import { withStagedLinks } from '../flows/staging.ts'
 import { IdsChanged } from '../job-store/changes/plain-ids.ts'
 import type { ChangeRequest } from '../job-store/changes/requests.ts'
 import { applyRequest, mayJoin, mayTouchFailed } from '../job-store/changes/requests.ts'
+import type { Store } from '../job-store/store.ts'
 import { ALONE } from '../job-store/store.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
 import type { JobLeader } from './job-leader.ts'
@@ -30,12 +32,8 @@ export async function changeJobs(
 ): Promise<Changed> {
   const { store, flows, direct } = leader
   const { changes } = body
-  const rows = changes.reduce(
-    (sum, { add, attach, end }) =>
-      sum + Number(add !== undefined) + rowsOf((add ?? attach ?? end)?.descendants),
-    0,
-  )
-  if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rows)
+  const rows = changes.reduce((sum, change) => sum + rowsOfChange(change), 0)
+  if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rowsThatMayFit(store, changes))
   const raising = changes.some(({ add }) => add?.key != null) && direct.intake.barriers.raise()
   if (raising) await raising
   const capacity = flows.keyCapacity.isNeededBy(changes)
@@ -95,6 +93,17 @@ async function make(
     changed: taken ? { ...changed, results: changed.results.with(takeAt, { taken }) } : changed,
     families,
   }
+}
+
+/** A flow that cannot fit even when all finished jobs have given way is refused, and must not cost the queue its dead jobs first. */
+function rowsThatMayFit({ passingRows, table }: Store, changes: readonly Change[]): number {
+  const failed = table.count('failed')
+  const most = passingRows() + failed + (failed > 0 ? table.count('links') : 0)
+  return changes.map(rowsOfChange).reduce((sum, rows) => sum + (rows === 1 || rows <= most ? rows : 0), 0)
+}
+
+function rowsOfChange({ add, attach, end }: Change): number {
+  return Number(add !== undefined) + rowsOf((add ?? attach ?? end)?.descendants)
 }
 
 /** Counts the rows that these descendants will need in the queue of their root. */
