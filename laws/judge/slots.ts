@@ -56,6 +56,8 @@ function* weightsShareSlots(facts: Facts): Iterable<true | Breach> {
   for (const standstill of facts.standstills) {
     const to = Math.min(
       facts.standstillAfter(standstill.at)?.at ?? NEVER,
+      // The attempts that run during a leap have had their slots for all that time, and their keys owe it.
+      facts.leaps[0]?.at ?? NEVER,
       facts.acts.find(
         ({ effect, asked }) => effect === 'limit' || (effect !== 'none' && asked > standstill.at),
       )?.asked ?? NEVER,
