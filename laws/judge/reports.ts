@@ -209,6 +209,8 @@ function* refusalChangesNothing(facts: Facts): Iterable<true | Breach> {
   for (const act of facts.acts) {
     const around = facts.around(act)
     if (around === null || act.refusal === undefined) continue
+    // It says how far it has come.
+    if (lacksRoom(facts, act) && /^[1-9]/.test(act.refusal.message)) continue
     const changed = changedBy(facts, around).filter(
       job => facts.keepsStatus(job) || facts.isUnfinishedAt(around[0], job),
     )
@@ -217,12 +219,18 @@ function* refusalChangesNothing(facts: Facts): Iterable<true | Breach> {
   }
 }
 
+/** A dead job whose status has given way needs a new one for its retry. */
+function lacksRoom({ world }: Facts, { effect, refusal }: Act): boolean {
+  return world.room !== null && effect === 'retry' && refusal?.message.includes('has no room for') === true
+}
+
 function* refusalHasItsCause(facts: Facts): Iterable<true | Breach> {
   const { world, acts, sends, runs } = facts
   for (const act of acts) {
     const { refusal, mustFail, mayFailWith = [] } = act
     if (refusal !== undefined || mustFail)
       yield (refusal !== undefined && mayFailWith.includes(refusal.code)) ||
+        lacksRoom(facts, act) ||
         breach(`${act.call} was ${refusal ? 'refused without a cause' : 'not refused'}`, [], act)
   }
   const hasCap = world.settings.maxJobsPerKey !== undefined || acts.some(({ effect }) => effect === 'limit')
