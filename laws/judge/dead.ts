@@ -1,6 +1,7 @@
 // Dead jobs can be retried, until their time is over or an operator drops them. What the alert counts is what a redrive would run.
 
 import { type Job, type Listed, UNFINISHED } from '../history.ts'
+import { HOUR_MS } from '../world.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -33,7 +34,10 @@ function mayLackRoom(facts: Facts, from: number, to: number): boolean {
   const leaptAt = facts.leaps.findLast(({ at }) => at < from)?.at ?? 0
   const isOpen = (job: Job | undefined): number =>
     Number(job !== undefined && !facts.mayHaveSucceeded(job, leaptAt))
-  return kept.reduce((rows, job) => rows + isOpen(job) + isOpen(facts.job(job.parent ?? '')), 0) >= room
+  // The events of each write take a row for an hour, and an attempt can take two writes.
+  const hourAgo = facts.leaps.findLast(({ at, ms }) => at < from && ms >= HOUR_MS)?.at ?? 0
+  const events = 2 * facts.runs.filter(({ begun }) => begun > hourAgo && begun < to).length
+  return kept.reduce((rows, job) => rows + isOpen(job) + isOpen(facts.job(job.parent ?? '')), events) >= room
 }
 
 function* deadJobStays(facts: Facts): Iterable<true | Breach> {
