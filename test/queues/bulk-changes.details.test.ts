@@ -14,6 +14,7 @@ import { Queues } from '../../src/storage-node/delivery/operators/queues.ts'
 import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
+import { callAt } from './leader-calls.ts'
 import { afterFirstRead, KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
@@ -224,6 +225,19 @@ describe('changes of many jobs', () => {
     })
     const received = await scene.receive(queue.name)
     assert.deepEqual([received, queue.tracked().store.rowOf('status', '0-0')], [[], undefined])
+  })
+
+  test('a purge does not count the record of a job that has just completed', async () => {
+    const { scene } = shared
+    const queue = await newQueue('tracked')
+    await scene.send(queue.name, ['done', 'waits'])
+    const { id, lock } = (await scene.take(queue.name, 1))[0]!.status!
+    // The node of its worker has yet to tell the topic.
+    await callAt(queue.tracked(), 'change', {
+      body: { changes: [{ end: { id, lock: lock!, outcome: 'completed' } }] },
+    })
+    const { changed } = await queue.changeAll({ action: 'purge', state: 'unfinished' })
+    assert.deepEqual([changed, (await queue.phases()).completed], [1, 1])
   })
 
   test('after a purge, a tracked job that has lost its record gets a new one at once', async t => {

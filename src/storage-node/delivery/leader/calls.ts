@@ -83,7 +83,13 @@ export const LEADER_CALLS = {
     const { boundary, wanted } = step
     if (boundary === undefined && wanted.adoptedSince !== undefined) await direct.intake.roundEnded()
     const work = (): Promise<Stepped> => bulkChanges.step(step)
-    return onTopic !== null && wanted.dropsRecords ? onTopic.reconciler.duringPurge(step, work) : work()
+    if (onTopic === null) return work()
+    const stepped = await (wanted.dropsRecords ? onTopic.reconciler.duringPurge(step, work) : work())
+    const areRecordsNext =
+      stepped.left === 0 && wanted.removedBefore !== undefined && wanted.droppedBefore === undefined
+    return areRecordsNext
+      ? { ...stepped, followUps: [...stepped.followUps, ...(await onTopic.reconciler.lastEnds())] }
+      : stepped
   }),
   noteRemovedRecord: call(messages.noteRemovedRecord, async ({ store, direct }, position) => {
     store.removedRecords.addOne(position)

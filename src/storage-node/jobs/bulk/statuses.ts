@@ -113,7 +113,8 @@ async function select(bulk: Bulk, { tracked, leader }: ScheduleFacts, wanted: Wa
       `the node that leads ${schedule.name} runs an older release, which cannot change many jobs safely. Upgrade that node, and try again`,
     )
   const id = access.jobs.tracked.newCall()
-  const { boundary, left } = await ask(bulk, schedule, { id, wanted, isDryRun, tally: {} })
+  const { boundary, left, followUps } = await ask(bulk, schedule, { id, wanted, isDryRun, tally: {} })
+  await tellQueue(bulk, wanted, followUps)
   if (left > 0) cursor.leader = { id, boundary, tally: {} }
   bulk.done.left = left
   return left
