@@ -24,9 +24,10 @@ test('a purge of a schedule goes on through steps that have time only to free id
     prove: async () => true,
   }
   // Stand-ins with only what the two functions use, so that each read can take a minute.
-  const askLeader = async (_partition: unknown, _message: unknown, _request: unknown, stepOf: any) =>
+  const askSchedule = async (_message: unknown, _request: unknown, stepOf: any) =>
     stepOf(await clearAll(schedule as any, { monotonic: () => now } as any))
-  const step = () => cancelDelayed({ peerClient: { askLeader } } as any, { id: '1', name: 's' } as any, true)
+  const step = () =>
+    cancelDelayed({ peerClient: { askSchedule } } as any, { id: '1', name: 's' } as any, true)
 
   assert.deepEqual(
     [await step(), await step(), await step()],
