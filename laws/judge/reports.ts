@@ -135,11 +135,15 @@ function* countOfRetryIsTrue(facts: Facts): Iterable<true | Breach> {
   for (const act of bulksOf(facts, 'retry')) {
     const around = facts.around(act)
     if (around === null || act.count === undefined || flows || cron || sharedIds) continue
-    // No worker runs, so a job that is completed now was listed twice before. Law 3 judges that.
-    const moved = changedBy(facts, around).filter(
-      job => facts.listedAt(around[1], job)?.state !== 'completed',
+    // The late dead letter of a completed job is dropped, or its record is reopened and passed over. Law 3 judges that it is listed twice.
+    const completed = new Set(
+      around[0].views[act.queue]!.jobs.filter(one => one.state === 'completed').map(one => one.name),
     )
-    yield act.count === moved.length ||
+    const late = around[0].views[act.queue]!.jobs.filter(
+      one => one.state === 'dead' && completed.has(one.name),
+    )
+    const moved = changedBy(facts, around).filter(({ name }) => !late.some(one => one.name === name))
+    yield (act.count >= moved.length && act.count <= moved.length + late.length) ||
       breach(
         `${act.call} has reported ${act.count} jobs, and has retried ${moved.length}`,
         moved,
