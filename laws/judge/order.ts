@@ -52,6 +52,12 @@ function* keyRunsInOrder(facts: Facts): Iterable<true | Breach> {
         yield earlier.begun < runs[0]!.begun ||
           breach(`${job.name} has overtaken ${earlier.job.name}`, [job, earlier.job])
       const own = { job, begun: runs.at(-1)!.begun }
+      // A worker may begin a removed job that it was given. Only a direct queue keeps the slot of its key meanwhile.
+      if (
+        !staysDirect(facts.world) &&
+        facts.mayBeRemoved(job, own.begun, facts.standstillBefore(own.begun)?.at)
+      )
+        continue
       if (own.begun > (latest?.begun ?? 0)) latest = own
       if (isPlain && own.begun > (latestPlain?.begun ?? 0)) latestPlain = own
     }
