@@ -11,7 +11,7 @@ export const SLOTS: Law = {
 }
 
 /** Fewer runs than this say too little about shares. */
-const CONTEST_RUNS_MIN = 60
+const CONTEST_RUNS_MIN = 30
 
 function* limitsOfRunningJobsHold(facts: Facts): Iterable<true | Breach> {
   const { maxRunning, maxRunningPerKey, order } = facts.world.settings
@@ -53,11 +53,13 @@ function* weightsShareSlots(facts: Facts): Iterable<true | Breach> {
   const { settings, has, keys, weight } = facts.world
   const isLimited = (settings.order ?? settings.maxRunningPerKey ?? settings.ratePerKey) !== undefined
   if (weight === 1 || isLimited || has.priorities || has.holds || has.hangs) return
+  let emptyAt = 0
   for (const standstill of facts.standstills) {
+    if (!standstill.views.main!.jobs.some(({ state }) => state === 'available')) emptyAt = standstill.at
     const to = Math.min(
       facts.standstillAfter(standstill.at)?.at ?? NEVER,
-      // The attempts that run during a leap have had their slots for all that time, and their keys owe it.
-      facts.leaps[0]?.at ?? NEVER,
+      // The attempts that run during a leap have had their slots for all that time. Their keys owe it until no job waits.
+      facts.leaps.find(({ at }) => at > emptyAt)?.at ?? NEVER,
       facts.acts.find(
         ({ effect, asked }) => effect === 'limit' || (effect !== 'none' && asked > standstill.at),
       )?.asked ?? NEVER,
