@@ -35,7 +35,7 @@ export async function expiredLettersOf(
     (await jobs.queues.jobsIn(redriveGroupOf(queue), letters.name, { partition, from: 0, limit })).jobs
   const ranges = await rangesFrom(client, letters.name, [...letters.rows.keys()], { kind: 'earliest' })
   if (ranges.every(({ start }) => start === 0)) return null
-  // It looks in the order in which jobs move, so no letter is written unseen.
+  // It looks in the order in which jobs move, so no dead letter is written unseen.
   const now = broker.expiryClock.epoch()
   const { dyingJobs = [] } = await jobs.queues.describeTopics(queue)
   const dying = [...dyingJobs, ...((await scheduleOf(broker, queue, [queue])).direct?.dyingJobs ?? [])]
