@@ -261,6 +261,11 @@ export class Nodes {
     return this.#storage.flatMap(({ server, isAway }) => (server === null || isAway ? [] : server))
   }
 
+  /** The version of the newest metadata that a controller has. */
+  get newestVersion(): number {
+    return Math.max(0, ...this.#metadata.flatMap(({ server }) => server?.metadata.image.version ?? []))
+  }
+
   /** The newest metadata that a broker has, or had when it was killed. */
   get image(): Image {
     const images = this.#storage.flatMap(({ server }) => server?.broker.clusterView.image ?? [])

@@ -27,6 +27,8 @@ export type Observer = {
   /** `unknown`: its coordinator is missing, or is loading its groups. */
   group(id: string): Promise<SeenGroup | 'noGroup' | 'unknown'>
   groups(): Promise<readonly SeenGroup[]>
+  /** Describes running brokers that lack a change which the controller has made. */
+  brokersBehind(): Promise<string[]>
   /** Describes partitions that lack a leader, or a replica on a running broker. */
   unsettledPartitions(): Promise<string[]>
   /** The offsets at which the connections of a client began to fetch. Left out: fetches cannot be seen. */

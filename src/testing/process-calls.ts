@@ -69,9 +69,7 @@ export class ProcessCalls extends ClusterCalls {
       await calls.#known(await calls.#versionAfter(routes.changeConfigs, { body: { config: shared } }))
       if (options.from !== undefined) {
         await restore(options.from, nodes.controllerUrls)
-        await calls.#known(
-          await calls.#versionAfter(routes.listConfigs, { query: { consistency: 'linearizable' } }),
-        )
+        await calls.#known(await calls.#newestVersion())
       }
       if (security !== undefined)
         await calls.#known(await secure(nodes.controllerUrls, new ClusterKey(KEY), security))
@@ -176,18 +174,29 @@ export class ProcessCalls extends ClusterCalls {
     return versionIn(await this.#retry(requestOf(route, ...parts)))
   }
 
+  #newestVersion(): Promise<number> {
+    return this.#versionAfter(routes.listConfigs, { query: { consistency: 'linearizable' } })
+  }
+
   async #known(version: number): Promise<void> {
-    for (const url of this.#nodes.urls)
-      await until(
-        async () => {
-          const status = await callNode(this.#at(url), routes.storageStatus, {
-            query: { partitions: false },
-          }).catch(() => null)
-          return (status !== null && status.metadataVersion >= version) || null
-        },
-        PATIENCE_MS,
-        () => `${url} lacks new metadata. ${this.#nodes.lastLogLines}`,
-      )
+    let behind: string[] = []
+    await until(
+      async () => {
+        behind = await this.#brokersBelow(version)
+        return behind.length === 0 || null
+      },
+      PATIENCE_MS,
+      () => `${behind.join('; ')}. ${this.#nodes.lastLogLines}`,
+    )
+  }
+
+  async #brokersBelow(version: number): Promise<string[]> {
+    const each = this.#nodes.urls.map(async url => {
+      const query = { partitions: false }
+      const status = await callNode(this.#at(url), routes.storageStatus, { query }).catch(() => null)
+      return status !== null && status.metadataVersion >= version ? [] : `${url} lacks new metadata`
+    })
+    return (await Promise.all(each)).flat()
   }
 
   async leader(topic: string, partition: number): Promise<number> {
@@ -281,6 +290,7 @@ export class ProcessCalls extends ClusterCalls {
         const { groups } = await this.#controller(routes.listGroups)
         return groups.map(({ groupId, state }) => ({ id: groupId, state, members: [], offsets: [] }))
       },
+      brokersBehind: async () => this.#brokersBelow(await this.#newestVersion()),
       unsettledPartitions: async () => {
         const { leaderless, underReplicated } = (await this.#controller(routes.summarizeCluster)).partitions
         const allRun = this.#nodes.urls.length === this.#nodes.brokerIds.length

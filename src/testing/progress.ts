@@ -148,7 +148,10 @@ export class Progress {
     )
   }
 
-  /** Waits until partitions have leaders, replicas on running brokers are in sync, and groups have assigned their partitions. */
+  /**
+   * Waits until running brokers have the newest metadata, partitions have leaders, replicas on running brokers are in sync, and groups
+   * have assigned their partitions.
+   */
   async settled({ withinMs = WITHIN_MS }: Within): Promise<void> {
     let left: string[] = []
     await until(
@@ -157,6 +160,7 @@ export class Progress {
           ({ state }) => !['Empty', 'Stable'].includes(state),
         )
         left = [
+          ...(await this.#observer.brokersBehind()),
           ...(await this.#observer.unsettledPartitions()),
           ...moving.map(({ id, state }) => `group ${id} is ${state}`),
         ]

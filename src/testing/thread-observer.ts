@@ -54,6 +54,14 @@ export class ThreadObserver implements Observer {
     return (await loadedGroups(this.#nodes)).map(({ coordinator, kept }) => seenGroup(coordinator, kept))
   }
 
+  async brokersBehind(): Promise<string[]> {
+    const { newestVersion, running } = this.#nodes
+    return running
+      .map(({ broker }) => broker.clusterView)
+      .filter(({ image }) => image.version < newestVersion)
+      .map(({ brokerId }) => `broker ${brokerId} lacks new metadata`)
+  }
+
   async unsettledPartitions(): Promise<string[]> {
     const { image, running } = this.#nodes
     const alive = running.map(({ broker }) => broker.clusterView.brokerId)

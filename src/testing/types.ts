@@ -419,7 +419,7 @@ export interface Cluster extends AsyncDisposable {
   deadLetters(queue: string, query?: Within & { readonly atLeast?: number }): Promise<DeadLetter[]>
   /** Returns the last lines that the nodes have logged, the newest last. */
   logs(): Promise<string[]>
-  /** Waits until partitions have leaders, replicas are in sync, and groups are stable. */
+  /** Waits until brokers have the newest metadata, partitions have leaders, replicas are in sync, and groups are stable. */
   settled(within?: Within): Promise<void>
   /** Takes the broker's id: 1, 2, 3. */
   broker(id: number): Broker

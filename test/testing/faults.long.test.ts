@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
+import { ask } from '../../harness/http.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
+import { partitionOfKey } from '../../src/shared/protocol/kafka/partitioner.ts'
 import { SERVED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
 import { type Cluster, type Fault, startCluster } from '../../src/testing/index.ts'
 import type { ApiName } from '../../src/testing/types.ts'
@@ -231,6 +233,17 @@ describe('one broker', () => {
     await cluster.broker(1).pause()
     await assert.rejects(cluster.settled({ withinMs: 50 }), /not settled: orders-0 is led by 1/)
     await cluster.broker(1).resume()
+  })
+
+  test('settled waits until the broker knows of each change at the controller', async () => {
+    for (let numPartitions = 2; numPartitions < 12; numPartitions++) {
+      await cluster.broker(1).pause()
+      const url = `${cluster.restUrl}/api/v1/metadata/topics/orders/partitions`
+      assert.equal((await ask('POST', url, { numPartitions })).status, 200)
+      await Promise.all([cluster.broker(1).resume(), cluster.settled()])
+      const [position] = await cluster.produce('orders', { key: 'k', value: 'x' })
+      assert.equal(position.partition, partitionOfKey(Buffer.from('k'), numPartitions))
+    }
   })
 
   test('a slow broker answers, later', async () => {
