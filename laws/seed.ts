@@ -14,11 +14,11 @@ import { CHANGES, redrive } from './run/changes.ts'
 import { DELAY_MS, Drafts } from './run/drafts.ts'
 import { LOOKS } from './run/looks.ts'
 import { Scene } from './run/scene.ts'
-import { CRONS, SENDS } from './run/sends.ts'
+import { CRONS, contest, SENDS } from './run/sends.ts'
 import { LawIsBroken, Stage } from './run/stage.ts'
 import type { Steps } from './run/step.ts'
 import { TRACE_HEADER, Workers } from './run/workers.ts'
-import { drawWorld, HOUR_MS, staysDirect, type World, worldText } from './world.ts'
+import { drawWorld, HOUR_MS, hasContest, staysDirect, type World, worldText } from './world.ts'
 
 export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS }
 
@@ -60,6 +60,7 @@ export async function play({ seed, world, steps }: Plan, patienceMs: number): Pr
   await using workers = new Workers(scene, drafts, seed)
   const stage = new Stage(scene, drafts, workers, patienceMs)
   try {
+    if (hasContest(world)) await contest(stage, new Chance(seed))
     for (const { index, name, seed } of steps) {
       const step = STEPS[name]!.run(stage, new Chance(seed), name).then(() => stage.goOn())
       await within(`step ${index}, ${name}`, step, patienceMs + STEP_MS_MAX)

@@ -154,6 +154,12 @@ export function staysDirect({ kind, has }: World): boolean {
   return kind === 'direct' && !has.switches
 }
 
+/** True if the seed begins with a contest of keys: one has a weight, and no limit decides among them. */
+export function hasContest({ weight, settings }: World): boolean {
+  const { order, rate, maxRunningPerKey, ratePerKey, maxJobsPerKey } = settings
+  return weight > 1 && (order ?? rate ?? maxRunningPerKey ?? ratePerKey ?? maxJobsPerKey) === undefined
+}
+
 /** Returns the most jobs of a queue that its workers hold at a time. A worker of BullMQ fetches ahead for its slots. */
 export function capacityOf({ workers }: World, queue: string): number {
   return workers

@@ -1,7 +1,7 @@
 // No more jobs run at a time than the limits allow, and in a fair queue keys share the slots by their weights.
 
 import type { Run } from '../history.ts'
-import { staysDirect } from '../world.ts'
+import { hasContest, staysDirect } from '../world.ts'
 import { type Facts, NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -9,9 +9,6 @@ export const SLOTS: Law = {
   name: 'Slots are shared as promised',
   clauses: { limitsOfRunningJobsHold, weightsShareSlots },
 }
-
-/** Fewer runs than this say too little about shares. */
-const CONTEST_RUNS_MIN = 30
 
 function* limitsOfRunningJobsHold(facts: Facts): Iterable<true | Breach> {
   const { maxRunning, maxRunningPerKey, order } = facts.world.settings
@@ -48,51 +45,31 @@ function* atMost(facts: Facts, limit: number, runs: readonly Run[]): Iterable<tr
   }
 }
 
-/** Jobs take about the same time here, so begins stand for the time in slots. Half of the share leaves room for that. */
+/**
+ * Judges the backlog with which a seed begins, since later a key may owe for its hangs and for leaps of the clock. Those jobs take about
+ * the same time, so begins stand for the time in slots. Half of the share leaves room for that.
+ */
 function* weightsShareSlots(facts: Facts): Iterable<true | Breach> {
-  const { settings, has, keys, weight } = facts.world
-  const isLimited = (settings.order ?? settings.maxRunningPerKey ?? settings.ratePerKey) !== undefined
-  if (weight === 1 || isLimited || has.priorities || has.holds || has.hangs) return
-  let emptyAt = 0
-  for (const standstill of facts.standstills) {
-    if (!standstill.views.main!.jobs.some(({ state }) => state === 'available')) emptyAt = standstill.at
-    const to = Math.min(
-      facts.standstillAfter(standstill.at)?.at ?? NEVER,
-      // The attempts that run during a leap have had their slots for all that time. Their keys owe it until no job waits.
-      facts.leaps.find(({ at }) => at > emptyAt)?.at ?? NEVER,
-      facts.acts.find(
-        ({ effect, asked }) => effect === 'limit' || (effect !== 'none' && asked > standstill.at),
-      )?.asked ?? NEVER,
-    )
-    const waiting = standstill.views.main!.jobs.filter(
-      ({ state, priority }) => state === 'available' && priority !== null,
-    )
-    const left = new Map(
-      Array.from(
-        Map.groupBy(waiting, ({ key }) => key),
-        ([key, all]) => [key, all.length],
-      ),
-    )
-    if (!left.has(keys[0]!) || left.size < 2) continue
-    const contest: Run[] = []
-    // It lasts while all these keys have jobs.
-    for (const run of facts.runs.filter(
-      ({ job, begun }) => begun > standstill.at && begun < to && facts.job(job)?.queue === 'main',
-    )) {
-      const { key } = facts.job(run.job)!
-      if (!left.has(key)) continue
-      contest.push(run)
-      left.set(key, left.get(key)! - 1)
-      if (left.get(key) === 0) break
-    }
-    const share = contest.filter(({ job }) => facts.job(job)!.key === keys[0]).length / contest.length
-    const expected = weight / (weight + left.size - 1)
-    if (contest.length >= CONTEST_RUNS_MIN)
-      yield share >= expected / 2 ||
-        breach(
-          `a key with the weight ${weight} has got ${Math.round(100 * share)} % of the slots beside ${left.size - 1} others, and not ${Math.round(100 * expected)} %`,
-          [],
-          standstill,
-        )
+  const { keys, weight } = facts.world
+  const [standstill] = facts.standstills
+  if (!hasContest(facts.world) || standstill === undefined) return
+  const backlogs = Map.groupBy(standstill.views.main!.jobs, ({ key }) => key)
+  const begun = new Map<string | null, number>()
+  let count = 0
+  for (const { job } of facts.runs) {
+    const { key } = facts.job(job)!
+    count += 1
+    begun.set(key, (begun.get(key) ?? 0) + 1)
+    // It lasts while all keys have jobs.
+    if (begun.get(key) !== backlogs.get(key)?.length) continue
+    const share = (begun.get(keys[0]!) ?? 0) / count
+    const expected = weight / (weight + backlogs.size - 1)
+    yield share >= expected / 2 ||
+      breach(
+        `a key with the weight ${weight} has got ${Math.round(100 * share)} % of the slots beside ${backlogs.size - 1} others, and not ${Math.round(100 * expected)} %`,
+        [],
+        standstill,
+      )
+    return
   }
 }

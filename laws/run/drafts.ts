@@ -36,6 +36,8 @@ export type Frame = Pick<Job, 'queue' | 'way'> & {
   readonly fanOut?: readonly number[]
   /** True: it has no option but its key, as most jobs of a backlog. */
   readonly isBare?: boolean
+  /** True: its handler succeeds at once, whatever the world has. */
+  readonly succeeds?: boolean
   readonly key?: string | null
   readonly grows?: number
 }
@@ -104,7 +106,7 @@ export class Drafts {
     const grows =
       frame.grows ?? (mayGrow && chance.happens(way === 'cron' ? 0.6 : 0.1) ? chance.between(1, 3) : 0)
     // A job that is drawn again, for a handler that runs again, goes on where it is.
-    const script = { deeds: this.#deeds(chance, isBare), grows }
+    const script = { deeds: frame.succeeds ? [] : this.#deeds(chance, isBare), grows }
     if (!this.scripts.has(name)) this.scripts.set(name, script)
     return {
       job,

@@ -1,6 +1,7 @@
 // The ways into a queue.
 
 import type { Chance } from '../../harness/chance.ts'
+import { until } from '../../harness/until.ts'
 import type { QueueError } from '../../src/clients/queue-library/index.ts'
 import type { Job, Sent } from '../history.ts'
 import { CLOCK_OFF_MS, HOUR_MS, type World } from '../world.ts'
@@ -90,9 +91,66 @@ function sendEach(stage: Stage, chance: Chance, call: string, drafts: readonly D
   return send(stage, call, drafts, () => Promise.all(drafts.map(sendOne)))
 }
 
+function sendMany(stage: Stage, chance: Chance, call: string, drafts: readonly Draft[]): Promise<void> {
+  const duplicates = new Set<Draft>()
+  const jobs = drafts.map(draft => ({ ...newJobOf(draft), onDuplicate: () => duplicates.add(draft) }))
+  const queue = queueOf(stage, chance, drafts[0]!.job.queue)
+  return send(stage, call, drafts, async () => {
+    const outcomes = await queue
+      .sendMany(jobs)
+      .catch((error: QueueError) => error.outcomes ?? Promise.reject(error))
+    return outcomes.map((one, i) =>
+      typeof one === 'string' ? { id: one, isDuplicate: duplicates.has(drafts[i]!) } : one,
+    )
+  })
+}
+
 /** BullMQ does not say that a job is a duplicate. */
 function heardOfBullmq({ job }: Draft, id: string | undefined): Heard {
   return job.isIdShared ? null : { id }
+}
+
+function addBulk(stage: Stage, call: string, drafts: readonly Draft[]): Promise<void> {
+  const { scene } = stage
+  const bulk = drafts.map(draft => ({
+    name: 'job',
+    data: valueFor(draft.job),
+    opts: bullOptionsOf(draft, scene.world),
+  }))
+  return send(stage, call, drafts, async () => {
+    const outcomes = await scene
+      .bullQueue(drafts[0]!.job.queue)
+      .addBulk(bulk)
+      .then(
+        added => added.map(({ id }) => id),
+        (error: QueueError) => error.outcomes ?? Promise.reject(error),
+      )
+    return outcomes.map((one, i) => (one instanceof Error ? one : heardOfBullmq(drafts[i]!, one)))
+  })
+}
+
+/** So many keys that equal shares, or a weight that gives one slot, stay below half of what the weight is due. */
+const RIVALS = ['k1', 'k2', 'k3', 'k4']
+const JOBS_IN_CONTEST = { ofRival: 60, ofWeighted: 150 }
+
+/** Lets the key with the weight compete with others, which have sent their jobs before it. Drawn steps hardly ever do that for long enough. */
+export async function contest(stage: Stage, chance: Chance): Promise<void> {
+  const { owner, keys } = stage.scene.world
+  const jobsOf = (key: string, length: number): Draft[] =>
+    Array.from({ length }, () =>
+      stage.drafts.draw(chance, { queue: 'main', way: owner, key, isBare: true, succeeds: true }),
+    )
+  const drafts = [
+    ...RIVALS.flatMap(key => jobsOf(key, JOBS_IN_CONTEST.ofRival)),
+    ...jobsOf(keys[0]!, JOBS_IN_CONTEST.ofWeighted),
+  ]
+  const { workers } = stage
+  await workers.pause()
+  if (owner === 'bullmq') await addBulk(stage, 'BullMQ Queue.addBulk', drafts)
+  else await sendMany(stage, chance, 'Queue.sendMany', drafts)
+  await stage.standStill()
+  await workers.resume()
+  await until('the jobs of the contest have begun', () => workers.begun >= drafts.length)
 }
 
 function timestampOf({ scene }: Stage, chance: Chance): number {
@@ -112,20 +170,7 @@ export const SENDS: Steps = {
   },
   'Queue.sendMany': {
     weight: world => hasOwnSender(world) && 12,
-    run(stage, chance, call) {
-      const drafts = draw(stage, chance, 'dmq-queue', 12)
-      const duplicates = new Set<Draft>()
-      const jobs = drafts.map(draft => ({ ...newJobOf(draft), onDuplicate: () => duplicates.add(draft) }))
-      const queue = queueOf(stage, chance, drafts[0]!.job.queue)
-      return send(stage, call, drafts, async () => {
-        const outcomes = await queue
-          .sendMany(jobs)
-          .catch((error: QueueError) => error.outcomes ?? Promise.reject(error))
-        return outcomes.map((one, i) =>
-          typeof one === 'string' ? { id: one, isDuplicate: duplicates.has(drafts[i]!) } : one,
-        )
-      })
-    },
+    run: (stage, chance, call) => sendMany(stage, chance, call, draw(stage, chance, 'dmq-queue', 12)),
   },
   'Queue.send as a user who may only write to the topic': {
     weight: ({ has }) => has.permissions && 3,
@@ -218,25 +263,7 @@ export const SENDS: Steps = {
   },
   'BullMQ Queue.addBulk': {
     weight: world => hasBullmq(world) && 12,
-    run(stage, chance, call) {
-      const { scene } = stage
-      const drafts = draw(stage, chance, 'bullmq', 12)
-      const bulk = drafts.map(draft => ({
-        name: 'job',
-        data: valueFor(draft.job),
-        opts: bullOptionsOf(draft, scene.world),
-      }))
-      return send(stage, call, drafts, async () => {
-        const outcomes = await scene
-          .bullQueue(drafts[0]!.job.queue)
-          .addBulk(bulk)
-          .then(
-            added => added.map(({ id }) => id),
-            (error: QueueError) => error.outcomes ?? Promise.reject(error),
-          )
-        return outcomes.map((one, i) => (one instanceof Error ? one : heardOfBullmq(drafts[i]!, one)))
-      })
-    },
+    run: (stage, chance, call) => addBulk(stage, call, draw(stage, chance, 'bullmq', 12)),
   },
   'BullMQ FlowProducer.add': {
     weight: world => hasBullmq(world) && world.has.flows && 12,

@@ -227,7 +227,7 @@ const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
       .send(heavy, { key: 'heavy' })
       .send(light, { key: 'light' })
     s.look(Object.fromEntries(`${heavy} ${light}`.split(' ').map(name => [name, 'available'])))
-    s.run(names('h', bad ? 10 : 70)).run(names('l', bad ? 70 : 10))
+    s.run(names('h', bad ? 10 : 70)).run(names('l', 80))
   },
 }
 
