@@ -150,7 +150,7 @@ export async function contest(stage: Stage, chance: Chance): Promise<void> {
   else await sendMany(stage, chance, 'Queue.sendMany', drafts)
   await stage.standStill()
   await workers.resume()
-  await until('the jobs of the contest have begun', () => workers.begun >= drafts.length)
+  await until('the jobs of the contest have begun', async () => workers.begun >= drafts.length)
 }
 
 function timestampOf({ scene }: Stage, chance: Chance): number {

@@ -242,7 +242,7 @@ describe('one broker', () => {
       assert.equal((await ask('POST', url, { numPartitions })).status, 200)
       await Promise.all([cluster.broker(1).resume(), cluster.settled()])
       const [position] = await cluster.produce('orders', { key: 'k', value: 'x' })
-      assert.equal(position.partition, partitionOfKey(Buffer.from('k'), numPartitions))
+      assert.equal(position?.partition, partitionOfKey(Buffer.from('k'), numPartitions))
     }
   })
 
