@@ -91,6 +91,26 @@ test('a flow that can never fit costs no dead job', async t => {
   assert.equal((await add('small', children('jobs', 'row', 20))).error, undefined)
 })
 
+for (const how of ['add', 'attach'])
+  test(`the dead jobs of another queue that is beyond its share give way to a flow: ${how}`, async t => {
+    const { scene, queue } = await start(t)
+    const other = await queueIn(scene, 'other', 'direct')
+    await other.add(named('dead', 400))
+    await scene.kill('other', 400)
+    await scene.advance(61_000)
+    await queue.add(['import'])
+    const lock = (await scene.take('jobs', 1))[0]!.status!.lock!
+    scene.leaveRoom(t, 'jobs.scheduled', 20)
+    const descendants = children('jobs', 'row', 50)
+    const [{ error }] = await queue.change([
+      how === 'add'
+        ? { add: { id: 'flow', value: 'x', descendants } }
+        : { attach: { id: 'import', lock, descendants } },
+    ])
+    assert.equal(error, undefined)
+    await queue.untilPhases({ available: 50 })
+  })
+
 test('a flow goes on at a node that is far beyond its limit, a thousand children at a time', async t => {
   const { scene, queue, add } = await start(t)
   const away = interceptCalls(

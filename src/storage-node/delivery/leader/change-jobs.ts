@@ -13,7 +13,6 @@ import { withStagedLinks } from '../flows/staging.ts'
 import { IdsChanged } from '../job-store/changes/plain-ids.ts'
 import type { ChangeRequest } from '../job-store/changes/requests.ts'
 import { applyRequest, mayJoin, mayTouchFailed } from '../job-store/changes/requests.ts'
-import type { Store } from '../job-store/store.ts'
 import { ALONE } from '../job-store/store.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
 import type { JobLeader } from './job-leader.ts'
@@ -33,7 +32,7 @@ export async function changeJobs(
   const { store, flows, direct } = leader
   const { changes } = body
   const rows = changes.reduce((sum, change) => sum + rowsOfChange(change), 0)
-  if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rowsThatMayFit(store, changes))
+  if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rowsThatMayFit(leader, changes))
   const raising = changes.some(({ add }) => add?.key != null) && direct.intake.barriers.raise()
   if (raising) await raising
   const capacity = flows.keyCapacity.isNeededBy(changes)
@@ -96,10 +95,9 @@ async function make(
 }
 
 /** A flow that cannot fit even when all finished jobs have given way is refused, and must not cost the queue its dead jobs first. */
-function rowsThatMayFit({ passingRows, table }: Store, changes: readonly Change[]): number {
-  const failed = table.count('failed')
-  const most = passingRows() + failed + (failed > 0 ? table.count('links') : 0)
-  return changes.map(rowsOfChange).reduce((sum, rows) => sum + (rows === 1 || rows <= most ? rows : 0), 0)
+function rowsThatMayFit({ store, freeableRows }: JobLeader, changes: readonly Change[]): number {
+  const most = store.passingRows() + freeableRows()
+  return changes.map(rowsOfChange).reduce((sum, rows) => sum + (rows <= most ? rows : 0), 0)
 }
 
 function rowsOfChange({ add, attach, end }: Change): number {

@@ -38,6 +38,8 @@ export type JobLeaderParts = Omit<StoreParts, 'beforeAppend' | 'written'> & {
   readonly flows: Pick<FlowsParts, 'carry' | 'flush' | 'askForCapacity'>
   /** Drops finished jobs of this node's queues until this one has capacity for so many rows, if that can be done. */
   readonly freeCapacity: (rows: number) => Promise<void>
+  /** The most that this can free on the node beyond `passingRows`: dead jobs and markers. */
+  readonly freeableRows: () => number
   /** Both tell a queue what no request waits for. */
   readonly followUp: (queue: string, all: readonly FollowUp[]) => void
   readonly dropLetters: (queue: string, all: readonly LeftLetter[]) => Promise<void>
@@ -54,6 +56,7 @@ export class JobLeader {
   readonly jobSchedulers: JobSchedulers
   readonly present = new PresentClients()
   readonly freeCapacity: JobLeaderParts['freeCapacity']
+  readonly freeableRows: JobLeaderParts['freeableRows']
   /** The nodes at which readers wait for events. */
   readonly readers = new Set<number>()
   readonly #parts: JobLeaderParts
@@ -74,6 +77,7 @@ export class JobLeader {
     this.#parts = parts
     this.#rules = store.rules
     this.freeCapacity = parts.freeCapacity
+    this.freeableRows = parts.freeableRows
     this.direct = new DirectQueue(store, {
       ...parts.direct,
       freeCapacity: parts.freeCapacity,

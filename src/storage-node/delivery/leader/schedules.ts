@@ -6,7 +6,7 @@ import type { LocalPartition } from '../../broker/local-partition.ts'
 import type { StatusTable } from '../../queues/table/status-table.ts'
 import { countRunnable } from '../direct/next-jobs.ts'
 import { RecentRecords } from '../job-store/recent-records.ts'
-import { evictionsOf, type History } from '../schedule/history-rules.ts'
+import { evictionsOf, failedRowsMaxOf, type History } from '../schedule/history-rules.ts'
 import { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import { roomLeft } from '../schedule/unique-rules.ts'
 import { BatchCache } from '../shares/batch-cache.ts'
@@ -148,6 +148,11 @@ export class Schedules {
       checksInvariants: budgets.checksInvariants,
       recent: this.#recent,
       freeCapacity: rows => this.freeCapacity(schedule, rows),
+      freeableRows: () =>
+        [...this.all].reduce(
+          (sum, one) => sum + one.schedule.markers,
+          failedRowsMaxOf([...this.all].map(historyOf), this.jobsMax),
+        ),
       isCapacityShort: () => this.capacity < this.jobsMax / 2,
     })
     this.#led.set(held.topicId, led)

@@ -20,7 +20,7 @@ export type Eviction<Owner> = {
  * its share loses completed jobs, and at last its extra failed ones: a failed job may be the only copy of work that is still to be done.
  */
 export function evictionsOf<Owner extends History>(all: readonly Owner[], idsMax: number): Eviction<Owner>[] {
-  const share = Math.floor(idsMax / Math.max(1, all.length))
+  const share = shareOf(all, idsMax)
   const largestFirst = all.toSorted((a, b) => b.completed + b.failed - a.completed - a.failed)
   const beyond = ({ size }: History): number => Math.max(0, size - share)
   const each = (list: Eviction<Owner>['list'], countOf: (owner: Owner) => number): Eviction<Owner>[] =>
@@ -34,4 +34,17 @@ export function evictionsOf<Owner extends History>(all: readonly Owner[], idsMax
     ...each('completed', one => one.completed - beyond(one)),
     ...each('failed', one => one.extraFailed - failedBeyond(one)),
   ]
+}
+
+/** Returns the most rows that {@link evictionsOf} can free by failed jobs, once the completed ones have gone. Any link may be theirs. */
+export function failedRowsMaxOf(all: readonly History[], idsMax: number): number {
+  const share = shareOf(all, idsMax)
+  return all.reduce((sum, { size, completed, failed, extraFailed, links }) => {
+    const jobs = Math.max(Math.min(failed, size - completed - share), extraFailed)
+    return sum + (jobs > 0 ? jobs + links : 0)
+  }, 0)
+}
+
+function shareOf(all: readonly History[], idsMax: number): number {
+  return Math.floor(idsMax / Math.max(1, all.length))
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Chance } from '../../../../harness/chance.ts'
 import { RECORD_FATES } from '../../../../src/shared/protocol/peers/job-codes.ts'
-import { evictionsOf } from '../../../../src/storage-node/delivery/schedule/history-rules.ts'
+import { evictionsOf, failedRowsMaxOf } from '../../../../src/storage-node/delivery/schedule/history-rules.ts'
 import { ConsumerEnds } from '../../../../src/storage-node/queues/consumer-ends.ts'
 import { OffsetRanges, RANGES_MAX } from '../../../../src/storage-node/queues/offset-ranges.ts'
 import { findingOf } from '../../../../src/storage-node/queues/tracked/finding.ts'
@@ -72,4 +72,18 @@ test('no dead job gives way for links that may belong to completed parents', () 
       ({ list }) => list,
     )
   assert.deepEqual([listsOf(1), listsOf(0)], [['completed'], ['failed']])
+})
+
+test('dead jobs can free what is beyond the share of their queue, or beyond its history, and their links', () => {
+  const idle = { size: 0, completed: 0, failed: 0, extraFailed: 0, links: 0 }
+  const rowsOf = (own: object) => failedRowsMaxOf([idle, { ...idle, ...own }], 200)
+  assert.deepEqual(
+    [
+      rowsOf({ size: 100, failed: 60, links: 40 }),
+      rowsOf({ size: 100, failed: 60, links: 40, extraFailed: 5 }),
+      rowsOf({ size: 150, failed: 110, completed: 10, links: 30 }),
+      rowsOf({ size: 150, failed: 7 }),
+    ],
+    [0, 45, 70, 7],
+  )
 })

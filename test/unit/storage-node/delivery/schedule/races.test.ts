@@ -161,6 +161,7 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     followUp() {},
     dropLetters: none,
     freeCapacity: none,
+    freeableRows: none,
     times: new TimesByQueue(),
     recent: new RecentRecords(2 ** 20),
     direct: null as never,
