@@ -185,11 +185,11 @@ function take(
   if (verdict === 'left' || !matches(transaction, status, test)) return
   if (verdict === 'spared') return verdict
 
-  // Blocked parents are selected first. One that has gone on beside its children would still die of their end, and stay.
+  // A parent that comes later in the selection would die of the end of its child, and stay.
   const parent =
     run.isDryRun || wanted.action === 'retry' || level === LEVELS_MAX
       ? undefined
-      : releasedParentOf(store, status)
+      : unfinishedParentOf(store, status)
   const ancestor = parent && take(transaction, parent, run, level + 1)
   if (typeof ancestor === 'object') return ancestor
 
@@ -197,13 +197,12 @@ function take(
   return { status, countsAs: isChanged && verdict === 'taken' ? phase : null, isAncestor: level > 0 }
 }
 
-function releasedParentOf(store: Store, status: Status): Selected | undefined {
+function unfinishedParentOf(store: Store, status: Status): Selected | undefined {
   const row =
     status.parent?.queue === store.queue && isAwaited(status)
       ? store.rowOf('status', status.parent.id)
       : undefined
-  if (row === undefined || row.list === 'blocked' || row.list === 'completed' || row.list === 'failed')
-    return undefined
+  if (row === undefined || row.list === 'completed' || row.list === 'failed') return undefined
   return { id: row.id, part: { list: row.list, waitsForKey: store.keys.lanes?.isBlocked(row) ?? false } }
 }
 
