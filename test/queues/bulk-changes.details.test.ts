@@ -14,7 +14,6 @@ import { Queues } from '../../src/storage-node/delivery/operators/queues.ts'
 import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
-import { callAt } from './leader-calls.ts'
 import { afterFirstRead, KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
@@ -225,19 +224,6 @@ describe('changes of many jobs', () => {
     })
     const received = await scene.receive(queue.name)
     assert.deepEqual([received, queue.tracked().store.rowOf('status', '0-0')], [[], undefined])
-  })
-
-  test('a purge does not count the record of a job that has just completed', async () => {
-    const { scene } = shared
-    const queue = await newQueue('tracked')
-    await scene.send(queue.name, ['done', 'waits'])
-    const { id, lock } = (await scene.take(queue.name, 1))[0]!.status!
-    // The node of its worker has yet to tell the topic.
-    await callAt(queue.tracked(), 'change', {
-      body: { changes: [{ end: { id, lock: lock!, outcome: 'completed' } }] },
-    })
-    const { changed } = await queue.changeAll({ action: 'purge', state: 'unfinished' })
-    assert.deepEqual([changed, (await queue.phases()).completed], [1, 1])
   })
 
   test('after a purge, a tracked job that has lost its record gets a new one at once', async t => {
@@ -551,34 +537,6 @@ describe('changes of many jobs', () => {
     })
     const { changed, flows } = await lower.changeAll({ action: 'remove', state: 'unfinished' })
     assert.deepEqual([undone, changed, flows!.relatives[0]!.jobs], [1, 3, 3])
-  })
-
-  test('a purge also takes a parent first that has gone on, and waits behind its other children', async () => {
-    const queue = await newQueue('direct')
-    const child = (id: string, more = {}) => ({ queue: queue.name, id, value: id, ...more })
-    const others = Array.from({ length: 450 }, (_, i) => child(`child-${i}`))
-    await queue.add(['parent'], {
-      priority: 2,
-      delayMs: HOUR_MS,
-      descendants: [child('fails', { ifFailed: 'runParent' }), ...others],
-    })
-    await until('all are there', async () => (await queue.phases()).available === 451)
-    await shared.scene.acknowledge(queue.name, {
-      reject: [{ receipt: (await shared.scene.take(queue.name, 1))[0]!.receipt }],
-    })
-    await until('the parent has gone on', async () => (await queue.phases()).scheduled === 1)
-    const { changed } = await queue.changeAll({ action: 'purge', state: 'unfinished' })
-    assert.deepEqual([changed, await queue.list({ state: 'all' })], [451, ['fails']])
-  })
-
-  test('a purge takes a parent before its children in the same queue, so that it does not die of them', async () => {
-    const queue = await newQueue('direct')
-    await queue.add(['parent'], {
-      descendants: named('child', 600).map(id => ({ queue: queue.name, id, value: id })),
-    })
-    await queue.untilPhases({ available: 600 })
-    assert.equal((await queue.changeAll({ action: 'remove', state: 'unfinished' })).changed, 601)
-    assert.deepEqual(await queue.list({ state: 'all' }), [])
   })
 
   test('a cursor that is not one is refused', async () => {

@@ -45,9 +45,10 @@ export const LEADER_CALLS = {
     ONCE,
   ),
   /** Its caller sees to the follow-ups. */
-  end: call(messages.endAttempts, ({ store, direct, history }, { endings }) =>
+  end: call(messages.endAttempts, ({ store, direct, history, onTopic }, { endings }) =>
     store.committed(async () => {
       const changed = await endAll(store, ended => direct.endDropped(({ lock }) => lock === ended), endings)
+      onTopic?.lastEnds.add(changed.followUps)
       if (history.isTrimAsked) await history.trimAsAsked()
       return changed
     }),
@@ -79,17 +80,17 @@ export const LEADER_CALLS = {
   listUnfinished: call(messages.listUnfinishedStatuses, ({ lists }, asked) => lists.page(asked)),
   compareListed: call(messages.compareListed, async ({ lists }, asked) => lists.compare(asked)),
   /** Its caller sees to the follow-ups and the dead letters. */
-  changeMany: call(messages.changeMany, async ({ bulkChanges, direct, onTopic }, step) => {
+  changeMany: call(messages.changeMany, async ({ store, bulkChanges, direct, onTopic }, step) => {
     const { boundary, wanted } = step
     if (boundary === undefined && wanted.adoptedSince !== undefined) await direct.intake.roundEnded()
     const work = (): Promise<Stepped> => bulkChanges.step(step)
     if (onTopic === null) return work()
     const stepped = await (wanted.dropsRecords ? onTopic.reconciler.duringPurge(step, work) : work())
-    const areRecordsNext =
-      stepped.left === 0 && wanted.removedBefore !== undefined && wanted.droppedBefore === undefined
-    return areRecordsNext
-      ? { ...stepped, followUps: [...stepped.followUps, ...(await onTopic.reconciler.lastEnds())] }
-      : stepped
+    const areRecordsNext = stepped.left === 0 && !step.isDryRun && wanted.droppedBefore === undefined
+    const ends = areRecordsNext ? onTopic.lastEnds.recent() : []
+    // An end that is not committed must not finish its record.
+    if (ends.length > 0) await store.caughtUp()
+    return { ...stepped, followUps: [...stepped.followUps, ...ends] }
   }),
   noteRemovedRecord: call(messages.noteRemovedRecord, async ({ store, direct }, position) => {
     store.removedRecords.addOne(position)

@@ -55,7 +55,7 @@ export async function changeJobs(
 }
 
 async function make(
-  { store, direct, flows, history }: JobLeader,
+  { store, direct, flows, history, onTopic }: JobLeader,
   request: ChangeRequest,
   asker: Pick<TakeRequest, 'call' | 'omitsHeaders'>,
 ): Promise<Made> {
@@ -81,6 +81,7 @@ async function make(
     )
 
   const changed = await (mayTouchFailed(body) ? direct.letters.between(write) : write())
+  onTopic?.lastEnds.add(changed.followUps)
   for (const [i, { error }] of changed.results.entries())
     if (error !== undefined) direct.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
   // The repeat of a request has the results of its first time, and adds nothing.

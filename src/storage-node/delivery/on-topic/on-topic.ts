@@ -15,6 +15,7 @@ import type { Routine } from '../schedule/routine.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { beginAttempt } from './begin-attempt.ts'
 import { Dispatcher } from './dispatcher.ts'
+import { LastEnds } from './last-ends.ts'
 import { Reconciler } from './reconciler.ts'
 
 const FLUSH_MS = 1_000
@@ -31,6 +32,7 @@ export type OnTopicParts = {
 /** Carries the tracked jobs of one queue through its topic. */
 export class OnTopic {
   readonly reconciler: Reconciler
+  readonly lastEnds: LastEnds
   readonly #store: Store
   readonly #parts: OnTopicParts
   readonly #dispatcher: Dispatcher
@@ -46,6 +48,7 @@ export class OnTopic {
     this.#store = store
     this.#parts = parts
     this.reconciler = new Reconciler(store)
+    this.lastEnds = new LastEnds(store.broker.clock)
     this.#dispatcher = new Dispatcher(store, parts.writer, this.reconciler)
     this.#reconciling = store.routine(store.broker.expiryClock, () => this.#reconcile())
     this.#dispatcher.routine.runWithin(0)
@@ -111,7 +114,9 @@ export class OnTopic {
   async #reconcile(): Promise<number> {
     const { table, broker } = this.#store
     const { window } = this.#dispatcher
-    if (countInTopic(table) === 0) return Number.POSITIVE_INFINITY
+    // An idle queue comes back until it has freed its last ends.
+    if (countInTopic(table) === 0)
+      return this.lastEnds.recent().length > 0 ? RECONCILE_MS.max : Number.POSITIVE_INFINITY
     const { ended, unknown } = await this.reconciler.check()
     window.stuck = unknown
     // For share consumers, this is all that tells how fast jobs begin.

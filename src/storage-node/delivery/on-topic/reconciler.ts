@@ -4,11 +4,8 @@ import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Row } from '../../queues/table/status-table.ts'
-import { isDirect } from '../../queues/tracked/attempt.ts'
 import { findingOf } from '../../queues/tracked/finding.ts'
 import { type Active, isInQueue, type Queued } from '../../queues/tracked/status.ts'
-import type { FollowUp } from '../../queues/tracked/step.ts'
-import { followUpOf } from '../../queues/tracked/topic-steps.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -19,7 +16,6 @@ const FIRST = 100
 const FURTHER = 200
 /** A purge that has made no step for so long was given up. */
 const PURGE_PAUSE_MS = 60_000
-const LAST_ENDS = { jobs: 1_000, ms: 10_000 }
 
 export type Reconciled = { readonly ended: number; readonly unknown: number }
 type Inspected = { readonly row: Row; readonly status: Queued | Active; readonly fate: RecordFate }
@@ -75,21 +71,6 @@ export class Reconciler {
     const stepped = await work()
     if (isLastPass && stepped.left === 0 && --this.#purges <= 0) this.#repairsAt = 0
     return stepped
-  }
-
-  /** Resolves with the ends of the jobs that have just finished. The topic may not have heard of those yet, and a purge would count their records. */
-  async lastEnds(): Promise<FollowUp[]> {
-    const { table, schedule } = this.#store
-    const rows = (['completed', 'failed'] as const).flatMap(list =>
-      table.slice(
-        list,
-        Math.max(table.count(list) - LAST_ENDS.jobs, table.countUpTo(list, schedule.now - LAST_ENDS.ms)),
-      ),
-    )
-    const all = await this.#store.committed(() => Array.fromAsync(rows, row => this.#store.statusAt(row)))
-    return all.flatMap(status =>
-      status?.ended === undefined || isDirect(status.ended) ? [] : followUpOf(status),
-    )
   }
 
   async #check(rows: readonly Row[]): Promise<Reconciled> {
