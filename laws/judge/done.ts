@@ -16,7 +16,7 @@ function* successIsConfirmed(facts: Facts): Iterable<true | Breach> {
     if (run === undefined || isRetriedBesideFailedChild(facts, job, run)) continue
     // A child that is added again brings those of its own children with it that are no longer kept.
     const mayBeForgotten = !facts.keepsStatus(job) || facts.mayBeRemoved(job, NEVER)
-    if (job.parent !== null && mayBeForgotten && facts.mayBeRetried(job, run.begun, NEVER)) continue
+    if (job.parent !== null && mayBeForgotten && mayBeAddedAgain(facts, job, run)) continue
     const again = facts.runsOf(job).find(({ begun }) => begun > run.begun)
     const shown = facts.standstills.find(
       one => one.at > run.begun && (facts.listedAt(one, job)?.state ?? 'completed') !== 'completed',
@@ -36,6 +36,15 @@ function* unstorableResultFailsOnce(facts: Facts): Iterable<true | Breach> {
         breach(`${job.name} has done its work again, for a result that cannot be stored`, [job])
     }
   }
+}
+
+/** On a full node, a removed ancestor that a retry has asked for may wait for room, while the children that it has left still run. */
+function mayBeAddedAgain(facts: Facts, job: Job, { begun }: Run): boolean {
+  const waitsForRoom = (one: Job): boolean =>
+    facts.world.room !== null &&
+    one.parent !== null &&
+    facts.removalsOf(one).some(({ asked }) => facts.mayBeRetried(one, asked, begun))
+  return facts.mayBeRetried(job, begun, NEVER) || facts.ancestorsOf(job).some(waitsForRoom)
 }
 
 /** BullMQ's own retry runs a parent without its failed children, and BullMQ refuses to complete it while one is failed or runs again. */

@@ -311,3 +311,13 @@ test("BullMQ's retry excuses no parent whose descendants have all succeeded at o
   story.look({ a: 'dead', 'a/0': 'completed', 'a/0/0': 'completed' })
   assert.equal(breachesOf(story, 'successIsConfirmed'), 1)
 })
+
+test('on a full node, an earlier retry excuses a second run only below a job that was removed', () => {
+  const breaches = (room: number | null, isPurged: boolean) => {
+    const story = new Story().within({ room }).send('a a/0 a/0/0')
+    if (isPurged) story.act('remove', { id: 'a/0' }, { isChanged: true })
+    story.act('retry', { id: 'a' }, { isChanged: true }).look({ a: WAITING, 'a/0/0': 'available' })
+    return breachesOf(story.run('a/0/0').run('a/0/0'), 'successIsConfirmed')
+  }
+  assert.deepEqual([breaches(2_000, true), breaches(2_000, false), breaches(null, true)], [0, 1, 1])
+})
