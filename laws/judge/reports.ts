@@ -156,10 +156,17 @@ function* countOfRetryIsTrue(facts: Facts): Iterable<true | Breach> {
 function changedBy(facts: Facts, [before, after]: readonly [Standstill, Standstill]): Job[] {
   return facts.listableJobs.filter(job => {
     const was = facts.listedAt(before, job)
-    const isTrimmed = !facts.keepsStatus(job) && was?.state === 'completed'
+    const now = facts.listedAt(after, job)
+    // A job that BullMQ has failed has no dead letter, and goes when the history of its queue is trimmed.
+    const isDeadTrimmed =
+      facts.world.settings.historyMax !== undefined &&
+      was?.state === 'dead' &&
+      now === undefined &&
+      facts.runsOf(job).at(-1)?.library === 'bullmq'
+    const isTrimmed = isDeadTrimmed || (!facts.keepsStatus(job) && was?.state === 'completed')
     // Whatever frees room on a full node lets in the children that have waited for it.
     const hasGotRoom = was === undefined && facts.mayWaitForRoom(job, before)
-    return !isTrimmed && !hasGotRoom && stateOf(was) !== stateOf(facts.listedAt(after, job))
+    return !isTrimmed && !hasGotRoom && stateOf(was) !== stateOf(now)
   })
 }
 
