@@ -1,6 +1,6 @@
 // Dead jobs can be retried, until their time is over or an operator drops them. What the alert counts is what a redrive would run.
 
-import { type Job, type Listed, UNFINISHED } from '../history.ts'
+import { type Act, type Job, type Listed, type Tick, UNFINISHED } from '../history.ts'
 import { HOUR_MS } from '../world.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
@@ -56,6 +56,16 @@ function* deadJobStays(facts: Facts): Iterable<true | Breach> {
   }
 }
 
+/** The retry of an ancestor that has gone on may only have ended its backoff, which revives nothing below it. */
+function mayBeCancelled(facts: Facts, job: Job, by: Tick): boolean {
+  const hasGoneOn = (one: Job, at: Tick): boolean => facts.runsOf(one).some(({ begun }) => begun < at)
+  const mayLeaveIt = (act: Act): boolean =>
+    act.asked < by &&
+    facts.ancestorsOf(job).some(one => one === facts.targetOf(act) && hasGoneOn(one, act.heard)) &&
+    facts.cancelOf(job, act.asked) !== undefined
+  return facts.cancelOf(job, by) !== undefined || facts.retriesOf(job).some(mayLeaveIt)
+}
+
 function* redriveRunsAll(facts: Facts): Iterable<true | Breach> {
   for (const act of facts.acts) {
     const around = facts.around(act)
@@ -75,7 +85,7 @@ function* redriveRunsAll(facts: Facts): Iterable<true | Breach> {
         facts.isInScope(job, act.queue, act.scope) &&
         [before, after].every(standstill => facts.listedAt(standstill, job)?.state === 'dead') &&
         !mayBeDropped(facts, job) &&
-        facts.cancelOf(job, act.asked) === undefined,
+        !mayBeCancelled(facts, job, act.asked),
     )
     const isWhole = (key ?? lot) === undefined && facts.world.settings.historyMax === undefined
     const { jobs } = after.views[act.queue]!

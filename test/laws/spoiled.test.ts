@@ -321,3 +321,14 @@ test('on a full node, an earlier retry excuses a second run only below a job tha
   }
   assert.deepEqual([breaches(2_000, true), breaches(2_000, false), breaches(null, true)], [0, 1, 1])
 })
+
+test('a redrive may leave a cancelled child whose parent was retried only if that had gone on', () => {
+  const breaches = (hasGoneOn: boolean) => {
+    const story = new Story().send('a a/0').act('cancel', { id: 'a/0' }, DONE)
+    if (hasGoneOn) story.run('a', 'failed')
+    story.act('retry', { id: 'a' }, { isChanged: true })
+    story.between({ 'a/0': 'dead' }, ['retry', { states: ['dead'] }, { count: 0 }], { 'a/0': 'dead' })
+    return breachesOf(story, 'redriveRunsAll')
+  }
+  assert.deepEqual([breaches(true), breaches(false)], [0, 1])
+})
