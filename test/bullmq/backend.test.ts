@@ -13,6 +13,7 @@ import { until } from '../../harness/until.ts'
 import { bundleBullMq } from '../../scripts/bundle.ts'
 import { Fetcher } from '../../src/clients/bullmq-backend/fetcher.ts'
 import { dmqBackend, queueNameOf } from '../../src/clients/bullmq-backend/index.ts'
+import { Link } from '../../src/clients/bullmq-backend/link.ts'
 import { topicNameFault } from '../../src/shared/metadata/topic.ts'
 import { holdsOn, KIND, NEW_QUEUES, testOnce } from '../queue-client/kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
@@ -274,6 +275,27 @@ test('another process renews and finishes a job by its id and token, and a wrong
   assert.match((await failureOf(job.moveToCompleted(1, 'other', false))).message, /Lock mismatch/)
   await job.moveToCompleted(2, 'mine', false)
   assert.equal(await library(name).result(id), 2)
+})
+
+test('a job that is removed while a paused worker has fetched it ahead does not count as running', async t => {
+  const name = newName()
+  await app.queue(name).addBulk([{ name: 'runs' }, { name: 'spare' }])
+  const { tryChange } = Link.prototype
+  const removed = Promise.withResolvers<boolean>()
+  t.mock.method(Link.prototype, 'tryChange', async function (this: Link, ...given: any) {
+    const { end } = given[1]
+    if (end?.wasUnseen) removed.resolve(await library(name).remove(end.id))
+    return tryChange.apply(this, given)
+  })
+  const { next } = Fetcher.prototype
+  t.mock.method(Fetcher.prototype, 'next', async function (this: Fetcher, ...given: any) {
+    const fetched = await next.apply(this, given)
+    if (fetched.job !== null) void worker.pause(true)
+    return fetched
+  })
+  const worker = app.worker(name, async () => {}, { concurrency: 2, lockDuration: HOUR_MS })
+  assert.equal(await removed.promise, true)
+  await until('no job runs', async () => (await library(name).counts()).running === 0)
 })
 
 test('remove: an active job stays, and its worker can finish it', async () => {
