@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { DeliveryScene } from './delivery-scene.ts'
+import { queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
 test('a new job that goes first does not hide the age of those behind it', async () => {
@@ -65,3 +66,17 @@ test('a job that waits for its key has no age after a switch back', async () => 
   await scene.take('mails', 1)
   assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 0)
 })
+
+for (const kind of ['direct', 'tracked'] as const)
+  test(`a ${kind} job whose sender's clock is ahead ages from when it is added`, async () => {
+    await using cluster = await InnerCluster.start()
+    const scene = new DeliveryScene(cluster)
+    const queue = await queueIn(scene, 'mails', kind)
+    await queue.add(['ahead'], { addedAt: Date.now() + HOUR_MS - 60_000 })
+    await until(
+      'it is available',
+      async () => (await scene.describe('mails')).tracked!.unsent === Number(kind === 'direct'),
+    )
+    await scene.advance(2 * HOUR_MS)
+    assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)
+  })

@@ -9,7 +9,7 @@ import type { Parent } from '../../../queues/tracked/family.ts'
 import { branchBelow } from '../../../queues/tracked/family.ts'
 import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
-import { isScheduled, stateOf } from '../../../queues/tracked/status.ts'
+import { firstAvailableAt, isScheduled, stateOf } from '../../../queues/tracked/status.ts'
 import { idHash } from '../../schedule/id-hash.ts'
 import { reservationOf } from '../../schedule/id-holders.ts'
 import { NotLeaderOrNotReady } from '../../schedule/not-ready.ts'
@@ -130,6 +130,7 @@ export function add(
     turn: 0,
     priority,
     addedAt,
+    availableAt: firstAvailableAt(addedAt, transaction.now),
     // A time that has passed makes it due at once, and is still the time at which it was due.
     firstDueAt: descendants === undefined ? when.deliverAt : undefined,
     dataAt: 0,

@@ -13,6 +13,7 @@ import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
 import type { BeginRule } from '../../../queues/tracked/status.ts'
 import {
   beginRule,
+  firstAvailableAt,
   idBeside,
   isCancelled,
   isFinished,
@@ -152,8 +153,7 @@ function adopt(
     attemptsMax: own.attempts,
     backoff: own.backoff,
     addedAt,
-    // A producer whose clock is ahead must not hide how long its job waits.
-    availableAt: addedAt > transaction.now ? transaction.now : undefined,
+    availableAt: firstAvailableAt(addedAt, transaction.now),
     dataAt: transaction.addPart('data', id, data),
     revision: header?.revision ?? 0,
     run,
