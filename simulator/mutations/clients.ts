@@ -79,11 +79,15 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'await markers.send(',
     'void markers.send(',
   ),
-  mutation(
-    'a marker counts before it is committed',
-    'src/storage-node/coordinators/transactions/marker-writer.ts',
-    'return new Promise(resolve => held.whenCommitted(result.endOffset, resolve))',
-    'return Promise.resolve(true)',
+  // Shows only if the leader is lost between the append of a marker and its first copy.
+  foundByTest(
+    'test/unit/storage-node/coordinators/transactions/markers.test.ts',
+    mutation(
+      'a marker counts before it is committed',
+      'src/storage-node/coordinators/transactions/marker-writer.ts',
+      'return new Promise(resolve => held.whenCommitted(result.endOffset, resolve))',
+      'return Promise.resolve(true)',
+    ),
   ),
   mutation(
     'a transaction whose producer is gone stays open',
