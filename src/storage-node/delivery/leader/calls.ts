@@ -86,8 +86,14 @@ export const LEADER_CALLS = {
     const work = (): Promise<Stepped> => bulkChanges.step(step)
     if (onTopic === null) return work()
     const stepped = await (wanted.dropsRecords ? onTopic.reconciler.duringPurge(step, work) : work())
-    const areRecordsNext = stepped.left === 0 && !step.isDryRun && wanted.droppedBefore === undefined
-    const ends = areRecordsNext ? onTopic.lastEnds.recent() : []
+    const areRecordsNext =
+      stepped.left === 0 &&
+      (wanted.dropsRecords || wanted.removedBefore !== undefined) &&
+      wanted.droppedBefore === undefined
+    // A dead job that is purged must not get its dead letter.
+    const ends = (areRecordsNext ? onTopic.lastEnds.recent() : []).filter(
+      ({ type }) => type !== 'reject' || !wanted.phases.includes('dead'),
+    )
     // An end that is not committed must not finish its record.
     if (ends.length > 0) await store.caughtUp()
     return { ...stepped, followUps: [...stepped.followUps, ...ends] }
