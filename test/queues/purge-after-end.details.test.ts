@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../../harness/until.ts'
-import { sharedScene } from './delivery-scene.ts'
+import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { callAt, interceptCall } from './leader-calls.ts'
 import { queueIn } from './many-jobs-scene.ts'
 
@@ -45,5 +45,24 @@ describe('purges on a topic', () => {
     })
     await scene.acknowledge(queue.name, { accept: [(await scene.take(queue.name, 1))[0]!.receipt] })
     assert.equal(changed, 1)
+  })
+
+  test('a purge of all jobs counts one that has just died once, and gives it no dead letter', async t => {
+    const { scene } = shared
+    const queue = await queueIn(scene, 'dying', 'tracked')
+    await queue.add(['purged'])
+    let changed: number | undefined
+    interceptCall(t, scene.cluster.nodes.running[0]!.jobs.tracked, 'end', async send => {
+      const ended = await send()
+      changed = (await queue.changeAll({ action: 'purge', state: 'all' })).changed
+      return ended
+    })
+    await scene.acknowledge(queue.name, {
+      reject: [{ receipt: (await scene.take(queue.name, 1))[0]!.receipt }],
+    })
+    await queue.add(['later'])
+    await scene.kill(queue.name, 1)
+    assert.deepEqual([changed, valuesOf(await scene.arrived('dlq.dying', 1))], [1, ['later']])
+    assert.equal(scene.cluster.nodes.leaderOf('dlq.dying', 0)!.end, 1)
   })
 })
