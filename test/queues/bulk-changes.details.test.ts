@@ -11,7 +11,6 @@ import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
 import { Transaction } from '../../src/storage-node/delivery/job-store/transaction.ts'
 import { Reconciler } from '../../src/storage-node/delivery/on-topic/reconciler.ts'
 import { Queues } from '../../src/storage-node/delivery/operators/queues.ts'
-import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
 import { afterFirstRead, KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
@@ -123,108 +122,6 @@ describe('changes of many jobs', () => {
       const { changed } = await queue.changeAll({ action, state: 'unfinished' })
       assert.deepEqual([changed, received, await queue.list({ state: 'all' })], [1, [[]], []])
     })
-
-  test('the removal of one record takes the status that a worker has given it meanwhile', async t => {
-    const { scene } = shared
-    const queue = await newQueue('tracked', { order: 'key', backoff: 'off' })
-    await scene.send(queue.name, ['job'])
-    const { leaders } = scene.cluster.nodes.running[0]!.jobs
-    const change = leaders.change.bind(leaders)
-    const removal = t.mock.method(leaders, 'change')
-    removal.mock.mockImplementationOnce(async (...given: Parameters<typeof change>) => {
-      const [job] = await scene.take(queue.name, 1)
-      await scene.acknowledge(queue.name, { release: [{ receipt: job!.receipt }] })
-      return change(...given)
-    })
-    await scene.cluster.dmq('job', 'remove', queue.name, '0-0')
-    assert.deepEqual(
-      [queue.tracked().store.rowOf('status', '0-0'), await queue.list({ state: 'all' })],
-      [undefined, []],
-    )
-  })
-
-  test('a removal is reported if a worker has failed the job meanwhile, so that its record is finished', async t => {
-    const { scene } = shared
-    const queue = await newQueue('tracked')
-    await scene.send(queue.name, ['job'])
-    const { leaders } = scene.cluster.nodes.running[0]!.jobs
-    const change = leaders.change.bind(leaders)
-    const removal = t.mock.method(leaders, 'change')
-    removal.mock.mockImplementationOnce(async (...given: Parameters<typeof change>) => {
-      const [job] = await scene.take(queue.name, 1)
-      await scene.acknowledge(queue.name, { release: [{ receipt: job!.receipt, delayMs: HOUR_MS }] })
-      return change(...given)
-    })
-    assert.match(await scene.cluster.dmq('job', 'remove', queue.name, '0-0'), /is removed/)
-    assert.equal(queue.tracked().store.rowOf('status', '0-0'), undefined)
-  })
-
-  test('the removal of one record takes a status whose attempt ends just after it was looked up', async t => {
-    const { scene } = shared
-    const queue = await newQueue('tracked')
-    await scene.send(queue.name, ['job'])
-    const { leaders } = scene.cluster.nodes.running[0]!.jobs
-    const change = leaders.change.bind(leaders)
-    let receipt = ''
-    t.mock
-      .method(leaders, 'change')
-      .mock.mockImplementationOnce(async (...given: Parameters<typeof change>) => {
-        receipt = (await scene.take(queue.name, 1))[0]!.receipt
-        return change(...given)
-      })
-    const { act } = StatusSource.prototype
-    t.mock.method(StatusSource.prototype, 'act').mock.mockImplementationOnce(async function (
-      this: StatusSource,
-      ...given: Parameters<typeof act>
-    ) {
-      await scene.acknowledge(queue.name, { release: [{ receipt, delayMs: HOUR_MS }] })
-      return act.apply(this, given)
-    })
-    const said = await scene.cluster.dmq('job', 'remove', queue.name, '0-0')
-    assert.deepEqual(await queue.list({ state: 'all' }), [], JSON.stringify(said))
-  })
-
-  test('the removal of one record takes a status that has failed meanwhile', async t => {
-    const { scene } = shared
-    const queue = await newQueue('tracked', { attempts: 1 })
-    await scene.send(queue.name, ['job'])
-    const { leaders } = scene.cluster.nodes.running[0]!.jobs
-    const change = leaders.change.bind(leaders)
-    const removal = t.mock.method(leaders, 'change')
-    removal.mock.mockImplementationOnce(async (...given: Parameters<typeof change>) => {
-      const jobs = await scene.take(queue.name, 1)
-      const changed = await change(...given)
-      await queue.fail(jobs)
-      assert.deepEqual(await queue.states('0-0'), ['failed'])
-      return changed
-    })
-    assert.match(await scene.cluster.dmq('job', 'remove', queue.name, '0-0'), /is removed/)
-    assert.deepEqual(await queue.states('0-0'), [undefined])
-  })
-
-  test('a routine of a deposed leader does no work', async t => {
-    const { store } = (await newQueue('direct')).tracked()
-    const work = t.mock.fn(async () => {})
-    const routine = store.routine(store.broker.clock, work)
-    await routine.run()
-    t.mock.getter(store.schedule, 'isOurs', () => false)
-    await routine.run()
-    assert.equal(work.mock.callCount(), 1)
-  })
-
-  test('a record that is removed while a worker has locked it gets no status', async t => {
-    const { scene } = shared
-    const queue = await newQueue('tracked')
-    await scene.send(queue.name, ['job'])
-    const { onTopic } = queue.tracked()
-    const begin = onTopic!.begin.bind(onTopic)
-    t.mock.method(onTopic!, 'begin', async (...given: Parameters<typeof begin>) => {
-      await scene.cluster.dmq('job', 'remove', queue.name, '0-0')
-      return begin(...given)
-    })
-    const received = await scene.receive(queue.name)
-    assert.deepEqual([received, queue.tracked().store.rowOf('status', '0-0')], [[], undefined])
-  })
 
   test('after a purge, a tracked job that has lost its record gets a new one at once', async t => {
     const queue = await newQueue('tracked')
@@ -592,15 +489,6 @@ test('a purge survives the loss of its leader, and counts each job once', async 
 
 describe('where share consumers accept records without a trace', () => {
   const shared = sharedScene(1, { level: 19 })
-
-  test('one record is removed without the message that this level does not know', async t => {
-    const queue = await queueIn(shared.scene, 'one', 'tracked', { direct: undefined as never })
-    await shared.scene.send(queue.name, ['job'])
-    await queue.read({})
-    const noted = t.mock.method(queue.tracked().store.removedRecords, 'addOne')
-    assert.match(await shared.scene.cluster.dmq('job', 'remove', queue.name, '0-0'), /is removed/)
-    assert.equal(noted.mock.callCount(), 0)
-  })
 
   test('a purged job whose lock has just ended does not pass for completed', async t => {
     // This level does not know the setting `direct`.

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { ask } from '../../harness/http.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { kindOfChange } from '../../src/shared/protocol/rest/tracked-change-kind.ts'
@@ -36,6 +37,24 @@ describe('the guards of a direct queue', () => {
     const changes = [{ take: TAKE }, { take: { ...TAKE, request: '2' } }]
     assert.match(await refusalOf('twice/tracked/change', { changes }), /2 changes with take; expected one/)
     assert.deepEqual(await queue.states('a'), ['waiting'])
+  })
+
+  test('a routine of a deposed leader does no work', async t => {
+    const { store } = (await newQueue('routine')).tracked()
+    const work = t.mock.fn(async () => {})
+    const routine = store.routine(store.broker.clock, work)
+    await routine.run()
+    t.mock.getter(store.schedule, 'isOurs', () => false)
+    await routine.run()
+    assert.equal(work.mock.callCount(), 1)
+  })
+
+  test('a removal waits for no round of the intake at a deposed leader', async t => {
+    const { store, direct } = (await newQueue('deposed')).tracked()
+    t.mock.getter(store.schedule, 'isOurs', () => false)
+    void direct.intake.want()
+    const ended = direct.intake.roundEnded().then(() => 'ended')
+    assert.equal(await Promise.race([ended, setImmediate('waits')]), 'ended')
   })
 
   test('a receipt without the part that names its job is refused', async () => {
