@@ -6,6 +6,7 @@ import { until } from '../../harness/until.ts'
 import { type Queue, Reject } from '../../src/clients/queue-library/index.ts'
 import { WaitFor } from '../../src/clients/queue-library/verdicts.ts'
 import { isLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
+import { RUN_HEADER } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { flowScene, untilPhase } from './flow-scene.ts'
 import { QUIETLY } from './scene.ts'
 
@@ -84,10 +85,10 @@ test('a dead flow whose ids are sent again is refused by name while they are tak
   assert.equal(await upper.result('p'), 'old')
 })
 
-async function writeBack({ name }: Queue<any>, isKept = (_header: string) => true) {
+async function writeBack({ name }: Queue<any>, isKept = (_header: string) => true, topic = name) {
   const { cluster } = shared.scene
   for (const { key, value, headers } of await cluster.records(`dlq.${name}`))
-    await cluster.produce(name, {
+    await cluster.produce(topic, {
       key,
       value,
       headers: Object.fromEntries(Object.entries(headers).filter(([one]) => isKept(one))),
@@ -134,6 +135,19 @@ test('a dead letter that is written back and dies too is redriven beside its ori
   await dmq('queue', 'redrive', queue.name)
   await untilDead(queue, 0)
   assert.equal((await queue.jobs({ state: 'available' })).length, 2)
+})
+
+test("a direct queue's dead letter that is written to a plain queue and dies there is not the run of its original", async () => {
+  const [, direct] = await newQueues({ kind: 'direct' })
+  const [, plain] = await newQueues({ kind: 'plain' })
+  for (const queue of [direct, plain]) queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
+  await direct.send(1)
+  await untilDead(direct, 1)
+  await writeBack(direct, name => !isLetterHeader({ name }), plain.name)
+  await untilDead(plain, 1)
+  const haveRuns = async ({ name }: Queue<any>) =>
+    (await shared.scene.cluster.records(`dlq.${name}`)).map(({ headers }) => RUN_HEADER in headers)
+  assert.deepEqual([await haveRuns(direct), await haveRuns(plain)], [[true], [false]])
 })
 
 test('the dead letter of a parent that is written back retries its flow, and is dead again if that is gone', async () => {
