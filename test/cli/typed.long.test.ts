@@ -52,7 +52,10 @@ async function commit(groupId: string, topic = 'times', partitionIndex = 10): Pr
 test('dmq explain refuses a word that it does not know, instead of explaining the cluster', async () => {
   const { code, out, err } = await run('explain', 'orders')
   assert.deepEqual([code, out], [2, ''])
-  assert.match(err, /"orders" is not expected here\. dmq explain takes nothing, or partition, broker/)
+  assert.match(
+    err,
+    /"orders" is not expected here\. dmq explain takes nothing, or partition, broker.*dmq job show QUEUE ID/,
+  )
 })
 
 test('what could be a time or an offset is understood or refused', async () => {

@@ -90,13 +90,16 @@ for (const [kind, settings] of Object.entries(KINDS)) {
     await until('it is available', async () => (await queue.counts()).available === 1)
     assert.match(
       await explained(),
-      /oldest unfinished job is the one with the id "invoice-17": it is available/,
+      /1 unfinished job, and no worker holds a job .*the oldest unfinished job is the one with the id "invoice-17": it is available.* \(the job was sent at 20/,
     )
     const worker = queue.work(() => begun.resolve() ?? end.promise, { name: 'billing', ...QUIETLY })
     await begun.promise
     await scene.cluster.advance(1_000)
     await queue.send({}, { id: 'invoice-18' })
-    assert.match(await explained(), /"invoice-17": billing\S* runs it, as attempt 1 of 5, since 20/)
+    assert.match(
+      await explained(),
+      /nothing holds it up .*"invoice-17": billing\S* runs it, as attempt 1 of 5, since 20/,
+    )
     const paused = worker.pause()
     end.reject(new Error('no route'))
     await paused

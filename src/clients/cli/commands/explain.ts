@@ -30,7 +30,7 @@ export function explain(program: Command): void {
     .action(async (_options: object, command: Command) => {
       if (command.args.length > 0)
         command.error(
-          `error: ${JSON.stringify(command.args[0])} is not expected here. dmq explain takes nothing, or partition, broker, group, queue or access; options come after that`,
+          `error: ${JSON.stringify(command.args[0])} is not expected here. dmq explain takes nothing, or partition, broker, group, queue or access; options come after that. For one job: dmq job show QUEUE ID`,
         )
       await inSession(command, async session => {
         const view = await session.client.call(routes.explainCluster)
@@ -78,8 +78,16 @@ export function explain(program: Command): void {
     .action(async (_name: string, _options: object, command: Command) => {
       const typed = typedName(command)
       await inSession(command, async session => {
-        const groupId = group.args[0] === 'queue' ? await queueNamed(session.client, typed) : typed
-        show(session, await session.client.call(routes.explainGroup, { params: { groupId } }))
+        const isQueue = group.args[0] === 'queue'
+        const groupId = isQueue ? await queueNamed(session.client, typed) : typed
+        const params = { groupId }
+        const view = await session.client.call(routes.explainGroup, { params }).catch(async error => {
+          // This route would speak of a consumer group. That of queues says what to do about a missing one.
+          if (isQueue && error.code === 'UNKNOWN_GROUP')
+            await session.client.call(routes.describeQueue, { params })
+          throw error
+        })
+        show(session, view)
       })
     })
 
@@ -154,9 +162,11 @@ function findingText(finding: FindingView, told: Set<string>, depth: number): st
   return [`${lead}${finding.what}${sinceText(finding)}`, ...causes, ...toDo].join('\n')
 }
 
-function sinceText({ since, version }: FindingView): string {
+function sinceText({ code, since, version }: FindingView): string {
   const time = since === undefined ? null : timeText(since)
   if (version !== undefined)
     return time === null ? ` (version ${version})` : ` (since version ${version}, ${time})`
-  return time === null ? '' : ` (since ${time})`
+  if (time === null) return ''
+  // That finding ends with the job's attempt or its last failure, which came later.
+  return code === 'OLDEST_JOB' ? ` (the job was sent at ${time})` : ` (since ${time})`
 }

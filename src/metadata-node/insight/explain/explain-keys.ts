@@ -95,7 +95,7 @@ function toldOf(code: FindingCode, keys: readonly KeyView[], jobsText: (key: Key
     keys.map(one => [JSON.stringify(one.key ?? [one.available, one.blocked, one.retrying]), one]),
   )
   return Array.from(byKey.values(), one => {
-    const unnamed = one.isShown ? 'the part without a key' : 'one key'
+    const unnamed = one.isShown ? 'the set of jobs without a key' : 'one key'
     const name = one.key === null ? unnamed : `the key ${contentText(one.key)}`
     const stop = keyStopText(one)
     const failure = one.lastFailure === undefined ? '' : `. Its last failure: ${one.lastFailure.reason}`

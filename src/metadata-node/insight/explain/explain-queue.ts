@@ -78,13 +78,17 @@ export function explainQueue(
           }),
         ]),
   ]
-  const told = `queue ${shownName(queue)} has ${many(queue.lag, 'unfinished job')}, ${
-    known.whyUnknown === undefined
-      ? 'and nothing holds it up'
-      : `and nothing is known to hold it up. But its oldest jobs were not looked at: ${known.whyUnknown}`
-  }`
-  const first = findings.length === 0 ? [finding('HEALTHY', told)] : findings
+  const first = findings.length === 0 ? [finding('HEALTHY', healthyText(known))] : findings
   return jobs?.oldest == null ? first : [...first, oldestJob(jobs.oldest, jobs.isSure, queue)]
+}
+
+/** A lack of workers is a finding only when jobs are late. But who asks sooner should hear of it too. */
+function healthyText({ queue, whyUnknown }: KnownQueue): string {
+  const has = `queue ${shownName(queue)} has ${many(queue.lag, 'unfinished job')}`
+  if (whyUnknown !== undefined)
+    return `${has}, and nothing is known to hold it up. But its oldest jobs were not looked at: ${whyUnknown}`
+  const isIdle = queue.available > 0 && queue.running === 0
+  return `${has}, and ${isIdle ? 'no worker holds a job' : 'nothing holds it up'}`
 }
 
 /** The offset names a job only for those who may not read it, or if it was sent without an id. */
