@@ -125,6 +125,20 @@ test('dmq cron lists and deletes a job scheduler of BullMQ, by the name of its q
   assert.deepEqual(await queue.getJobSchedulers(), [])
 })
 
+test('dmq queue receive names a job of a direct queue by its id', async () => {
+  await dmq('queue create invoices --direct')
+  await dmq('job send invoices --id invoice-7 --value 7')
+  assert.match(
+    await dmq('queue receive invoices --wait 60s'),
+    /^ID +ATTEMPT +KEY +VALUE\ninvoice-7 +1 +- +7\n$/,
+  )
+})
+
+test('dmq explain says of a queue that does not exist how to list the queues', async () => {
+  await assert.rejects(dmq('explain queue paymnts'), /there is no queue .*paymnts.*dmq queue list/)
+  await assert.rejects(dmq('explain group paymnts'), /there is no consumer group paymnts/)
+})
+
 test('dmq cron sets, lists, runs, pauses, resumes and deletes a repeating job', async () => {
   await dmq('queue create reports')
   await dmq('cron set reports yearly --cron @yearly --value 7')

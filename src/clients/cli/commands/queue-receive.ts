@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeBody, ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { duration, wholeNumber } from '../arguments.ts'
@@ -66,11 +67,12 @@ function outcomeOf(jobs: readonly ReceivedJob[], { accept, release, reject }: Re
 
 function receivedText(jobs: readonly ReceivedJob[]): string {
   if (jobs.length === 0) return 'no job is available'
+  // A job that was sent to a direct queue is no record of a topic.
+  const areRecords = jobs.every(({ partition }) => partition !== NO_PARTITION)
   return table(
-    ['PARTITION', 'OFFSET', 'ATTEMPT', 'KEY', 'VALUE'],
+    [...(areRecords ? ['PARTITION', 'OFFSET'] : ['ID']), 'ATTEMPT', 'KEY', 'VALUE'],
     jobs.map(job => [
-      job.partition,
-      job.offset,
+      ...(areRecords ? [job.partition, job.offset] : [contentText(job.status?.id ?? null)]),
       job.deliveryCount,
       contentText(job.key),
       contentText(job.value),

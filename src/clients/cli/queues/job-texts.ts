@@ -75,11 +75,11 @@ function jobText(
     ['due', timeText(dueAt)],
     ['died', timeText(diedAt)],
     ['completed', status?.state === 'completed' ? timeText(status.finishedAt) : null],
+    ['run id', cell(status?.runId, VALUE_LENGTH)],
     ...(status?.failures.slice(0, -1) ?? []).map(({ at, reason }): [string, string] => [
       'failure',
       `${timeText(at)} ${reason}`,
     ]),
-    ['run id', cell(status?.runId, VALUE_LENGTH)],
     ['last failure', reason],
     [
       'postponed',
