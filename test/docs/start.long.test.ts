@@ -61,7 +61,7 @@ for (const flags of [[], ['--secure']])
       .slice(printed.indexOf('Things to try'), printed.indexOf('The console:'))
       .match(/^ {5}.*/gm)!
     assert.match(
-      await run(proposed.map(line => line.replaceAll(/\b(orders|emails)\b/g, 'proposed-$1'))),
+      await run(proposed.map(line => line.replaceAll(/\bemails\b/g, 'proposed-emails'))),
       /ada@example.com[\s\S]*hello/,
     )
 

@@ -328,9 +328,9 @@ function welcome(
     `     ${DMQ} job send emails --value '{"to":"ada@example.com"}'`,
     `     ${DMQ} queue receive emails --wait 5s --accept`,
     '  A record:',
-    `     ${DMQ} topic create orders --partitions 6 --replication-factor ${replicas}`,
-    `     ${DMQ} produce orders --value hello`,
-    `     ${DMQ} consume orders`,
+    `     ${DMQ} topic create greetings --partitions 6 --replication-factor ${replicas}`,
+    `     ${DMQ} produce greetings --value hello`,
+    `     ${DMQ} consume greetings`,
     `  The console: ${first}/console/`,
     '',
     `The queue library connects to ${first}, and ${first}/docs describes the REST API.`,
@@ -342,16 +342,16 @@ function secureLines(folder: string): string[] {
   const file = (name: string): string => shellWord(join(folder, name))
   return [
     `The cluster requires TLS and authentication. Its CA is ${file('certs/ca.crt')}, and the password of admin is in ${file('login.json')}.`,
-    `     echo hello | kcat -F ${file('kcat.conf')} -t orders -P    # for kafkajs: ${file('kafkajs.json')}; for Java: ${file('client.properties')}`,
-    `     ${DMQ} user create billing --produce 'bills.*' --consume orders    # an application, with its settings`,
+    `     echo hello | kcat -F ${file('kcat.conf')} -t greetings -P    # for kafkajs: ${file('kafkajs.json')}; for Java: ${file('client.properties')}`,
+    `     ${DMQ} user create billing --produce 'bills.*' --consume greetings    # an application, with its settings`,
   ]
 }
 
 function kafkaLines(address: string): string[] {
   return [
     `Kafka clients connect to ${address}:`,
-    `     echo hello | kcat -b ${address} -t orders -P; kcat -b ${address} -t orders -C -e`,
-    `     new Producer({ clientId: 'app', bootstrapBrokers: ['${address}'] })    // @platformatic/kafka`,
+    `     echo hello | kcat -b ${address} -t greetings -P; kcat -b ${address} -t greetings -C -e`,
+    `     new Producer({ clientId: 'app', bootstrapBrokers: ['${address}'], serializers: stringSerializers })    // @platformatic/kafka`,
   ]
 }
 
