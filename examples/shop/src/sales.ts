@@ -10,6 +10,8 @@ import type { Order } from './orders.ts'
 import { TOPIC } from './queues.ts'
 import { inSpan } from './tracing.ts'
 
+type Sale = Pick<Order, 'id' | 'cents' | 'status' | 'version'>
+
 export async function runSales(signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const consumer = new Consumer({
@@ -43,14 +45,31 @@ async function consume(
   })
   consumer.on('error', error => stream.destroy(error))
   for await (const message of addAbortSignal(signal, stream)) {
+    const { topic, partition, offset, leaderEpoch } = message
+    const sale = saleIn(message.value)
     const headers = Object.fromEntries(message.headers)
-    await inSpan('process sales', SpanKind.CONSUMER, headers, () => record(JSON.parse(message.value)))
-    await message.commit()
+    // No retry would change such a record, and it would hold up all that follow.
+    if (sale === null)
+      console.error(`sales: skips offset ${offset} of ${topic}-${partition}, which is no order`)
+    else await inSpan('process sales', SpanKind.CONSUMER, headers, () => record(sale))
+    // Not `message.commit()`: it hangs if the stream ends during a rebalance.
+    await consumer.commit({ offsets: [{ topic, partition, offset: offset + 1n, leaderEpoch }] })
+  }
+}
+
+function saleIn(text: string): Sale | null {
+  try {
+    const { id, cents, status, version } = JSON.parse(text)
+    const isOrder =
+      [id, status].every(one => typeof one === 'string') && [cents, version].every(Number.isInteger)
+    return isOrder ? { id, cents, status, version } : null
+  } catch {
+    return null
   }
 }
 
 /** The version keeps a late copy of an event from undoing a newer one. */
-async function record({ id, cents, status, version }: Order): Promise<void> {
+async function record({ id, cents, status, version }: Sale): Promise<void> {
   await database.query(
     `insert into sales (order_id, cents, status, version) values ($1, $2, $3, $4)
      on conflict (order_id) do update set cents = $2, status = $3, version = $4 where sales.version < $4`,

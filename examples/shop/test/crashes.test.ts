@@ -1,4 +1,4 @@
-// Customers keep ordering while relays, a worker, the consumer and each broker are killed. Then each order is accounted for.
+// Customers keep ordering while relays, a worker, a consumer and each broker are killed. Then each order is accounted for.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,6 +7,7 @@ import { newOrder, type Process, patiently, QUEUES, startScene, until } from './
 
 const CUSTOMERS = ['acme', 'bakery', 'kiosk', 'wholesale']
 const SHOPPERS = 12
+const CONSUMERS = 3
 const STATUSES = ['placed', 'paid', 'shipped']
 
 // Each node is then a process with a real disk, and `kill` is SIGKILL.
@@ -43,7 +44,7 @@ function flaky({ id }: { id: string }): number {
   return 503
 }
 
-/** Starts the consumer again when it has ended, as Kubernetes or systemd would. */
+/** Starts a consumer, and again when it has ended, as Kubernetes or systemd would. */
 let sales: Process
 function superviseSales(): void {
   sales = start('sales')
@@ -84,12 +85,12 @@ function actsOf(partner: string): typeof calls {
   return [...Map.groupBy(taken, call => call.id).values()].map(([first]) => first!)
 }
 
-test('no order is lost, doubled or reordered when relays, a worker, the consumer and brokers are killed', async t => {
+test('no order is lost, doubled or reordered when relays, a worker, a consumer and brokers are killed', async t => {
   t.after(() => (isOpen = false))
   scene.decide = flaky
   start('relay')
   start('relay')
-  superviseSales()
+  for (let i = 0; i < CONSUMERS; i++) superviseSales()
   const worker = start('worker')
 
   async function crash(): Promise<void> {
