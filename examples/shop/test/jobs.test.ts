@@ -40,6 +40,21 @@ test('an export has a file for each customer, and their index', async () => {
   ])
 })
 
+test('an export names its children by their customers, and a repeated call has the key of the first', async () => {
+  const refused = new Set<unknown>()
+  scene.decide = ({ partner, body }) => {
+    if (partner !== 'file' || refused.has(body.name)) return 200
+    refused.add(body.name)
+    return 503
+  }
+  const { length } = calls
+  const { id } = await request('POST', '/exports')
+  await dmq.queue('exports').result(id, { signal: AbortSignal.timeout(patiently.withinMs) })
+  const files = calls.slice(length).filter(call => call.partner === 'file')
+  assert.deepEqual([files.length, new Set(files.map(call => call.key)).size], [6, 3])
+  assert.equal((await dmq.queue('export-parts').job(`${id}.acme`))?.phase, 'completed')
+})
+
 test('a mail is retried, and the later mails of its order wait for it', async () => {
   // It fails until the next mail is in the queue.
   let failures = 0
@@ -91,6 +106,18 @@ test('a shipment whose steps all run again changes nothing', async () => {
   await cluster.drained('shipments', patiently)
   assert.deepEqual(await request('GET', '/orders/again'), order)
   assert.equal(new Set(stepsOf('again').map(call => call.id)).size, 2)
+})
+
+test('a copy of an event starts no second shipment', async () => {
+  await place(newOrder('copied'))
+  const paid = await pay('copied')
+  await mailed('copied', 'shipped')
+  await cluster.produce('orders', { key: 'copied', value: JSON.stringify(paid) })
+  await scene.drained()
+  assert.deepEqual(
+    stepsOf('copied').map(call => call.partner),
+    ['invoice', 'label'],
+  )
 })
 
 test('a shipment goes on at the step at which it has failed, died, or lost its worker', async () => {
