@@ -31,7 +31,7 @@ function linksOf(page: string): { path: string; anchor: string | undefined }[] {
 }
 
 test('every link leads to a file, and to a heading of it', () => {
-  const broken = pages.flatMap(page =>
+  const broken = [...pages, ...projectFiles('examples/*/README.md')].flatMap(page =>
     linksOf(page)
       .filter(
         ({ path, anchor }) =>

@@ -1,4 +1,5 @@
-// Creates the tables, the topic and the queues. Run it at each deployment: it adds only what is missing.
+// Creates the tables, the topic and the queues. Run it at each deployment: it adds what is missing, and gives the queues
+// the settings of queues.ts, except limits that an operator has pinned.
 
 import { readFileSync } from 'node:fs'
 import { database } from './database.ts'

@@ -588,7 +588,7 @@ export type Job<Value> = {
   readonly queue: string
   /** What `send` has returned. For a record that another producer wrote: its partition and offset, as `0-17`. */
   readonly id: string
-  /** The key for idempotence: equal in all attempts and duplicates of this job, and different for a later job with its id. */
+  /** The key for idempotence: equal in all attempts and duplicates of this job. A later job with its id has another, and so has an event that is written again. */
   readonly runId: string
   /** When a scheduled job was due, in epoch milliseconds. For any other job: its timestamp. */
   readonly dueAt: number
@@ -597,7 +597,7 @@ export type Job<Value> = {
   readonly headers: Readonly<Record<string, string>>
   /** 1 at the first delivery. */
   readonly attempt: number
-  /** True: if the handler throws, the job is dead. */
+  /** True: if this attempt fails and counts, the job is dead. */
   readonly isLastAttempt: boolean
   /** As it was sent. */
   readonly name: string | null
