@@ -3,7 +3,7 @@ import type { Store } from '../job-store/store.ts'
 import type { Written } from '../job-store/transaction.ts'
 import type { Routine } from '../schedule/routine.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
-import { PriorityWindow, QUIET_MS, RECALLS_BELOW } from './priority-window.ts'
+import { PriorityWindow, QUIET_MS } from './priority-window.ts'
 import type { Reconciler } from './reconciler.ts'
 import { RecordSender, type SendError } from './record-sender.ts'
 
@@ -49,12 +49,10 @@ export class Dispatcher {
   get #shouldRecall(): boolean {
     const { window } = this
     const now = this.#monotonic
-    // Where slots are free, all jobs in the queue begin together.
     return (
       !this.#store.rules.isDirect &&
       now >= this.#recallsFrom &&
-      window.count(0, now) < RECALLS_BELOW &&
-      window.demand(now) === 0 &&
+      window.mayRecall(now) &&
       window.isOvertaken(this.#store.table)
     )
   }

@@ -6,7 +6,7 @@ const PERIOD_MS = 50
 const DEMAND_MS = 1_000
 export const QUIET_MS = 2 * PERIOD_MS
 /** With more begins in a moment, the jobs in the queue are gone before they could be taken back. */
-export const RECALLS_BELOW = 16
+const RECALLS_BELOW = 16
 
 /**
  * A queue hands out its records in their order. So jobs with a priority wait in the schedule, and only about as many are in the
@@ -43,6 +43,8 @@ export class PriorityWindow {
 
   /** Returns how many more jobs with a priority may go to the queue. Those without one go first. */
   capacity(table: StatusTable, now: number): number {
+    // They would be taken back at once, and sent again, for as long as this lasts.
+    if (this.#hasWithoutPriority(table) && this.mayRecall(now)) return 0
     const ahead = table.count('ready') + table.count('waiting') + table.count('offered') - this.stuck
     const byRate = Math.max(1, this.count(0, now)) - Math.max(0, ahead)
     return Math.max(
@@ -51,12 +53,21 @@ export class PriorityWindow {
     )
   }
 
+  /** Where slots are free, all jobs in the queue begin together. */
+  mayRecall(now: number): boolean {
+    return this.count(0, now) < RECALLS_BELOW && this.demand(now) === 0
+  }
+
   /** True if a job in the queue would run before a more urgent one. */
   isOvertaken(table: StatusTable): boolean {
     const offered = table.count('offered')
     if (offered === 0) return false
-    if (table.count('ready') + table.count('waiting') > this.stuck) return true
+    if (this.#hasWithoutPriority(table)) return true
     const best = table.first('prioritized')
     return best !== undefined && best.sortKey < table.slice('offered', offered - 1, offered)[0]!.sortKey
+  }
+
+  #hasWithoutPriority(table: StatusTable): boolean {
+    return table.count('ready') + table.count('waiting') > this.stuck
   }
 }
