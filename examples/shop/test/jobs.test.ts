@@ -135,7 +135,10 @@ test('a shipment goes on at the step at which it has failed, died, or lost its w
     () => stepsOf('steps').filter(call => call.partner === 'label')[2],
   )
   await worker.kill()
+  // The broker may not have noticed the kill yet, and would give the job to that worker's open request.
+  await dmq.queue('shipments').pause()
   await cluster.advance(LOCK_MS, { endLocks: true })
+  await dmq.queue('shipments').resume()
   worker = start('worker')
   await mailed('steps', 'shipped')
 
