@@ -1,4 +1,4 @@
-import type { Mutation } from './mutation.ts'
+import { foundByTest, type Mutation } from './mutation.ts'
 
 function mutation(id: string, find: string, replace: string, file = 'queues/keys/lane.ts'): Mutation {
   const edits = [{ file: `src/storage-node/${file}`, find, replace }]
@@ -14,7 +14,10 @@ export const KEYS_BUGS: readonly Mutation[] = [
     'if (lane.heldUntil > now)',
     'if (lane.heldUntil > now && lane.heldUntil !== PAUSED)',
   ),
-  mutation('the oldest job begins, whatever its key', 'if (isFair) {', 'if (false) {'),
+  foundByTest(
+    'test/unit/storage-node/queues/keys.test.ts',
+    mutation('the oldest job begins, whatever its key', 'if (isFair) {', 'if (false) {'),
+  ),
   mutation(
     'no room is held for the children of another queue',
     'expected.hold(ticket, children)',
