@@ -9,17 +9,29 @@ const PATIENTLY = ['--timeout', '2m']
 
 export const connectTo = (scene: Scene) => connect({ urls: scene.storage.url, timeoutMs: 150_000 })
 
-export async function take(scene: Scene, queue: string, count: number): Promise<any[]> {
+export async function take(
+  scene: Scene,
+  queue: string,
+  count: number,
+  topic = queue,
+  lockMs = 12 * HOUR_MS,
+): Promise<any[]> {
   const jobs: any[] = []
   await until(`${count} jobs of ${queue}`, async () => {
-    const request = { max: count - jobs.length, waitMs: 1_000, lockMs: 12 * HOUR_MS, worker: 'slow' }
+    const request = {
+      max: count - jobs.length,
+      waitMs: 1_000,
+      lockMs,
+      worker: 'slow',
+      ...(topic !== queue && { topic }),
+    }
     jobs.push(...(await scene.atStorage('POST', `/api/v1/storage/queues/${queue}/receive`, request)).records)
     return jobs.length === count
   })
   return jobs
 }
 
-async function acknowledge(scene: Scene, queue: string, outcomes: object): Promise<void> {
+export async function acknowledge(scene: Scene, queue: string, outcomes: object): Promise<void> {
   const { lost } = await scene.atStorage('POST', `/api/v1/storage/queues/${queue}/acknowledge`, outcomes)
   assert.deepEqual(lost, [])
 }

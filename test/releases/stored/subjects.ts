@@ -3,9 +3,11 @@ import { bullMqQueue } from './bullmq.ts'
 import { directJobs, fairKeys } from './direct-jobs.ts'
 import { bullMqFlows, flows } from './flows.ts'
 import { jobControl, jobs } from './jobs.ts'
+import { QUEUE_STATES } from './queue-states.ts'
 import { groupsAndRecords, tiers, transactionalIds } from './records.ts'
 import type { Scene, Subject } from './scene.ts'
 import { schemas } from './schemas.ts'
+import { shareGroups } from './share-groups.ts'
 import { settings, topics } from './topics.ts'
 import { trackedJobs } from './tracked-jobs.ts'
 
@@ -23,6 +25,8 @@ const LIVE = [
   trackedJobs,
   bullMqQueue,
   ...OF_DIRECT_QUEUES,
+  ...QUEUE_STATES,
+  shareGroups,
 ]
 const BACKUPS = [
   folderBackup([
@@ -34,6 +38,8 @@ const BACKUPS = [
     trackedJobs,
     bullMqQueue,
     ...OF_DIRECT_QUEUES,
+    ...QUEUE_STATES,
+    shareGroups,
   ]),
   bucketBackup,
 ]
