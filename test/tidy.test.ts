@@ -170,6 +170,15 @@ test('variables are declared one by one, not as a tuple', () => {
   )
 })
 
+test('a command with a name in it is written by commandLine, so that it can be pasted', () => {
+  // The ids of nodes are numbers, and need no care.
+  const byHand = /(?<!Examples?:.*)\bdmq [a-z-]+( [a-z-]+)?( --[a-z-]+)? \$\{(?!(\w+\.)?(brokerId|id)\})/
+  assert.deepEqual(
+    files.filter(file => byHand.test(readFileSync(join(root, file), 'utf8'))),
+    [],
+  )
+})
+
 test('every property test has a seed', () => {
   for (const file of projectFiles('test/**/*.ts')) {
     const source = readFileSync(join(root, file), 'utf8')

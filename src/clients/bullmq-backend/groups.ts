@@ -1,6 +1,7 @@
 // The group of a job, as BullMQ Pro calls it, is its key.
 
 import type { Job } from 'bullmq'
+import { commandLine } from '../../shared/base/command-line.ts'
 import { KEY_LIMITS } from '../../shared/base/queue-ranges.ts'
 import { shown } from '../queue-library/checks.ts'
 import { invalid } from '../queue-library/errors.ts'
@@ -22,7 +23,7 @@ const OF_GROUPS: Readonly<Record<string, string>> = {
 export function warnOfGroups(queue: string, options: object): void {
   if (!('group' in options) || options.group == null) return
   process.emitWarning(
-    `the option group of a Worker has no effect. Give its queue the limits: dmq queue limit ${queue} --max-running-per-key 10 --rate-per-key 10/s`,
+    `the option group of a Worker has no effect. Give its queue the limits: ${commandLine('queue limit', [queue], { '--max-running-per-key': '10', '--rate-per-key': '10/s' })}`,
     'DmqWarning',
   )
 }

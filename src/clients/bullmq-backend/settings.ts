@@ -1,6 +1,7 @@
 // What holds for a whole queue: its pause, its limits, and what BullMQ notes about it.
 
 import type { IQueueBackend } from 'bullmq'
+import { commandLine } from '../../shared/base/command-line.ts'
 import { keyed } from '../../shared/protocol/rest/client/keyed-request.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -66,7 +67,7 @@ export function settings(link: Link) {
     if (settings?.areLimitsPinned)
       throw new QueueError(
         'INVALID_CONFIG',
-        `an operator has pinned the limits of ${link.queue}. They are changed with: dmq queue limit ${link.queue} --max-running ${maxRunning}`,
+        `an operator has pinned the limits of ${link.queue}. They are changed with: ${commandLine('queue limit', [link.queue], { '--max-running': maxRunning })}`,
       )
     await link.limit({ maxRunning })
     return Number(before === 0 || maxRunning === 0)

@@ -1,3 +1,4 @@
+import { commandLine } from '../../shared/base/command-line.ts'
 import type { ErrorView } from '../../shared/protocol/rest/client/request-failed.ts'
 
 type Remedy = (details: Readonly<Record<string, unknown>>) => string
@@ -11,7 +12,7 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
   UNKNOWN_BROKER: () =>
     'dmq broker list shows those that are; a storage node registers by itself when it starts.',
   REASSIGNMENT_IN_PROGRESS: ({ topic, partition }) =>
-    `Wait for it (dmq reassign list), or cancel it: dmq reassign cancel ${topic}-${partition}`,
+    `Wait for it (dmq reassign list), or cancel it: ${commandLine('reassign cancel', [`${topic}-${partition}`])}`,
   NO_REASSIGNMENT_IN_PROGRESS: () => 'dmq reassign list shows the moves there are.',
   UNAUTHENTICATED: ({ proof, login }) => {
     if (login !== undefined) return 'Run dmq login, or set DMQ_USER and DMQ_PASSWORD.'

@@ -20,7 +20,7 @@ const DEFAULT_STORAGE = ['http://localhost:8081', 'http://localhost:8082', 'http
 /** Everything that a command needs to talk to a cluster, and to the user or a program that reads the output. */
 export type Session = {
   readonly client: RestClient
-  /** The same, but the texts in its answers are not escaped: for schemas, which have lines. */
+  /** The same, but the texts in its answers are not escaped: for schemas, which have lines, and for ids that go into a later request. */
   readonly verbatim: RestClient
   readonly credentials: Credentials
   readonly print: (value: unknown, forPeople: () => string) => void

@@ -1,3 +1,4 @@
+import { commandLine } from '../../shared/base/command-line.ts'
 import { sleep } from '../../shared/io/clock.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { nameOf, type Source, type Target } from './ends.ts'
@@ -173,7 +174,7 @@ export class ScheduleCopy {
 }
 
 function anew({ into }: PartitionCopy): string {
-  return `To copy it again, run at the target: dmq topic delete ${into}. Then run this again`
+  return `To copy it again, run at the target: ${commandLine('topic delete', [into])}. Then run this again`
 }
 
 function isSchedule({ facts }: PlannedTopic): boolean {

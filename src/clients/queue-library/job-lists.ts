@@ -1,3 +1,4 @@
+import { commandLine } from '../../shared/base/command-line.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
@@ -60,7 +61,7 @@ export class JobLists<Value> {
       if (performance.now() >= end)
         throw new QueueError(
           'LEADER_NOT_AVAILABLE',
-          `a partition of ${name} does not give its records, so this list would lack jobs. Try again; dmq explain queue ${name} says more`,
+          `a partition of ${name} does not give its records, so this list would lack jobs. Try again; ${commandLine('explain queue', [name])} says more`,
         )
       await nodes.pauseAfter(failures, null)
       page = await this.#page(filter)

@@ -1,3 +1,4 @@
+import { commandLine } from '../../shared/base/command-line.ts'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { moveJob } from '../../shared/protocol/rest/client/move-job.ts'
 import { TicketWriter } from '../../shared/protocol/rest/client/ticket-writer.ts'
@@ -85,7 +86,7 @@ export class JobQueue<Value> implements Queue<Value> {
     this.parse = parse
     this.isLossy = lossyJson
     this.#tracks = track
-    const remedy = `Look for it with dmq queue list, or create it with: dmq queue create ${name}${topic === undefined ? '' : ` --topic ${topic}`}`
+    const remedy = `Look for it with dmq queue list, or create it with: ${commandLine('queue create', [name], { '--topic': topic })}`
     const own = topic ?? name
     const schedule = scheduleNameOf(topic ?? name)
     const noSchedule = `there is no queue ${name}, or it has no schedule. ${remedy}`

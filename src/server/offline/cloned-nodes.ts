@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
+import { commandLine } from '../../shared/base/command-line.ts'
 import { FatalError } from '../../shared/base/errors.ts'
-import { shellWord } from '../../shared/base/shell-word.ts'
 import { nodeDisk } from '../../shared/io/node-disk.ts'
 import { type Identity, readIdentity } from '../identity.ts'
 import { readLastNodes } from '../machine/last-nodes.ts'
@@ -75,6 +75,8 @@ export function endCloning(folder: string): void {
   if (!existsSync(path)) return
   const { name, isDone } = JSON.parse(nodeDisk.readFile(path).toString()) as CloneNote
   if (!isDone)
-    throw new FatalError(`${folder}: dmq clone --name ${shellWord(name)} was interrupted. Run it again`)
+    throw new FatalError(
+      `${folder}: ${commandLine('clone', [], { '--name': name })} was interrupted. Run it again`,
+    )
   nodeDisk.remove(path)
 }

@@ -1,5 +1,6 @@
 import { statusEvent } from '../../metadata-node/controller/command-events.ts'
 import { BoundedMap } from '../../shared/base/bounded-map.ts'
+import { commandLine } from '../../shared/base/command-line.ts'
 import { counted } from '../../shared/base/counted.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import type { Clock } from '../../shared/io/clock.ts'
@@ -158,5 +159,5 @@ export function fullLogger(
 
 export function lostTransactionText({ topic, partition, producerId, first }: LostTransaction): string {
   const name = `${topic}-${partition}`
-  return `${name}: nobody knows how the transaction of producer ${producerId} from offset ${first} has ended, and read_committed consumers wait behind it. Decide with: dmq transaction resolve ${name} ${first} --commit, or --abort`
+  return `${name}: nobody knows how the transaction of producer ${producerId} from offset ${first} has ended, and read_committed consumers wait behind it. Decide with: ${commandLine('transaction resolve', [name, first], { '--commit': true })}, or --abort`
 }

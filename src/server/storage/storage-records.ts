@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
+import { commandLine } from '../../shared/base/command-line.ts'
 import { counted } from '../../shared/base/counted.ts'
 import { FatalError, messageOf } from '../../shared/base/errors.ts'
 import type { LogEvent } from '../../shared/base/log-events.ts'
@@ -126,7 +127,7 @@ export function recordsLogger(log: Log, nameOf: TopicNames): RecordEvents & Repl
         'records.lost',
         event,
         name =>
-          `cannot read records (${event.reason}). Repairing from another replica. If this repeats, run: dmq topic damage ${name}`,
+          `cannot read records (${event.reason}). Repairing from another replica. If this repeats, run: ${commandLine('topic damage', [name])}`,
       ),
     repaired: event =>
       ofPartition(

@@ -1,4 +1,5 @@
 import { bucketIn } from '../../shared/base/bucket-address.ts'
+import { commandLine } from '../../shared/base/command-line.ts'
 import { counted } from '../../shared/base/counted.ts'
 import { FatalError } from '../../shared/base/errors.ts'
 import type { AsyncDisk } from '../../shared/io/async-disk.ts'
@@ -57,7 +58,7 @@ export function tierLogger(log: Log, nameOf: TopicNames): TierEvents {
       log(
         'error',
         'tier.lost',
-        `${name}: offsets ${event.from} to ${event.to - 1} cannot be read from the bucket: ${event.reason}. Replicas that have them upload them again. See: dmq topic damage ${name}`,
+        `${name}: offsets ${event.from} to ${event.to - 1} cannot be read from the bucket: ${event.reason}. Replicas that have them upload them again. See: ${commandLine('topic damage', [name])}`,
         event,
       )
     },

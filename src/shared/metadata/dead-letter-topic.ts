@@ -1,3 +1,4 @@
+import { commandLine } from '../base/command-line.ts'
 import { CLUSTER_CONFIG, CREATES_LETTER_TOPICS, LETTER_PREFIX } from './cluster-config.ts'
 import type { Image } from './image.ts'
 import { COPY_OF, TAKES_DEAD_LETTERS } from './topic-config.ts'
@@ -24,6 +25,7 @@ export function letterTopicFault(image: Image, name: string): string | null {
     return `the topic for dead letters, ${name}, does not exist. Create it with the config ${TAKES_DEAD_LETTERS}=true`
   if (topic.config[TAKES_DEAD_LETTERS] !== 'true')
     return `${name} takes no dead letters. Set its config ${TAKES_DEAD_LETTERS}=true`
-  if (topic.config[COPY_OF]) return `${name} is the target of dmq copy. Run: dmq topic promote ${name}`
+  if (topic.config[COPY_OF])
+    return `${name} is the target of dmq copy. Run: ${commandLine('topic promote', [name])}`
   return null
 }

@@ -31,7 +31,7 @@
 import { DmqError } from '../base/errors.ts'
 
 export const FEATURES = {
-  'metadata.version': { min: 1, max: 21 },
+  'metadata.version': { min: 1, max: 22 },
 } as const satisfies Record<string, FeatureRange>
 
 export type FeatureRange = { readonly min: number; readonly max: number }

@@ -1,6 +1,7 @@
 // A rate and a number of running jobs hold for all workers of a queue together. Only one leader can decide that exactly,
 // so each of several partitions gets a part of them.
 
+import { commandLine, type Flags } from '../base/command-line.ts'
 import { ownConfigOf } from './config-owners.ts'
 import { LIMITS_ARE_SHARED_OUT, supports } from './features.ts'
 import type { Image } from './image.ts'
@@ -53,7 +54,7 @@ export function directFault(group: string, config: Config): string | null {
     Number(config[LIMIT_CONFIGS.maxJobsPerKey] ?? 0) > 0 && 'maxJobsPerKey',
   ].find(Boolean)
   if (setting === undefined) return null
-  return `${setting} needs a direct queue, and ${group} would be none. Leave it out, or make the queue direct with: dmq queue create ${group} --direct`
+  return `${setting} needs a direct queue, and ${group} would be none. Leave it out, or make the queue direct with: ${commandLine('queue create', [group], { '--direct': true })}`
 }
 
 /** Returns why a group cannot change its delivery. The topic and the schedule each know only the jobs of a key that they have. */
@@ -61,8 +62,8 @@ export function switchFault(group: string, before: Config, after: Config): strin
   const isDirect = after[DIRECT] === 'true'
   const isOrdered = [before, after].every(config => config['dmq.share.order'] === 'key')
   if (!isOrdered || isDirect === (before[DIRECT] === 'true')) return null
-  const create = `dmq queue create ${group}`
-  return `${group} has order by key, which would not hold while it changes ${isDirect ? 'to' : 'from'} direct delivery. Stop its senders and let its jobs finish. Then run: ${create} --order none && ${create} --${isDirect ? '' : 'no-'}direct --order key`
+  const create = (flags: Flags): string => commandLine('queue create', [group], flags)
+  return `${group} has order by key, which would not hold while it changes ${isDirect ? 'to' : 'from'} direct delivery. Stop its senders and let its jobs finish. Then run: ${create({ '--order': 'none' })} && ${create({ [isDirect ? '--direct' : '--no-direct']: true, '--order': 'key' })}`
 }
 
 /** Returns why a topic cannot grow to this many partitions. Null: no queue that is known to read it has a limit. */

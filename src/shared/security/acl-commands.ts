@@ -1,4 +1,4 @@
-import { shellWord } from '../base/shell-word.ts'
+import { commandLine, type Flags } from '../base/command-line.ts'
 import type { Acl, Need, ResourceType } from './acl.ts'
 import { aclKey, EVERY } from './acl.ts'
 import { allowing } from './application-acls.ts'
@@ -24,21 +24,21 @@ export function aclFor(principal: string, { operation, resourceType, resourceNam
   )
 }
 
-/** Returns the command of `dmq` that adds or removes a rule. Clients choose the names in it, so they are quoted for a shell. */
+/** Returns the command of `dmq` that adds or removes a rule. */
 export function aclCommand(verb: 'add' | 'remove', acl: Acl): string {
   const { principal, host, permission, operation, resourceType, patternType, resourceName } = acl
   const isPrefix = patternType === 'PREFIXED'
-  const name = shellWord(isPrefix ? `${resourceName}${EVERY}` : resourceName)
-  return [
-    `dmq acl ${verb} ${shellWord(principal)}`,
+  const resource: Flags =
     resourceType === 'CLUSTER'
-      ? '--cluster'
-      : `${RESOURCE_FLAGS[resourceType]}${resourceName.startsWith('-') ? '=' : ' '}${name}`,
-    ...(!isPrefix && resourceName !== EVERY && resourceName.endsWith(EVERY) ? ['--literal'] : []),
-    `--operation ${operation.toLowerCase().replaceAll('_', '-')}`,
-    ...(permission === 'DENY' ? ['--deny'] : []),
-    ...(host === EVERY ? [] : [`--host ${shellWord(host)}`]),
-  ].join(' ')
+      ? { '--cluster': true }
+      : { [RESOURCE_FLAGS[resourceType]!]: isPrefix ? `${resourceName}${EVERY}` : resourceName }
+  return commandLine(`acl ${verb}`, [principal], {
+    ...resource,
+    '--literal': !isPrefix && resourceName !== EVERY && resourceName.endsWith(EVERY),
+    '--operation': operation.toLowerCase().replaceAll('_', '-'),
+    '--deny': permission === 'DENY',
+    '--host': host !== EVERY && host,
+  })
 }
 
 /** Returns rules that would allow what was refused. Left out: what is allowed by now, what a rule denies, and what another of them gives. */

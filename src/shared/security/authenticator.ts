@@ -1,3 +1,4 @@
+import { commandLine } from '../base/command-line.ts'
 import { lineOf } from '../base/errors.ts'
 import { type Caller, type Origin, userAt, userNameOf } from './caller.ts'
 import type { PrincipalMapper } from './certificate-names.ts'
@@ -218,5 +219,5 @@ function isChosen({ credentials }: Secret): boolean {
 
 function foreignFault(name: string, login: ForeignLogin): string {
   const what = login === 'issuer' ? "an issuer's token" : 'a certificate of another CA'
-  return `${name} has a password of its own, so ${what} cannot stand for it. If it should: dmq user allow ${name} ${login}`
+  return `${name} has a password of its own, so ${what} cannot stand for it. If it should: ${commandLine('user allow', [name, login])}`
 }

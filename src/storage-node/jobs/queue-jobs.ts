@@ -1,3 +1,4 @@
+import { commandLine } from '../../shared/base/command-line.ts'
 import { DmqError, nullIfRefused } from '../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
@@ -210,7 +211,7 @@ export class QueueJobs {
     if (changed !== UNKNOWN) return changed
     throw new DmqError(
       'COORDINATOR_NOT_AVAILABLE',
-      `the job is on its way into the queue or into the dead-letter queue, and nothing was done. Try again; dmq explain queue ${queue} says more`,
+      `the job is on its way into the queue or into the dead-letter queue, and nothing was done. Try again; ${commandLine('explain queue', [queue])} says more`,
     )
   }
 

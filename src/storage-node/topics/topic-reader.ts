@@ -1,3 +1,4 @@
+import { commandLine } from '../../shared/base/command-line.ts'
 import { DmqError } from '../../shared/base/errors.ts'
 import { sleep, timeoutOf } from '../../shared/io/clock.ts'
 import { fetch, plainFetch, READ_COMMITTED } from '../../shared/protocol/kafka/apis/fetch.ts'
@@ -109,7 +110,7 @@ export class TopicReader {
     const leader = this.#client.leaderOf(this.#topic, partition)
     return new DmqError(
       'RECORDS_UNREADABLE',
-      `${this.#topic}: broker ${leader} leads partition ${partition}, and cannot read its records from offset ${next} on. Its log has the reason (records.lost). See what is lost: dmq topic damage ${this.#topic}-${partition}`,
+      `${this.#topic}: broker ${leader} leads partition ${partition}, and cannot read its records from offset ${next} on. Its log has the reason (records.lost). See what is lost: ${commandLine('topic damage', [`${this.#topic}-${partition}`])}`,
     )
   }
 

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { shellWord } from '../../../shared/base/shell-word.ts'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Acl } from '../../../shared/security/acl.ts'
@@ -65,7 +65,7 @@ export function acl(program: Command): void {
         if (acls.length === 0)
           throw new RequestFailed(
             'NOT_FOUND',
-            `there is no such ACL; dmq acl list ${shellWord(principal)} shows those that are`,
+            `there is no such ACL; ${commandLine('acl list', [principal])} shows those that are`,
           )
         print(acls, () => `Removed:\n${aclsText(acls)}`)
       })

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
@@ -57,7 +58,7 @@ export function consume(program: Command): void {
         if (count === 0 && /^\d/.test(options.from ?? ''))
           session.note(
             'NO_RECORDS',
-            `no record was found from ${options.from} on; dmq topic describe ${topic} shows the offsets`,
+            `no record was found from ${options.from} on; ${commandLine('topic describe', [topic])} shows the offsets`,
           )
       })
     })

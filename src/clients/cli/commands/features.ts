@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import type { FeaturesSchema } from '../../../shared/protocol/rest/feature-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
@@ -50,7 +51,9 @@ export function features(program: Command): void {
 function featureName(text: string): string {
   const [name, level] = text.split('=')
   if (level === undefined) return text
-  throw new InvalidArgumentError(`the level is an option: dmq features upgrade ${name} --to ${level}`)
+  throw new InvalidArgumentError(
+    `the level is an option: ${commandLine('features upgrade', [name!], { '--to': level })}`,
+  )
 }
 
 function featuresText({ features }: Features): string {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { printableValue } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { FoundJobs, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
@@ -44,13 +45,18 @@ export function showCommand(group: Command, name: string): void {
     '<job>',
   ).action(
     onQueue(async (session, groupId, _flags, command) => {
-      const found = await findJobs(session, groupId, whichOf(command), command)
+      const found = await findJobs(
+        { ...session, client: session.verbatim },
+        groupId,
+        whichOf(command),
+        command,
+      )
       const parent = found.jobs.find(({ status }) => status?.children)?.status
       const flow =
         parent &&
         (await session.client.call(routes.showFlow, { params: { groupId }, query: { id: parent.id } })).jobs
       session.print({ ...found, ...(flow && { flow }) }, () =>
-        [foundText(found, Date.now()), ...(flow ? [flowText(flow)] : [])].join('\n\n'),
+        [foundText(printableValue(found), Date.now()), ...(flow ? [flowText(flow)] : [])].join('\n\n'),
       )
     }),
   )

@@ -31,7 +31,7 @@ export function waitCommand(group: Command): void {
     )
     .action(
       onQueue<WaitFlags>((session, groupId, { wait = Number.POSITIVE_INFINITY }, command) =>
-        waitForJob(session, groupId, command, Date.now() + wait),
+        waitForJob({ ...session, client: session.verbatim }, groupId, command, Date.now() + wait),
       ),
     )
 }

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { printable } from '../../../shared/base/printable.ts'
@@ -153,7 +154,7 @@ function create(group: Command): void {
         if (flags.direct === true && !created.createdTopics.includes(created.topic))
           note(
             'QUEUE_IS_DIRECT',
-            `consumer groups and other queues of the topic ${created.topic} see only what Kafka producers write there, and no job that is sent to this queue. dmq explain queue ${name} names them`,
+            `consumer groups and other queues of the topic ${created.topic} see only what Kafka producers write there, and no job that is sent to this queue. ${commandLine('explain queue', [name])} names them`,
           )
         print(created, () => createdText(created, flags.track === true || flags.direct === true))
       }),
@@ -183,9 +184,9 @@ function createdText(
   const kept =
     keptLimits.length === 0
       ? ''
-      : `, except ${keptLimits.join(' and ')}: its limits are pinned. Change them with: dmq queue limit ${name}`
+      : `, except ${keptLimits.join(' and ')}: its limits are pinned. Change them with: ${commandLine('queue limit', [name])}`
   const mark = isMarkedBullmq
-    ? `\nit is shown as a queue of BullMQ. If it is none: dmq queue create ${name} -c ${OF_BULLMQ}=false`
+    ? `\nit is shown as a queue of BullMQ. If it is none: ${commandLine('queue create', [name], { '-c': `${OF_BULLMQ}=false` })}`
     : ''
   const head = `queue ${name} ${isNew ? 'created' : `exists, and has the settings that were given${kept}`}${topics}${mark}`
   if (attempts === undefined || retryMs === undefined) return head

@@ -1,5 +1,6 @@
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { counted } from '../../../shared/base/counted.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
@@ -236,7 +237,7 @@ function startedText(
   const [one] = goingOn
   return (
     `${begun}\n\n${begunText(results)} dmq reassign list shows what each still waits for, ` +
-    `and nothing when all are done; dmq reassign cancel ${one} takes ${goingOn.length === 1 ? 'it' : 'one'} back.`
+    `and nothing when all are done; ${commandLine('reassign cancel', [one!])} takes ${goingOn.length === 1 ? 'it' : 'one'} back.`
   )
 }
 

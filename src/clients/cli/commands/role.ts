@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
+import { printable } from '../../../shared/base/printable.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { ROLE } from '../../../shared/security/caller.ts'
@@ -51,7 +52,7 @@ export function role(program: Command): void {
       .action((name: string, user: string, _flags: object, command: Command) =>
         inSession(command, async ({ client, print, note }) => {
           const { roles } = await client.call(routes.listRoles, { query: { consistency: 'linearizable' } })
-          if (!roles.some(one => one.name === name))
+          if (!roles.some(one => one.name === printable(name)))
             throw new RequestFailed(
               'INVALID_REQUEST',
               `there is no role ${name}; there are ${roles.map(one => one.name).join(', ')}. dmq role create makes one`,

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { httpUrl } from '../../../shared/base/node-address.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { LostRanges } from '../../../shared/protocol/rest/log-schemas.ts'
@@ -78,7 +79,7 @@ function lossText(
     : ''
   const advice = isGivenUp
     ? 'These records are given up. Consumers and new replicas go on behind them.'
-    : `Consumers and new replicas wait at these records.${putBack} To go on without them: dmq topic damage ${name} --give-up`
+    : `Consumers and new replicas wait at these records.${putBack} To go on without them: ${commandLine('topic damage', [name], { '--give-up': true })}`
   return `${table(['BROKER', 'FIRST OFFSET', 'LAST OFFSET'], rows)}\n\n${advice}`
 }
 

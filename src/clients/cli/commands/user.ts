@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { Argument, type Command } from 'commander'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { printable } from '../../../shared/base/printable.ts'
-import { shellWord } from '../../../shared/base/shell-word.ts'
 import { withHome } from '../../../shared/io/text-file.ts'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -186,7 +186,7 @@ async function withSecret(
     [
       userText(made),
       `The secret is shown only now:\n${secret}`,
-      ...(isPerson ? [`Log in with: dmq login ${shellWord(user)}`] : forClients),
+      ...(isPerson ? [`Log in with: ${commandLine('login', [user])}`] : forClients),
     ].join('\n\n'),
   )
 }

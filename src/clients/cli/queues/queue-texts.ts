@@ -1,6 +1,6 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
-import { shellWord } from '../../../shared/base/shell-word.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { PHASES, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { ReasonCounts, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
@@ -195,12 +195,12 @@ export function stayingDeadLines(
   const stay = (count: number): string => `${counted(count, 'job')} ${count === 1 ? 'stays' : 'stay'} dead`
   return [
     cancelled > 0 &&
-      `${counted(cancelled, 'cancelled job')} left out. To run such a flow after all: dmq job retry ${shellWord(queue)} ID`,
+      `${counted(cancelled, 'cancelled job')} left out. To run such a flow after all: ${commandLine('job retry', [queue, 'ID'])}`,
     deleted > 0 &&
-      `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
+      `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: ${commandLine('queue redrive', [queue], { '--append': true })}`,
     idTaken > 0 &&
       `${stay(idTaken)}: a job with the same id is unfinished. To run such a job too, redrive again when that is finished`,
     unusable > 0 &&
-      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes, or they belong to flows that are no longer kept. To drop them: dmq queue purge ${shellWord(queue)} --state dead`,
+      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes, or they belong to flows that are no longer kept. To drop them: ${commandLine('queue purge', [queue], { '--state': 'dead' })}`,
   ].filter(line => line !== false)
 }

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { delayIn, dueTimeIn } from '../../../shared/base/due-time.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
@@ -59,6 +60,6 @@ export class ScheduledLines {
 export function withoutSchedule(error: unknown, topic: string): unknown {
   if (!(error instanceof RequestFailed && error.code === 'UNKNOWN_TOPIC')) return error
   return error.reworded({
-    message: `${topic} has no schedule: the topic ${scheduleNameOf(topic)} does not exist. dmq queue create ${topic} adds it`,
+    message: `${topic} has no schedule: the topic ${scheduleNameOf(topic)} does not exist. ${commandLine('queue create', [topic])} adds it`,
   })
 }

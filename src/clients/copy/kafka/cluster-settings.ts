@@ -1,4 +1,4 @@
-import { shellWord } from '../../../shared/base/shell-word.ts'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { checkClusterConfig } from '../../../shared/metadata/cluster-config.ts'
 import { TIMING_CONFIG } from '../../../shared/metadata/group-timing.ts'
 import { MIN_INSYNC } from '../../../shared/metadata/min-isr.ts'
@@ -53,11 +53,14 @@ export async function clusterSettings(client: KafkaClient): Promise<string[]> {
   )
   const limits = (quotas.entries ?? []).flatMap(({ entity, values }) => {
     if (entity.some(({ entityType }) => !Object.hasOwn(FLAGS, entityType))) return []
-    const who = entity.map(
-      ({ entityType, entityName }) =>
-        `--${FLAGS[entityType]}${entityName === null ? '-defaults' : `=${shellWord(entityName)}`}`,
+    const who = entity.map(({ entityType, entityName }) =>
+      entityName === null
+        ? [`--${FLAGS[entityType]}-defaults`, true]
+        : [`--${FLAGS[entityType]}`, entityName],
     )
-    return values.map(({ key, value }) => `dmq quota set ${who.join(' ')} ${shellWord(`${key}=${value}`)}`)
+    return values.map(({ key, value }) =>
+      commandLine('quota set', [`${key}=${value}`], Object.fromEntries(who)),
+    )
   })
   const configs = (defaults?.configs ?? []).filter(
     ({ name, value, configSource }) =>
@@ -89,8 +92,10 @@ export function configCommands(
   const commands = Map.groupBy(configs, ({ name }) =>
     Object.hasOwn(TIMING_CONFIG, name) ? TIMING_CONFIG : name,
   )
-  return Array.from(
-    commands.values(),
-    some => `dmq config set ${some.map(({ name, value }) => shellWord(`${name}=${value}`)).join(' ')}`,
+  return Array.from(commands.values(), some =>
+    commandLine(
+      'config set',
+      some.map(({ name, value }) => `${name}=${value}`),
+    ),
   )
 }

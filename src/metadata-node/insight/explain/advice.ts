@@ -1,3 +1,5 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
+
 /** Advice that knows which of its parts are commands, so that the console can set them as code. No name of a user can pose as one. */
 export class Advice {
   readonly remedy: string
@@ -13,8 +15,9 @@ export class Advice {
   }
 }
 
-export function dmq(words: string): Advice {
-  return new Advice(`dmq ${words}`, [`dmq ${words}`])
+export function dmq(...words: Parameters<typeof commandLine>): Advice {
+  const line = commandLine(...words)
+  return new Advice(line, [line])
 }
 
 export function advice(

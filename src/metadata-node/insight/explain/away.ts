@@ -31,7 +31,7 @@ function remedyOf({ brokerId, status, statusReason, incarnationId }: Broker): st
   if (status === 'SHUTTING_DOWN') return `wait until broker ${brokerId} has stopped, then start it again`
   if (statusReason === STARTING) return `wait until broker ${brokerId} has caught up with the metadata`
   if (incarnationId === null) return `a heartbeat of broker ${brokerId} brings it back`
-  return advice`start broker ${brokerId}, or look why its heartbeats do not arrive. If it is lost permanently: ${dmq(`broker decommission ${brokerId}`)}`
+  return advice`start broker ${brokerId}, or look why its heartbeats do not arrive. If it is lost permanently: ${dmq('broker decommission', [brokerId])}`
 }
 
 function whyGone(history: History, brokerId: number): Finding {

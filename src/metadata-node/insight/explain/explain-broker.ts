@@ -58,7 +58,7 @@ function statusOf(image: Image, history: History, broker: Broker): Finding[] {
   const away = awayFinding(image, history, broker)
   // A broker that was emptied and stopped is not missed.
   const isOver = status === 'OFFLINE' && drain?.mode === 'DECOMMISSION' && holdsNothing(image, brokerId)
-  return [isOver ? { ...away, ...advice`take it off the list: ${dmq(`broker remove ${brokerId}`)}` } : away]
+  return [isOver ? { ...away, ...advice`take it off the list: ${dmq('broker remove', [brokerId])}` } : away]
 }
 
 function holdsNothing(image: Image, brokerId: number): boolean {

@@ -1,6 +1,5 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
-import { shellWord } from '../../../shared/base/shell-word.ts'
 import type { Service } from '../../../shared/io/services.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
@@ -296,7 +295,7 @@ function groupFindings({ round, now }: ClusterFacts): Ranked[] {
         members === 0
           ? finding('NOBODY_READS', 'it has no members, and has committed nothing', last)
           : finding('COMMITTED_LAST', `it has ${counted(members, 'member')}, and has committed nothing`, last)
-      const remedy = advice`${members === 0 ? 'start' : 'look at'} its consumers. More: ${dmq(`explain group ${shellWord(name)}`)}`
+      const remedy = advice`${members === 0 ? 'start' : 'look at'} its consumers. More: ${dmq('explain group', [name])}`
       return ranked(
         'AT_RISK',
         'group',
@@ -315,7 +314,7 @@ function moveFindings({ image, brokers }: ClusterFacts): Ranked[] {
     ...brokers.flatMap(({ brokerId, drain, status }) => {
       if (drain === null || status === 'OFFLINE') return []
       const what = `broker ${brokerId} is ${drain.mode === 'DRAIN' ? 'drained' : 'decommissioned'}`
-      const remedy = advice`when it is to take part again: ${dmq(`broker undrain ${brokerId}`)}`
+      const remedy = advice`when it is to take part again: ${dmq('broker undrain', [brokerId])}`
       return [
         ranked('MOVING', 'broker', brokerId, finding('BROKER_DRAINS', what, { since: drain.since, remedy })),
       ]

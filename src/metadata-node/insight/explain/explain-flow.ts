@@ -1,7 +1,6 @@
 // Why a parent has long waited for its children.
 
 import { durationText } from '../../../shared/base/duration.ts'
-import { shellWord } from '../../../shared/base/shell-word.ts'
 import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { advice, dmq } from './advice.ts'
@@ -41,12 +40,12 @@ export function waitingParent(queue: QueueRow, lateMs: number, known?: KnownFlow
     return [
       finding('FLOW_WAITS', what, { remedy: advice`${command('explain queue', queue)} names the child` }),
     ]
-  const id = shellWord(parent.id)
+  const { id } = parent
   const hasFailed = child.phase === 'dead' || child.phase === 'removed'
   const why = `${jobText(parent)} waits for ${jobText(child)} in ${child.displayName}, ${whyNotDone(child, known!.queue)}`
   const remedy = hasFailed
-    ? advice`when that is fixed: ${command('job retry', queue, ` ${id}`)}. To give up: ${command('job cancel-flow', queue, ` ${id}`)}`
-    : advice`${dmq(`explain queue ${shellWord(child.displayName)}`)} says more, and ${command('job show', queue, ` ${id}`)} shows the flow`
+    ? advice`when that is fixed: ${command('job retry', queue, [id])}. To give up: ${command('job cancel-flow', queue, [id])}`
+    : advice`${dmq('explain queue', [child.displayName])} says more, and ${command('job show', queue, [id])} shows the flow`
   return [finding('FLOW_WAITS', what, { because: [finding('CHILD_WAITS', why)], remedy })]
 }
 
@@ -80,7 +79,7 @@ export function unsentFlows(queue: QueueRow): Finding[] {
       })
     return finding('FLOW_WAITS', `flows wait for the queue ${other}: ${untold}`, {
       because: [finding('CHILD_WAITS', reason)],
-      remedy: advice`they go on when it is served: ${dmq(`explain queue ${shellWord(other)}`)}. If it was deleted: ${dmq(`queue create ${shellWord(other)} --direct`)}`,
+      remedy: advice`they go on when it is served: ${dmq('explain queue', [other])}. If it was deleted: ${dmq('queue create', [other], { '--direct': true })}`,
     })
   })
 }

@@ -33,7 +33,7 @@ function failingKeys(queue: QueueRow, { failures, largest }: KnownKeys): Finding
       0,
       KEYS_TOLD,
     ),
-    remedy: advice`${command('queue keys', queue, ' --by failures')} lists the failing keys. To pause one: ${command('queue set-key', queue, ' --key KEY --pause')}`,
+    remedy: advice`${command('queue keys', queue, [], { '--by': 'failures' })} lists the failing keys. To pause one: ${command('queue set-key', queue, [], { '--key': 'KEY', '--pause': true })}`,
   })
 }
 
@@ -43,7 +43,7 @@ function fullKeys(queue: QueueRow, { full }: KnownKeys): Finding | null {
     one.scheduled + one.available + one.running + one.retrying + one.blocked
   return finding('KEYS_FULL', `${shownName(queue)} refuses new jobs for ${many(full.total, 'full key')}`, {
     because: toldOf('KEYS_FULL', full.keys, one => many(unfinishedOf(one), 'unfinished job')),
-    remedy: advice`allow a key more jobs with ${command('queue set-key', queue, ' --key KEY --max-jobs N')}, or drop its jobs with ${command('queue purge', queue, ' --key KEY')}`,
+    remedy: advice`allow a key more jobs with ${command('queue set-key', queue, [], { '--key': 'KEY', '--max-jobs': 'N' })}, or drop its jobs with ${command('queue purge', queue, [], { '--key': 'KEY' })}`,
   })
 }
 
@@ -60,7 +60,7 @@ function heldKeys(queue: QueueRow, { settings, largest, oldest }: KnownKeys): Fi
     `${jobsWait(held, shownName(queue))} for ${count === undefined ? 'keys' : many(count, 'key')}`,
     {
       because: toldOf('KEY_BACKLOG', keys, backlogText).slice(0, KEYS_TOLD),
-      remedy: advice`${command('queue set-key', queue, ' --key KEY --resume')} ends a pause or a hold, and --rate gives a key another rate`,
+      remedy: advice`${command('queue set-key', queue, [], { '--key': 'KEY', '--resume': true })} ends a pause or a hold, and --rate gives a key another rate`,
     },
   )
 }
@@ -73,7 +73,7 @@ function backlogs(queue: QueueRow, { largest, oldest }: KnownKeys): Finding | nu
   if (keys.length === 0) return null
   return finding('KEY_BACKLOG', `${shownName(queue)} has a backlog`, {
     because: toldOf('KEY_BACKLOG', keys, backlogText),
-    remedy: advice`${command('queue keys', queue)} lists all keys, and ${command('job list', queue, ' --key KEY')} the jobs of one`,
+    remedy: advice`${command('queue keys', queue)} lists all keys, and ${command('job list', queue, [], { '--key': 'KEY' })} the jobs of one`,
   })
 }
 

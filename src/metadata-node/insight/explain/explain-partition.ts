@@ -131,7 +131,7 @@ function whyItDoesNotLead(one: Case, preferred: number): Finding {
   if (!isInSync(partition, preferred)) return whyNotInSync(one, preferred)
   return finding('BALANCE_DUE', `broker ${preferred} is up and in sync again`, {
     since: broker.statusSince,
-    remedy: advice`its leaderships go back by themselves after leader.balance-delay-ms; at once: ${dmq(`leader elect ${name}`)}`,
+    remedy: advice`its leaderships go back by themselves after leader.balance-delay-ms; at once: ${dmq('leader elect', [name])}`,
   })
 }
 

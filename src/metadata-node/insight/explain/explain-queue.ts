@@ -1,5 +1,4 @@
 import { durationText } from '../../../shared/base/duration.ts'
-import { shellWord } from '../../../shared/base/shell-word.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
@@ -144,7 +143,7 @@ function copied({ queue, image }: KnownQueue): Finding[] {
     .filter(topic => image.topic(topic)?.config[COPY_OF])
     .map(topic =>
       finding('TOPIC_IS_COPY', `${topic} is the target of dmq copy, so its jobs are not handed out here`, {
-        remedy: advice`when its workers have stopped at the source: ${dmq(`topic promote ${topic}`)}`,
+        remedy: advice`when its workers have stopped at the source: ${dmq('topic promote', [topic])}`,
       }),
     )
 }
@@ -164,7 +163,7 @@ export function partlyPromoted({ name, topics, letterTopic }: QueueRow, image: I
         'TOPIC_IS_COPY',
         `the queue ${name} is only partly promoted: ${topic} is still the target of dmq copy, so ${what} wait`,
         {
-          remedy: dmq(`topic promote ${topic}`),
+          remedy: dmq('topic promote', [topic!]),
         },
       ),
     )
@@ -203,14 +202,14 @@ function skippedRuns(queue: QueueRow): Finding[] {
   const { skipping = [] } = queue.schedule ?? {}
   if (skipping.length === 0) return []
   const what = `the last run of ${skipping.map(contentText).join(', ')} was skipped, since the one before is unfinished`
-  const remedy = advice`${command('cron list', queue)} counts them, and ${command('job show', queue, ' NAME')} shows the unfinished run`
+  const remedy = advice`${command('cron list', queue)} counts them, and ${command('job show', queue, ['NAME'])} shows the unfinished run`
   return [finding('RUNS_SKIPPED', what, { remedy })]
 }
 
 function pausedRepeats(queue: QueueRow): Finding[] {
   const { paused = 0, topic } = queue.schedule ?? {}
   if (paused === 0) return []
-  const remedy = advice`${command('cron list', queue)} shows which, and ${command('cron resume', queue, ' NAME')} resumes one`
+  const remedy = advice`${command('cron list', queue)} shows which, and ${command('cron resume', queue, ['NAME'])} resumes one`
   return [finding('REPEATS_PAUSED', `${topic} has ${many(paused, 'paused repeating job')}`, { remedy })]
 }
 
@@ -246,7 +245,7 @@ function limits(queue: QueueView): Finding[] {
         'LIMIT_REACHED',
         `${shownName(queue)} hands out no more jobs: ${queue.running} are running, which is the limit`,
         {
-          remedy: advice`raise it: ${command('queue create', queue, ' -c share.partition.max.record.locks=10000')}`,
+          remedy: advice`raise it: ${command('queue create', queue, [], { '-c': 'share.partition.max.record.locks=10000' })}`,
         },
       ),
     ]
@@ -258,7 +257,7 @@ function limits(queue: QueueView): Finding[] {
     if (one.running >= (queue.settings?.maxRunning ?? queue.settings?.locksMax ?? Number.POSITIVE_INFINITY))
       return reached(
         `${name} hands out no more jobs: ${one.running} are running, which is the limit`,
-        advice`raise it: ${command('queue create', queue, ' -c share.partition.max.record.locks=10000')}`,
+        advice`raise it: ${command('queue create', queue, [], { '-c': 'share.partition.max.record.locks=10000' })}`,
       )
     if (one.unfinished < one.unfinishedMax) return []
     if (!one.isLeaderFull && !queue.isCoordinatorFull)
@@ -307,7 +306,7 @@ export function hungJob(queue: QueueRow, lateMs = LATE_MS): Finding[] {
   ]
   if (oldestRunningMs <= lateMs || harms.length === 0) return []
   const what = `a job of ${name} has run for ${durationText(oldestRunningMs)}: meanwhile the queue has ${harms.join(', and ')}`
-  const remedy = advice`${command('job list', queue, ' --state running')} names its worker. If it hangs, restart that worker, and give the handler a timeout`
+  const remedy = advice`${command('job list', queue, [], { '--state': 'running' })} names its worker. If it hangs, restart that worker, and give the handler a timeout`
   return [finding('JOB_RUNS_LONG', what, { remedy })]
 }
 
@@ -328,7 +327,7 @@ function isolatedJobs(queue: QueueView): Finding[] {
   const what = `the workers of ${many(count, 'job')} have died or lost their locks, perhaps by a poison job. So a worker gets only a few of these jobs at a time, and only one for a last attempt`
   const more =
     attempts < 3
-      ? advice`. With ${many(attempts, 'attempt')}, every crash has this effect: ${command('queue create', queue, ' --attempts 3')}`
+      ? advice`. With ${many(attempts, 'attempt')}, every crash has this effect: ${command('queue create', queue, [], { '--attempts': '3' })}`
       : ''
   return [
     finding('JOBS_ISOLATED', what, {
@@ -375,7 +374,7 @@ export function deadJobs(queue: QueueRow): Finding[] {
   const dead = unusualDeadIn(queue)
   if (dead === 0) return []
   const usual = queue.usualDead ? `: up to ${many(queue.usualDead, 'dead job')} would be usual` : ''
-  const remedy = advice`${command('job list', queue, ' --state dead')} shows why. When that is fixed: ${command('queue redrive', queue)}, or for one ${command('job retry', queue, ' ID')}. To drop them: ${command('queue purge', queue, ' --state dead')}`
+  const remedy = advice`${command('job list', queue, [], { '--state': 'dead' })} shows why. When that is fixed: ${command('queue redrive', queue)}, or for one ${command('job retry', queue, ['ID'])}. To drop them: ${command('queue purge', queue, [], { '--state': 'dead' })}`
   return [
     finding('JOBS_DEAD', `the queue ${shownName(queue)} has ${many(dead, 'dead job')}${usual}`, { remedy }),
   ]
@@ -397,7 +396,7 @@ function refusedJobs({ queue, refused, image }: KnownQueue): Finding[] {
         'SCHEDULE_LATE',
         `${schedule.topic} has no leader that is ready, so no scheduled job is delivered`,
         {
-          remedy: dmq(`explain partition ${schedule.topic}-0`),
+          remedy: dmq('explain partition', [`${schedule.topic}-0`]),
         },
       ),
     ]
@@ -413,7 +412,7 @@ function refusedJobs({ queue, refused, image }: KnownQueue): Finding[] {
       `the topic refuses ${many(refused.length, 'scheduled job')}; each is tried every minute`,
       {
         because,
-        remedy: advice`change the config of the topic, or remove them: ${command('job remove', queue, ' ID')}`,
+        remedy: advice`change the config of the topic, or remove them: ${command('job remove', queue, ['ID'])}`,
       },
     ),
   ]
@@ -425,7 +424,7 @@ function lost({ queue, image }: KnownQueue): Finding[] {
   const remedy =
     image.topic(topic)?.config[RETENTION_WAITS_FOR] === queue.name
       ? `retention.ms waits for this queue. Look at retention.bytes and cleanup.policy of ${topic}, and at who deletes records`
-      : advice`let retention wait for it: ${dmq(`topic alter ${topic} -c ${shellWord(`${RETENTION_WAITS_FOR}=${queue.name}`)}`)}`
+      : advice`let retention wait for it: ${dmq('topic alter', [topic], { '-c': `${RETENTION_WAITS_FOR}=${queue.name}` })}`
   const what = `${many(queue.deleted, 'job')} of ${shownName(queue)} got lost: records were deleted before they were finished`
   return [finding('JOBS_LOST', what, { remedy })]
 }
@@ -474,7 +473,7 @@ export function withOtherReaders(
       readers.length === 0 &&
       queue.settings!.order !== 'key' &&
       queue.workers.every(({ protocol }) => protocol === 'http')
-    const remedy = advice`nobody else reads its topic, so it can be a direct queue, which is faster: ${command('queue create', queue, ' --direct')}`
+    const remedy = advice`nobody else reads its topic, so it can be a direct queue, which is faster: ${command('queue create', queue, [], { '--direct': true })}`
     return findings.map(one => (mayBeDirect && one.code === 'HEALTHY' ? { ...one, ...remedy } : one))
   }
   if (readers.length === 0) return [...findings]
@@ -483,7 +482,7 @@ export function withOtherReaders(
   return [
     ...findings,
     finding('READERS_MISS_JOBS', what, {
-      remedy: advice`nothing, if they need only the events. If they need the sent jobs too: ${command('queue create', queue, ' --no-direct')}`,
+      remedy: advice`nothing, if they need only the events. If they need the sent jobs too: ${command('queue create', queue, [], { '--no-direct': true })}`,
     }),
   ]
 }

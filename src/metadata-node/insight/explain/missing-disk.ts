@@ -26,5 +26,5 @@ export function whyDiskMissing(image: Image, broker: Broker): Finding | null {
 
 /** `name`: the partition that waits; `--all` for all of them. */
 export function diskRemedy(brokerIds: readonly number[], name: string): Advice {
-  return advice`start broker ${brokerIds.join(' or ')} with its disk mounted, and it leads again; if the disk is lost permanently, ${dmq(`leader elect ${name} --unclean`)} gives up its records`
+  return advice`start broker ${brokerIds.join(' or ')} with its disk mounted, and it leads again; if the disk is lost permanently, ${dmq('leader elect', [name], { '--unclean': true })} gives up its records`
 }

@@ -35,7 +35,7 @@ export function missingVoters(
   const missing = configured.filter(({ id }) => outside.includes(id))
   const { id, host, port } = missing[0]!
   const what = `the quorum has only ${counted(count, 'voter')} of ${configured.length}: ${margin}. Metadata nodes outside it: ${missing.map(one => one.id).join(', ')}`
-  const remedy = advice`start metadata node ${id}, and run ${dmq(`quorum add ${id} --url ${httpUrl(host, port)}`)}. If it is to stay out, take it out of --voters or services.json`
+  const remedy = advice`start metadata node ${id}, and run ${dmq('quorum add', [id], { '--url': httpUrl(host, port) })}. If it is to stay out, take it out of --voters or services.json`
   return [
     finding(
       'VOTER_MISSING',

@@ -74,10 +74,10 @@ function remedyOf({ image, topic, partition, name }: Case): Advice {
   const { lastKnownLeader, replicas } = partition
   const wanted = elr.length > 0 ? elr : lastKnownLeader === null ? [] : [lastKnownLeader]
   const isHere = (id: number): boolean => image.broker(id) !== undefined
-  const lossy = advice`${dmq(`leader elect ${name} --unclean`)} gives up what only others hold`
+  const lossy = advice`${dmq('leader elect', [name], { '--unclean': true })} gives up what only others hold`
 
   if (!replicas.some(isHere))
-    return advice`every broker that held ${name} was removed: delete ${topic.name} (${dmq(`topic delete ${topic.name}`)}) and create it again`
+    return advice`every broker that held ${name} was removed: delete ${topic.name} (${dmq('topic delete', [topic.name])}) and create it again`
 
   const startable = wanted.filter(isHere)
   const withoutDisk = replicas.filter(id => isHere(id) && waitsForDisk(image.broker(id)!, partition))

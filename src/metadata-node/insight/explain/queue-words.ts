@@ -1,4 +1,4 @@
-import { shellWord } from '../../../shared/base/shell-word.ts'
+import type { Flags } from '../../../shared/base/command-line.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { type Advice, dmq } from './advice.ts'
@@ -6,8 +6,13 @@ import { type Advice, dmq } from './advice.ts'
 const KEY_LENGTH = 100
 
 /** Only the commands for an existing queue know it by the name that its application gave it. */
-export function command(words: string, queue: QueueRow, rest = ''): Advice {
-  return dmq(`${words} ${shellWord(words === 'queue create' ? queue.name : shownName(queue))}${rest}`)
+export function command(
+  verb: string,
+  queue: QueueRow,
+  names: readonly string[] = [],
+  flags: Flags = {},
+): Advice {
+  return dmq(verb, [verb === 'queue create' ? queue.name : shownName(queue), ...names], flags)
 }
 
 export function shownName({ name, displayName = name }: QueueRow): string {

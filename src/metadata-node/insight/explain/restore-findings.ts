@@ -53,7 +53,7 @@ export function whyItWaits({ image, history, name }: Waiting, verdict: Explained
       since,
       ...more,
     })
-  const giveUp = dmq(`leader elect ${name} --unclean`)
+  const giveUp = dmq('leader elect', [name], { '--unclean': true })
 
   switch (verdict.kind) {
     case 'waits': {
@@ -118,7 +118,7 @@ export function recordsMissing(image: Image, name: string, missing: Missing): Fi
     : missingInSnapshots(name, missing)
   return finding('RECORDS_MISSING', what, {
     since: cluster.recoveredAt!,
-    remedy: advice`${remedy}. To go on without these records: ${dmq(`leader elect ${name} --unclean`)}`,
+    remedy: advice`${remedy}. To go on without these records: ${dmq('leader elect', [name], { '--unclean': true })}`,
   })
 }
 
@@ -154,7 +154,7 @@ export function keptLogs(brokerId: number, { count, logs }: NonNullable<StorageH
     'LOGS_KEPT',
     `broker ${brokerId} keeps ${counted(count, 'log')} that no partition serves: ${names}${more}`,
     {
-      remedy: advice`they may have records that the cluster lacks. To read or delete them: ${dmq(`broker kept-logs ${brokerId}`)}`,
+      remedy: advice`they may have records that the cluster lacks. To read or delete them: ${dmq('broker kept-logs', [brokerId])}`,
     },
   )
 }

@@ -1,5 +1,4 @@
 import { counted } from '../../../shared/base/counted.ts'
-import { shellWord } from '../../../shared/base/shell-word.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Loss } from '../../../shared/protocol/rest/group-schemas.ts'
 import { isNearRetention } from '../../../shared/protocol/rest/near-retention.ts'
@@ -36,9 +35,8 @@ function deletedUnread(groupId: string, losses: readonly Loss[]): Finding[] {
       ),
     left => finding('DELETED_UNREAD', `${counted(left, 'more partition')} with a smaller loss`),
   )
-  const group = shellWord(groupId)
   const remedy = losses.some(({ skippedAt }) => skippedAt === null)
-    ? advice`get them again from their source or a backup, and start its consumers. With auto.offset.reset=latest they would also skip what is left; ${dmq(`group reset-offsets ${group} --shift 0`)} moves just these partitions to their first record. If nobody needs the group: ${dmq(`group delete ${group}`)}`
+    ? advice`get them again from their source or a backup, and start its consumers. With auto.offset.reset=latest they would also skip what is left; ${dmq('group reset-offsets', [groupId], { '--shift': '0' })} moves just these partitions to their first record. If nobody needs the group: ${dmq('group delete', [groupId])}`
     : 'get them again from their source or a backup, and make its consumers faster or the retention longer. This is told for an hour'
   return [
     finding('DELETED_UNREAD', `group ${groupId} has lost records: ${lossText(totalLoss(losses))}`, {
@@ -58,7 +56,7 @@ function nearsRetention(groupId: string, offsets: readonly Used[]): Finding[] {
       finding('NEARS_RETENTION', `in ${topic}-${partition}, ${useText(retentionUsed!)}`),
     left => finding('NEARS_RETENTION', `${counted(left, 'more partition')} with more time`),
   )
-  const remedy = advice`let its consumers catch up, or raise retention.ms and retention.bytes: ${dmq(`topic alter ${near[0]!.topic} --config retention.ms=-1 --config retention.bytes=-1`)} keeps everything, as long as the disks have room`
+  const remedy = advice`let its consumers catch up, or raise retention.ms and retention.bytes: ${dmq('topic alter', [near[0]!.topic], { '--config': ['retention.ms=-1', 'retention.bytes=-1'] })} keeps everything, as long as the disks have room`
   return [
     finding('NEARS_RETENTION', `group ${groupId} is about to lose records to retention`, { because, remedy }),
   ]
@@ -78,7 +76,7 @@ export function retentionFindingsOfAll(
       all,
       GROUPS_TOLD,
       group => {
-        const remedy = advice`${dmq(`explain group ${shellWord(group.name)}`)} names the partitions, and what to do`
+        const remedy = advice`${dmq('explain group', [group.name])} names the partitions, and what to do`
         return {
           name: group.name,
           found: finding(code, `group ${group.name || '""'} ${fact}: ${detail(group)}`, { remedy }),

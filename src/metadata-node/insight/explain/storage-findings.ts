@@ -83,7 +83,7 @@ export function recordsDamaged(brokerId: number, names: readonly string[], count
     'RECORDS_DAMAGED',
     `broker ${brokerId} cannot read some records of ${names.join(', ')}${more}: consumers wait there`,
     {
-      remedy: advice`they are copied from other replicas by themselves. If this stays: ${dmq(`topic damage ${names[0]}`)}`,
+      remedy: advice`they are copied from other replicas by themselves. If this stays: ${dmq('topic damage', [names[0]!])}`,
     },
   )
 }
@@ -114,7 +114,7 @@ export function lostTransaction(name: string, { producerId, firstOffset }: Undec
     'TRANSACTION_LOST',
     `nobody knows how the transaction of producer ${producerId} from offset ${firstOffset} of ${name} has ended: read_committed consumers wait behind it`,
     {
-      remedy: advice`find out whether its records should count; then ${dmq(`transaction resolve ${name} ${firstOffset} --commit`)}, or --abort`,
+      remedy: advice`find out whether its records should count; then ${dmq('transaction resolve', [name, firstOffset], { '--commit': true })}, or --abort`,
     },
   )
 }

@@ -42,7 +42,7 @@ export function lostInBucket(names: readonly string[], count = names.length): Fi
     'RECORDS_DAMAGED',
     `the bucket has lost records of ${someOf(names, count)}: consumers wait there, unless the leader has them on its disk`,
     {
-      remedy: advice`put the objects back, for example from the versions of the bucket. Replicas that have the records upload them again by themselves. To see what is lost: ${dmq(`topic damage ${names[0]}`)}`,
+      remedy: advice`put the objects back, for example from the versions of the bucket. Replicas that have the records upload them again by themselves. To see what is lost: ${dmq('topic damage', [names[0]!])}`,
     },
   )
 }

@@ -1,5 +1,6 @@
 // It stands apart from the schemas, so that a worker loads no schema library.
 
+import { commandLine } from '../../base/command-line.ts'
 import { FAILURE_LIMITS } from '../../base/failure-limits.ts'
 
 export const TRACKED_STATES = ['delayed', 'prioritized', 'waiting', 'active', 'completed', 'failed'] as const
@@ -82,7 +83,7 @@ export function earlierAttemptsIn(runHeader: string): number {
 export function tooLargeFor(queue: string, what: string, bytes: number, bytesMax: number): string {
   const advice =
     bytes <= TRACKED_LIMITS.jobBytes
-      ? `Raise its jobBytesMax (max.message.bytes of its topics) with: dmq queue create ${queue} --job-size ${Math.ceil(bytes / 2 ** 20)}MiB`
+      ? `Raise its jobBytesMax (max.message.bytes of its topics) with: ${commandLine('queue create', [queue], { '--job-size': `${Math.ceil(bytes / 2 ** 20)}MiB` })}`
       : `jobBytesMax can be ${TRACKED_LIMITS.jobBytes} at most: store large data elsewhere, and pass its address`
   return `${what} has ${bytes} bytes, and the queue ${queue} takes ${bytesMax}. ${advice}`
 }

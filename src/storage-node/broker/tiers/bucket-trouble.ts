@@ -1,3 +1,4 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -25,7 +26,7 @@ export async function bucketTroubleOf(
     return failed(`${what} cannot read them now: ${told.cause}. Try again when the bucket is back`)
   if (told.isLost)
     return failed(
-      `the bucket has lost records of ${name} (log event tier.lost). See what is lost: dmq topic damage ${name}`,
+      `the bucket has lost records of ${name} (log event tier.lost). See what is lost: ${commandLine('topic damage', [name])}`,
     )
   if (!told.isLoading) return null
   return {

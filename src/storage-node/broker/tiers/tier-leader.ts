@@ -1,4 +1,5 @@
 import { assert } from '../../../shared/base/assert.ts'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import type { TierCommit } from '../../../shared/metadata/commands/commit-tier.ts'
 import { NO_TIERS, type OffsetRange, type TierRow } from '../../../shared/metadata/tier.ts'
 import type { Footer } from '../../tiers/footer.ts'
@@ -185,7 +186,7 @@ export class TierLeader {
     if (!(error instanceof DamagedObject)) throw error
     const name = `${this.#parts.clusterView.image.topicById(this.#held.topicId)?.name}-${this.#held.id}`
     throw new DamagedObject(
-      `it waits for its last object. Put that back, or go on without it by dmq topic damage ${name} --give-up. ${error.message}`,
+      `it waits for its last object. Put that back, or go on without it by ${commandLine('topic damage', [name], { '--give-up': true })}. ${error.message}`,
     )
   }
 

@@ -1,3 +1,4 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { SCHEDULES_DELIVER_ONCE, supports } from '../../../shared/metadata/features.ts'
 import { isUniqueProducerId } from '../../../shared/metadata/producer-id-ranges.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -42,7 +43,7 @@ export class TargetWriter {
     const target = this.#broker.clusterView.image.topic(name)
     if (target === undefined) return `its target, the topic ${name}, does not exist`
     return target.config[COPY_OF]
-      ? `its target, ${name}, is being copied. Run: dmq topic promote ${name}`
+      ? `its target, ${name}, is being copied. Run: ${commandLine('topic promote', [name])}`
       : target
   }
 

@@ -1,3 +1,4 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { after, allOf, type Soon } from '../../../shared/base/soon.ts'
@@ -420,6 +421,6 @@ export function unknownQueue(group: string): DmqError {
 function notServed({ group }: Source): DmqError {
   return new DmqError(
     'COORDINATOR_NOT_AVAILABLE',
-    `no partition of the queue ${group} is served now: its leaders or its coordinator are missing. Try again; dmq explain queue ${group} says more`,
+    `no partition of the queue ${group} is served now: its leaders or its coordinator are missing. Try again; ${commandLine('explain queue', [group])} says more`,
   )
 }

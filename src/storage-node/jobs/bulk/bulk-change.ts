@@ -2,6 +2,7 @@
 // moves meanwhile is met in a later place.
 
 import { Check } from 'typebox/value'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { PURGES_TAKE_DYING_JOBS, supports } from '../../../shared/metadata/features.ts'
@@ -92,7 +93,7 @@ async function begin(bulk: Bulk): Promise<number> {
   if (dropsRanges && copy?.config[COPY_OF] && phases.includes('running') && phases.length > 1)
     throw new DmqError(
       'INVALID_TOPIC',
-      `${copy.name} is being copied. Run first: dmq topic promote ${copy.name}`,
+      `${copy.name} is being copied. Run first: ${commandLine('topic promote', [copy.name])}`,
     )
   const facts = await scheduleFactsOf(bulk)
   cursor.scheduleEnd = facts.leader?.end ?? -1

@@ -1,3 +1,4 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
@@ -264,7 +265,7 @@ export class LetterSource implements JobSource {
     if (result === 'reopened') return
     throw new DmqError(
       'UNKNOWN_JOB',
-      `the record of this job is not in ${topic.name} any more. To send its dead letter as a new job: dmq queue redrive ${queue} --append --search ${found.job.partition}:${found.job.offset}`,
+      `the record of this job is not in ${topic.name} any more. To send its dead letter as a new job: ${commandLine('queue redrive', [queue], { '--append': true, '--search': `${found.job.partition}:${found.job.offset}` })}`,
     )
   }
 

@@ -1,3 +1,4 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -40,6 +41,6 @@ export function directFault({ cluster }: Image, groupId: string): ApiError | nul
   if (!shareRulesOf(cluster, groupId).isDirect) return null
   return refusal(
     'INVALID_REQUEST',
-    `${groupId} is a direct queue, whose jobs only workers over HTTP can get. Choose another group id, or end direct delivery with: dmq queue create ${groupId} --no-direct`,
+    `${groupId} is a direct queue, whose jobs only workers over HTTP can get. Choose another group id, or end direct delivery with: ${commandLine('queue create', [groupId], { '--no-direct': true })}`,
   )
 }

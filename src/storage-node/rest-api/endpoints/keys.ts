@@ -1,3 +1,4 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { KEYS_CAN_BE_SEARCHED } from '../../../shared/metadata/features.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
@@ -77,7 +78,7 @@ export const handleSetKey = storageEndpoint(routes.setKeyAtStorage, async (conte
   const view = await context.jobs.tracked.ask('setKey', schedule, { body: checked })
   if (view === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
   const isIgnored = (body.weight ?? 1) !== 1 && !shareRulesOf(context.node.image.cluster, queue).isFair
-  const warning = `the weight is stored, and has no effect until the queue is fair: dmq queue create ${queue} --fair`
+  const warning = `the weight is stored, and has no effect until the queue is fair: ${commandLine('queue create', [queue], { '--fair': true })}`
   const mayRead = context.security.accessOf(call.caller).sees(onTopic('READ', schedule.name))
   if (view !== 'noRoom') return { ...(mayRead ? view : withoutReason(view)), ...(isIgnored && { warning }) }
   throw new DmqError(

@@ -1,3 +1,4 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { delayIn, dueTimeIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
@@ -112,7 +113,7 @@ export function scheduleOf(context: StorageContext, name: string): Topic {
   if (topic.config[COPY_OF])
     throw new DmqError(
       'INVALID_TOPIC',
-      `${name} is being copied, and is not a schedule until dmq topic promote ${name}`,
+      `${name} is being copied, and is not a schedule until ${commandLine('topic promote', [name])}`,
     )
   return topic
 }

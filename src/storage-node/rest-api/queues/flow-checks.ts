@@ -1,5 +1,6 @@
 // What the asked node checks of a flow, since it knows all queues. Nothing of a flow that fails here is stored.
 
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { flowFault, needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
@@ -52,7 +53,7 @@ async function faultOf(
     if (statusesOf(node.image, queue) === null)
       return {
         code: 'UNKNOWN_GROUP',
-        message: `a job of the flow is for ${queue}, and there is no such queue, or it is a copy that is not promoted. Create it with: dmq queue create ${queue} --direct`,
+        message: `a job of the flow is for ${queue}, and there is no such queue, or it is a copy that is not promoted. Create it with: ${commandLine('queue create', [queue], { '--direct': true })}`,
       }
     if (directScheduleOf(node.image, queue) === null)
       return { code: 'QUEUE_IS_NOT_DIRECT', message: needsDirect(queue, 'a flow needs') }

@@ -1,5 +1,6 @@
 // What a caller may see of the jobs of a queue, and do to them.
 
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
@@ -56,7 +57,10 @@ export async function openToChange(
   const { name, config } = onlyTopicOf(queue.topics)
   requireLevel(context, messages.changeJobs, `to ${action} a single job needs`)
   if (!config[COPY_OF]) return queue
-  throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
+  throw new DmqError(
+    'INVALID_TOPIC',
+    `${name} is being copied. Run first: ${commandLine('topic promote', [name])}`,
+  )
 }
 
 /** What a filter finds tells what the jobs have. Dead jobs are for those who may read the dead-letter queue, wherever they are stored. */

@@ -1,3 +1,4 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
@@ -20,13 +21,16 @@ export function requireStatuses(context: StorageContext, queue: string): Topic {
   if (schedule !== null) return schedule
   const name = scheduleNameOf(queue)
   if (image.topic(name)?.config[COPY_OF])
-    throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
+    throw new DmqError(
+      'INVALID_TOPIC',
+      `${name} is being copied. Run first: ${commandLine('topic promote', [name])}`,
+    )
   if (ownConfigOf(image.cluster, { kind: 'group', name: queue }) === undefined) throw unknownQueue(queue)
   throw new DmqError(
     'INVALID_REQUEST',
     image.topic(queue) === undefined
       ? `the queue ${queue} reads a topic of another name. Only the queue with the name of a topic can track its jobs`
-      : `the queue ${queue} has no schedule, which keeps the statuses of its jobs. Run: dmq queue create ${queue}`,
+      : `the queue ${queue} has no schedule, which keeps the statuses of its jobs. Run: ${commandLine('queue create', [queue])}`,
   )
 }
 

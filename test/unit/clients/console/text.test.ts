@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import fc from '../../../../harness/fast-check.ts'
-import { needsPosix } from '../../../../harness/platform.ts'
-import { dmq } from '../../../../src/clients/console/text/commands.ts'
 import { shown } from '../../../../src/clients/console/text/content.ts'
 import { csv } from '../../../../src/clients/console/text/export.ts'
 import { lineDiff } from '../../../../src/clients/console/text/line-diff.ts'
@@ -34,13 +31,6 @@ test('no cell of an export begins as a formula, wherever a spreadsheet splits', 
     assert.doesNotMatch(file, /([;\t\r\n]|,")[\s"]*[=+\-@]/)
   })
   fc.assert(property, { seed: 1, numRuns: 2_000 })
-})
-
-test('a shell takes the names in a command as they are', needsPosix('sh'), () => {
-  const name = `-a'b" $(false); \n*`
-  const line = dmq('group delete', [name], { '--topic': [name, ''], '--yes': true, '--no': false })
-  const words = execFileSync('sh', ['-c', `dmq() { printf '%s\\0' "$@"; }; ${line}`], { encoding: 'utf8' })
-  assert.deepEqual(words.split('\0'), ['group', 'delete', `--topic=${name}`, '--yes', '--', name, ''])
 })
 
 test('a timestamp that is no date stays a number', () => {

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -12,7 +13,6 @@ import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.ts
 import { Choice, Field, useFields } from '../../parts/fields.tsx'
 import { type Column, PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
 import { href, useQuery } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 
 type User = UserList['users'][number]
 type WithRoles = { readonly roles: readonly string[] }
@@ -80,7 +80,7 @@ function UserActions({ user, roles }: WithRoles & { readonly user: User }): VNod
           <Dialog title={`Delete user ${name}`} close={close}>
             <ActionForm
               verb="Delete"
-              command={dmq('user delete', [name])}
+              command={commandLine('user delete', [name])}
               confirm={name}
               run={() => write(routes.deleteUser, ofUser(name)).then(close)}
             >
@@ -105,7 +105,7 @@ function ChangeRole({ user, roles, close }: Closable & WithRoles & { readonly us
     <Dialog title={`Roles of ${user.name}`} close={close}>
       <ActionForm
         verb={has ? 'Revoke' : 'Grant'}
-        command={dmq(has ? 'role revoke' : 'role grant', [role, user.name])}
+        command={commandLine(has ? 'role revoke' : 'role grant', [role, user.name])}
         run={run}
       >
         <p>It has {user.roles.join(', ') || 'no role'}.</p>
@@ -123,7 +123,12 @@ function NewSecret({ name, close }: Closable & { readonly name: string }): VNode
       {made !== null ? (
         <Secret user={made} />
       ) : (
-        <ActionForm verb="Make a secret" command={dmq('user password', [name])} confirm={name} run={run}>
+        <ActionForm
+          verb="Make a secret"
+          command={commandLine('user password', [name])}
+          confirm={name}
+          run={run}
+        >
           <p>
             The old one is invalid from then on, and the connections of this user end. To change your own, use
             the command.
@@ -146,7 +151,7 @@ export function CreateUser({ roles, close }: Closable & WithRoles): VNode {
     roles: fields.role === '' ? [] : [fields.role],
     acls: applicationAcls(`User:${name}`, { produce, consume }),
   }
-  const command = dmq('user create', [name], {
+  const command = commandLine('user create', [name], {
     '--role': fields.role,
     '--produce': produce,
     '--consume': consume,

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -11,7 +12,6 @@ import { Charts } from '../../parts/charts.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Explanation } from '../../parts/findings.tsx'
 import { href } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import { count, size, UNKNOWN } from '../../text/numbers.ts'
 import { type Broker, BrokerMark, diskText } from './broker-table.tsx'
 import { Moves } from './brokers.tsx'
@@ -89,7 +89,7 @@ function Actions({ broker: { brokerId, drain, status } }: { readonly broker: Bro
             <Dialog title={`Take broker ${brokerId} back`} close={close}>
               <ActionForm
                 verb="Take back"
-                command={dmq('broker undrain', [brokerId])}
+                command={commandLine('broker undrain', [brokerId])}
                 run={() => write(routes.undrain, { params: { brokerId } }).then(close)}
               >
                 <p>

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import type { Static } from 'typebox'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import type { PlanSchema } from '../../../../shared/protocol/rest/history-schemas.ts'
 import type { RebalanceAnswer } from '../../../../shared/protocol/rest/move-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -9,7 +10,6 @@ import type { Closable } from '../../parts/dialog.tsx'
 import { Change, PartitionChanges } from '../../parts/partition-changes.tsx'
 import { PlanDialog } from '../../parts/plan.tsx'
 import { PAGE_ROWS, Table } from '../../parts/table.tsx'
-import { dmq } from '../../text/commands.ts'
 import { count, some } from '../../text/numbers.ts'
 
 export type PlanView = Static<typeof PlanSchema>
@@ -40,7 +40,7 @@ export function BrokerPlan({
       title={`${VERBS[action]} broker ${brokerId}`}
       close={close}
       make={make}
-      action={{ verb: VERBS[action], command: dmq(`broker ${action}`, [brokerId]), apply }}
+      action={{ verb: VERBS[action], command: commandLine(`broker ${action}`, [brokerId]), apply }}
     >
       {show}
     </PlanDialog>

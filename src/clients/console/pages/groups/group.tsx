@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { GroupView } from '../../../../shared/protocol/rest/group-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
@@ -11,7 +12,6 @@ import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Explanation } from '../../parts/findings.tsx'
 import { PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
 import { go, href } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import { count, span } from '../../text/numbers.ts'
 import { GroupMark } from './groups.tsx'
 import { ResetOffsets } from './reset-offsets.tsx'
@@ -33,7 +33,7 @@ export function GroupPage({ group }: { readonly group: string }): VNode {
               <Dialog title={`Delete ${group}`} close={close}>
                 <ActionForm
                   verb="Delete"
-                  command={dmq('group delete', [group])}
+                  command={commandLine('group delete', [group])}
                   confirm={group}
                   run={() => write(routes.deleteGroup, ofGroup(group)).then(() => go('#/groups'))}
                 >

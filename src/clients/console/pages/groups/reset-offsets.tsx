@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { RequestFailed } from '../../../../shared/protocol/rest/client/request-failed.ts'
 import type { GroupView, ResetAnswer, ResetBody } from '../../../../shared/protocol/rest/group-schemas.ts'
@@ -11,7 +12,6 @@ import { Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
 import { Choice, Field, numberIn, TimeField, useFields } from '../../parts/fields.tsx'
 import { Table } from '../../parts/table.tsx'
-import { dmq } from '../../text/commands.ts'
 import { count, some } from '../../text/numbers.ts'
 
 const KINDS = {
@@ -71,7 +71,7 @@ export function ResetOffsets({
     reset({
       offsets: moves.map(({ before: _, after, ...where }) => ({ ...where, offset: after })),
     }).then(close)
-  const command = dmq('group reset-offsets', [groupId], {
+  const command = commandLine('group reset-offsets', [groupId], {
     '--to': place.to,
     '--shift': place.shift,
     '--topic': topic,

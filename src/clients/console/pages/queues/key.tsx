@@ -1,5 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import { PHASES_OF } from '../../../../shared/protocol/rest/job-phases.ts'
 import type { KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
@@ -11,7 +12,6 @@ import { useRead } from '../../api/use-read.ts'
 import { Facts, Problem, Time, Title } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
 import { href } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import { span } from '../../text/numbers.ts'
 import { ACTIONS, type Rights } from './jobs/actions.ts'
 import { ChangeAll } from './jobs/change-all.tsx'
@@ -108,7 +108,7 @@ function PauseKey({ queue, view, close }: OfKey & Closable): VNode {
     <Dialog title={`${verb} the key ${printable(key)}`} close={close}>
       <ActionForm
         verb={verb}
-        command={dmq('queue set-key', [queue], { '--key': key, [`--${verb.toLowerCase()}`]: true })}
+        command={commandLine('queue set-key', [queue], { '--key': key, [`--${verb.toLowerCase()}`]: true })}
         run={() => write(routes.setKey, { ...ofGroup(queue), body: { key, isPaused } }).then(close)}
       >
         <p>

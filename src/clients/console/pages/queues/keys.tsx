@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { KeyView, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -11,7 +12,6 @@ import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.ts
 import { Choice, Field, numberIn, useFields } from '../../parts/fields.tsx'
 import { Table } from '../../parts/table.tsx'
 import { go, href, hrefWith, useQuery } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import { lineOf } from '../../text/content.ts'
 import { count, span } from '../../text/numbers.ts'
 
@@ -172,7 +172,7 @@ export function ChangeKey({ queue, view, close }: OfKey & Closable): VNode {
     maxJobs: numberOf(limits.maxJobs),
     resets,
   }
-  const command = dmq('queue set-key', [queue], {
+  const command = commandLine('queue set-key', [queue], {
     '--key': key,
     [`--${state}`]: state !== before.state,
     '--reset': resets,

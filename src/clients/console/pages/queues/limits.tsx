@@ -1,12 +1,12 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import type { LimitsBody } from '../../../../shared/protocol/rest/queue-limit-schemas.ts'
 import type { QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
 import { Choice, Field, numberIn, useFields } from '../../parts/fields.tsx'
-import { dmq } from '../../text/commands.ts'
 import { count } from '../../text/numbers.ts'
 
 type Settings = NonNullable<QueueView['settings']>
@@ -55,7 +55,7 @@ export function Limits({
     maxJobsPerKey: numberOf('maxJobsPerKey'),
     isPinned: changed('lasts') && values.lasts === 'pin',
   }
-  const command = dmq('queue limit', [name], {
+  const command = commandLine('queue limit', [name], {
     '--rate': changed('rate'),
     '--burst': numberOf('burst'),
     '--max-running': numberOf('maxRunning'),

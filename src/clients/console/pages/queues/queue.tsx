@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
@@ -13,7 +14,6 @@ import { Explanation } from '../../parts/findings.tsx'
 import { PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
 import { go, href, hrefWith, replace, route, useQuery } from '../../state/route.ts'
 import { useStore } from '../../state/store.ts'
-import { dmq } from '../../text/commands.ts'
 import { count, span } from '../../text/numbers.ts'
 import type { Rights } from './jobs/actions.ts'
 import { JobPage } from './jobs/job.tsx'
@@ -235,7 +235,7 @@ function Pause({ queue, close }: OfQueue & Closable): VNode {
     <Dialog title={`${verb} ${queue.displayName ?? queue.name}`} close={close}>
       <ActionForm
         verb={verb}
-        command={dmq(`queue ${verb.toLowerCase()}`, [queue.name])}
+        command={commandLine(`queue ${verb.toLowerCase()}`, [queue.name])}
         run={() => write(resumes ? routes.resumeQueue : routes.pauseQueue, ofGroup(queue.name)).then(close)}
       >
         <p>

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../../shared/base/schedule-name.ts'
 import {
@@ -18,7 +19,6 @@ import { Command, Empty, Problem, Time } from '../../parts/basics.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { PAGE_ROWS, Table } from '../../parts/table.tsx'
 import { adjust, hrefWith, useQuery } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import { lineOf } from '../../text/content.ts'
 import { count } from '../../text/numbers.ts'
 
@@ -142,7 +142,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
           <Dialog title={`${verb}: ${name}`} close={close}>
             <ActionForm
               verb={verb}
-              command={dmq(`cron ${command}`, [queue, name])}
+              command={commandLine(`cron ${command}`, [queue, name])}
               run={() =>
                 write(route, {
                   params: { topic },
@@ -171,7 +171,9 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
       {data !== null && repeats.length === 0 && data.next === null && (
         <Empty>
           <p>{named === '' ? 'No job repeats.' : 'No repeating job has exactly this name.'}</p>
-          {named === '' && <Command line={dmq('cron set', [queue, 'daily'], { '--cron': '30 2 * * *' })} />}
+          {named === '' && (
+            <Command line={commandLine('cron set', [queue, 'daily'], { '--cron': '30 2 * * *' })} />
+          )}
         </Empty>
       )}
       {repeats.length > 0 && (

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import type { TopicFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
 import type { RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { Command, Empty, Mark, Problem, Time } from '../../parts/basics.tsx'
@@ -9,7 +10,6 @@ import { type Column, Table } from '../../parts/table.tsx'
 import { hrefWith, leave, useQuery } from '../../state/route.ts'
 import { isHeld, setting } from '../../state/settings.ts'
 import { useStore } from '../../state/store.ts'
-import { dmq } from '../../text/commands.ts'
 import { contentToShow, READINGS, type Reading } from '../../text/content.ts'
 import { csv, jsonLines } from '../../text/export.ts'
 import { count, size, some } from '../../text/numbers.ts'
@@ -107,7 +107,7 @@ export function Records({
       {isAll && isWhole && found.records.length === 0 ? (
         <Empty>
           <p>This topic has no records.</p>
-          {mayWrite && <Command line={dmq('produce', [topic], { '--value': 'hello' })} />}
+          {mayWrite && <Command line={commandLine('produce', [topic], { '--value': 'hello' })} />}
         </Empty>
       ) : (
         <div class="tools foot">
@@ -247,7 +247,7 @@ function commandOf(
   const place = isLive
     ? { '--follow': true }
     : { '--newest-first': from === '', '--from': from, '--limit': 50 }
-  return dmq('consume', [topic], {
+  return commandLine('consume', [topic], {
     ...place,
     '--partition': partition,
     '--contains': filter,

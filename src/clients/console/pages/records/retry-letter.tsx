@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import { LETTER_HEADERS } from '../../../../shared/protocol/kafka/dead-letter.ts'
 import type { RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
@@ -7,7 +8,6 @@ import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
 import { useRights } from '../../api/use-read.ts'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
-import { dmq } from '../../text/commands.ts'
 
 type Letter = {
   readonly queue: string
@@ -50,7 +50,7 @@ export function RetryLetter({ letter: { queue, ...body } }: { readonly letter: L
         <Dialog title={`Retry job ${place}`} close={close}>
           <ActionForm
             verb="Retry"
-            command={dmq('job retry', [queue, place])}
+            command={commandLine('job retry', [queue, place])}
             run={run}
             isReady={outcome === ''}
           >

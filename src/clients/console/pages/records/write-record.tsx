@@ -1,11 +1,11 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { shellWord } from '../../../../shared/base/shell-word.ts'
 import type { NewRecordLine, RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
 import { Choice, Field, numberIn, pairsIn, useFields } from '../../parts/fields.tsx'
 import { href } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import { type Place, whole, writeOne } from './record-api.ts'
 
 type Written = Place & { readonly topic: string }
@@ -20,7 +20,7 @@ export function WriteRecord({ topic, close }: Closable & { readonly topic: strin
     ...(headers.length === 0 ? {} : { headers }),
     ...(fields.partition.trim() === '' ? {} : { partition: numberIn(fields.partition) }),
   } as NewRecordLine
-  const command = `printf '%s\\n' ${shellWord(JSON.stringify(record))} | ${dmq('produce', [topic], { '--json': true })}`
+  const command = `printf '%s\\n' ${shellWord(JSON.stringify(record))} | ${commandLine('produce', [topic], { '--json': true })}`
   return (
     <Dialog title={`Write a record to ${topic}`} close={close}>
       <ActionForm
@@ -58,7 +58,7 @@ export function SendAgain({
       ...(await writeOne(target, { key, value, headers, ...(target === topic ? { partition } : {}) })),
     })
   }
-  const source = dmq('consume', [topic], {
+  const source = commandLine('consume', [topic], {
     '--partition': record.partition,
     '--from': record.offset,
     '--limit': 1,
@@ -68,7 +68,7 @@ export function SendAgain({
     <Dialog title="Send this record again" close={close}>
       <ActionForm
         verb="Send"
-        command={`${source} | ${dmq('produce', [to.trim()], { '--json': true })}`}
+        command={`${source} | ${commandLine('produce', [to.trim()], { '--json': true })}`}
         isReady={to.trim() !== ''}
         run={run}
       >

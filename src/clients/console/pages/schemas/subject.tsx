@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useMemo } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { indented } from '../../../../shared/base/indented-json.ts'
 import { printable, printableLines } from '../../../../shared/base/printable.ts'
 import type { SchemaVersion } from '../../../../shared/protocol/rest/registry-schemas.ts'
@@ -9,7 +10,6 @@ import { type Read, useRead } from '../../api/use-read.ts'
 import { Command, Copy, Facts, Problem, Title } from '../../parts/basics.tsx'
 import { Choice } from '../../parts/fields.tsx'
 import { adjust, href, useQuery } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import { type DiffLine, lineDiff } from '../../text/line-diff.ts'
 import { FORMATS } from './subjects.tsx'
 
@@ -80,7 +80,7 @@ export function SubjectPage({ subject }: { readonly subject: string }): VNode {
             </div>
           </div>
           <Lines lines={lines} />
-          <Command line={dmq('schema get', [subject, now.version])} />
+          <Command line={commandLine('schema get', [subject, now.version])} />
         </>
       )}
     </>

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { SchemaVersion } from '../../../../shared/protocol/rest/registry-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
@@ -7,7 +8,6 @@ import { useRead } from '../../api/use-read.ts'
 import { Command, Empty, Problem, Title } from '../../parts/basics.tsx'
 import { type Column, PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
 import { adjust, href, useQuery } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 
 export const FORMATS = { AVRO: 'Avro', JSON: 'JSON Schema', PROTOBUF: 'Protobuf' }
 
@@ -51,7 +51,9 @@ export function SubjectsPage(): VNode {
               ? 'No schema is registered. Serializers do that by themselves, or:'
               : 'No subject has this prefix.'}
           </p>
-          {subjectPrefix === '' && <Command line={dmq('schema register', ['orders-value', 'order.avsc'])} />}
+          {subjectPrefix === '' && (
+            <Command line={commandLine('schema register', ['orders-value', 'order.avsc'])} />
+          )}
         </Empty>
       )}
       {latest.data !== null && latest.data.length > 0 && (

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { CreateTopicBody } from '../../../../shared/protocol/rest/schemas.ts'
 import { asTyped, write } from '../../api/client.ts'
@@ -10,7 +11,6 @@ import { ActionForm, type Closable, Dialog, useWork } from '../../parts/dialog.t
 import { Field, numberIn, pairsIn, useFields } from '../../parts/fields.tsx'
 import { PartitionChanges } from '../../parts/partition-changes.tsx'
 import { go, href } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import type { PlanView } from '../brokers/plans.tsx'
 
 export function CreateTopic({ close }: Closable): VNode {
@@ -28,7 +28,7 @@ export function CreateTopic({ close }: Closable): VNode {
     replicationFactor: numberIn(fields.replicas),
     config: Object.fromEntries(config),
   }
-  const command = dmq('topic create', [topic.topicName], {
+  const command = commandLine('topic create', [topic.topicName], {
     '--partitions': fields.partitions,
     '--replication-factor': fields.replicas,
     '--config': config.map(pair => pair.join('=')),

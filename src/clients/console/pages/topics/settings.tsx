@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { TopicFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
 import type { RightsView, TopicConfigs } from '../../../../shared/protocol/rest/overview-schemas.ts'
@@ -13,7 +14,6 @@ import { Field, numberIn, useFields } from '../../parts/fields.tsx'
 import { Change } from '../../parts/partition-changes.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
 import { go } from '../../state/route.ts'
-import { dmq } from '../../text/commands.ts'
 import { size, some, span } from '../../text/numbers.ts'
 
 type Config = TopicConfigs['configs'][number]
@@ -112,7 +112,7 @@ function EditConfig({
     <Dialog title={`${name} of ${topic}`} close={close}>
       <ActionForm
         verb="Save"
-        command={dmq('topic alter', [topic], { '--config': `${name}=${value}` })}
+        command={commandLine('topic alter', [topic], { '--config': `${name}=${value}` })}
         isReady={value !== first}
         run={run}
       >
@@ -135,7 +135,11 @@ function AddPartitions({ figures: { name, partitions }, close }: OfTopic): VNode
     }).then(close)
   return (
     <Dialog title={`Add partitions to ${name}`} close={close}>
-      <ActionForm verb="Add" command={dmq('topic alter', [name], { '--partitions': total })} run={run}>
+      <ActionForm
+        verb="Add"
+        command={commandLine('topic alter', [name], { '--partitions': total })}
+        run={run}
+      >
         <p>
           It has {some(partitions, 'partition')}. They cannot be taken away again, and a key may go to another
           partition from then on.
@@ -157,7 +161,7 @@ function ChangeReplicas({ figures: { name, replicationFactor, bytes }, close }: 
     <Dialog title={`Replicas of ${name}`} close={close}>
       <ActionForm
         verb="Change"
-        command={dmq('topic alter', [name], { '--replication-factor': replicas })}
+        command={commandLine('topic alter', [name], { '--replication-factor': replicas })}
         isReady={replicas !== `${replicationFactor}`}
         run={run}
       >
@@ -172,7 +176,7 @@ function DeleteTopic({ figures: { name, records, bytes }, close }: OfTopic): VNo
   const run = () => write(routes.deleteTopic, { params: { name } }).then(() => go('#/topics'))
   return (
     <Dialog title={`Delete ${name}`} close={close}>
-      <ActionForm verb="Delete" command={dmq('topic delete', [name])} confirm={name} run={run}>
+      <ActionForm verb="Delete" command={commandLine('topic delete', [name])} confirm={name} run={run}>
         <p>
           This deletes {some(records, 'record')} ({size(bytes)}) on all brokers. Only a backup brings them
           back.

@@ -1,5 +1,6 @@
 /** What the library, the command line and the console do alike with repeating jobs. */
 
+import { commandLine } from '../../../base/command-line.ts'
 import type { Outcomes } from '../one-job-schemas.ts'
 import type { RepeatList, RepeatView } from '../schedule-schemas.ts'
 import { RequestFailed } from './request-failed.ts'
@@ -21,7 +22,7 @@ export function ownerFieldOf(queue: string, listed: RepeatList): { readonly queu
 export function unknownRepeat(queue: string, name: string): RequestFailed {
   return new RequestFailed(
     'UNKNOWN_JOB',
-    `${queue} has no repeating job ${JSON.stringify(name)}. List them with: dmq cron list ${queue}`,
+    `${queue} has no repeating job ${JSON.stringify(name)}. List them with: ${commandLine('cron list', [queue])}`,
   )
 }
 

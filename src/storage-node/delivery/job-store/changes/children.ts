@@ -1,5 +1,6 @@
 // Gives a job children, and takes them away.
 
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { FLOW_LIMITS, levelsOf, tooManyQueues } from '../../../../shared/protocol/rest/flow-limits.ts'
 import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
@@ -289,7 +290,7 @@ export function reachError(
   if (other === undefined) return null
   return refusal(
     'TOPIC_AUTHORIZATION_FAILED',
-    `the job ${JSON.stringify(id)} has descendants in the queue ${other}, and the caller may not manage that. An administrator grants it with: dmq acl add USER --manage ${other}`,
+    `the job ${JSON.stringify(id)} has descendants in the queue ${other}, and the caller may not manage that. An administrator grants it with: ${commandLine('acl add', ['USER'], { '--manage': other })}`,
   )
 }
 

@@ -1,12 +1,12 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { commandLine } from '../../../../../shared/base/command-line.ts'
 import { printable } from '../../../../../shared/base/printable.ts'
 import { type ChangeSums, flowSentences } from '../../../../../shared/protocol/rest/client/change-all.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { Facts, Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../../parts/dialog.tsx'
 import { Choice } from '../../../parts/fields.tsx'
-import { dmq } from '../../../text/commands.ts'
 import { some } from '../../../text/numbers.ts'
 import { type Bulk, changeMatches, countMatches, isPurge, stateOf } from './all-matches.ts'
 
@@ -85,9 +85,9 @@ function matchFacts(bulk: Bulk): Record<string, string> {
 function commandOf(bulk: Bulk, append: boolean): string {
   const { queue, action, phases, filter: { search, where, jobName, key, reason } = {} } = bulk
   const flags = { '--search': search, '--where': where, '--name': jobName, '--key': key, '--reason': reason }
-  if (isPurge(bulk)) return dmq('queue purge', [queue], { '--state': phases[0], '--yes': true })
-  if (append) return dmq('queue redrive', [queue], { ...flags, '--append': true })
-  return dmq(`job ${action.name}`, [queue], {
+  if (isPurge(bulk)) return commandLine('queue purge', [queue], { '--state': phases[0], '--yes': true })
+  if (append) return commandLine('queue redrive', [queue], { ...flags, '--append': true })
+  return commandLine(`job ${action.name}`, [queue], {
     '--state': stateOf(bulk),
     ...flags,
     '--yes': action.name === 'remove',

@@ -1,8 +1,8 @@
 // How a link, a request and a command name one job.
 
+import { commandLine } from '../../../../../shared/base/command-line.ts'
 import type { FoundJob, WhichJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import type { Route } from '../../../state/route.ts'
-import { dmq } from '../../../text/commands.ts'
 
 const POSITION = /^(\d{1,7}):(\d{1,15})$/
 
@@ -38,7 +38,7 @@ export function keyOf(found: FoundJob): string {
 
 export function commandOf(verb: string, queue: string, found: FoundJob): string {
   const { job, by } = addressOf(found)
-  return dmq(`job ${verb}`, [queue, job], { '--id': by !== null })
+  return commandLine(`job ${verb}`, [queue, job], { '--id': by !== null })
 }
 
 /** Its id needs READ on the topic. */

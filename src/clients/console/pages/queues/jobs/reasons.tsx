@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { commandLine } from '../../../../../shared/base/command-line.ts'
 import { printable } from '../../../../../shared/base/printable.ts'
 import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
@@ -7,7 +8,6 @@ import { useRead } from '../../../api/use-read.ts'
 import { Time } from '../../../parts/basics.tsx'
 import { Table } from '../../../parts/table.tsx'
 import { hrefWith } from '../../../state/route.ts'
-import { dmq } from '../../../text/commands.ts'
 import { count, some } from '../../../text/numbers.ts'
 
 const REASONS_SHOWN = 5
@@ -56,7 +56,7 @@ export function Reasons({ queue, state, jobs, filter }: Props): VNode | null {
           {some(data.count, `${state} job`)}.{' '}
           <code>
             {printable(
-              dmq('job list', [queue], { '--state': state !== 'dead' && state, '--by-reason': true }),
+              commandLine('job list', [queue], { '--state': state !== 'dead' && state, '--by-reason': true }),
             )}
           </code>{' '}
           counts all.

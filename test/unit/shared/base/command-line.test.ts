@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { test } from 'node:test'
+import { needsPosix } from '../../../../harness/platform.ts'
+import { commandLine } from '../../../../src/shared/base/command-line.ts'
+import { printable } from '../../../../src/shared/base/printable.ts'
+
+function wordsOf(line: string): string[] {
+  const printed = execFileSync('bash', ['-c', `dmq() { printf '%s\\0' "$@"; }; ${line}`], {
+    encoding: 'utf8',
+  })
+  return printed.split('\0').slice(0, -1)
+}
+
+test('a shell takes the names in a printed command as they were', needsPosix('bash'), () => {
+  for (const name of [`a'b" $(false); *`, `row\t17\n\\t'\u001b[2J`, 'back\\slash', 'é ü'])
+    assert.deepEqual(wordsOf(printable(commandLine('job show', [name], { '--key': name }))), [
+      'job',
+      'show',
+      name,
+      '--key',
+      name,
+    ])
+})
+
+test('a name or a value that begins with a dash is not taken for an option', () => {
+  assert.equal(
+    commandLine('job retry', ['-mails', 'a'], { '--key': '-k', '--yes': true }),
+    'dmq job retry --key=-k --yes -- -mails a',
+  )
+})
+
+test('flags without a value are left out, and a list repeats its flag', () => {
+  const flags = { '-c': ['a=1', '', 'b=2'], '--no': false, '--none': undefined }
+  assert.equal(commandLine('topic alter', ['t'], flags), 'dmq topic alter t -c a=1 -c b=2')
+})
