@@ -35,8 +35,6 @@ import type {
 } from './types.ts'
 import { PATIENCE_MS, until, WITHIN_MS } from './until.ts'
 
-const REPLICAS = 3
-
 /**
  * Methods that a test may call on a cluster of real processes, over REST: `DMQ_TEST_PROCESSES=1`. Faults inside a node are not among them: requests that go
  * wrong, networks that are cut, and time that leaps.
@@ -126,10 +124,10 @@ export class ProcessCalls extends ClusterCalls {
     topicName: string,
     { partitions = 1, replicas, config = {} }: TopicOptions,
   ): Promise<void> {
-    const replicationFactor = replicas ?? Math.min(REPLICAS, this.#nodes.urls.length)
-    const topic = { topicName, numPartitions: partitions, replicationFactor, config }
+    const size = { numPartitions: partitions, ...(replicas !== undefined && { replicationFactor: replicas }) }
+    const topic = { topicName, ...size, config }
     // A running broker may count as gone, because it had no processor time for a while. It will be back.
-    const passing = replicationFactor <= this.#nodes.urls.length ? ['NOT_ENOUGH_BROKERS'] : []
+    const passing = (replicas ?? 1) <= this.#nodes.urls.length ? ['NOT_ENOUGH_BROKERS'] : []
     await this.#known(versionIn(await this.#retry(requestOf(routes.createTopic, { body: topic }), passing)))
   }
 

@@ -14,8 +14,6 @@ import { claimsFor } from './secure.ts'
 import type { DeadLetter, QueueOptions, RecordsQuery, StoredRecord, UnfinishedJob, Within } from './types.ts'
 import { PATIENCE_MS, until, WITHIN_MS } from './until.ts'
 
-const REPLICAS = 3
-
 type Parts = {
   /** `urls`: of the brokers that run. */
   readonly nodes: {
@@ -42,8 +40,7 @@ export class Queues {
 
   async create(name: string, { partitions = 1, ...settings }: QueueOptions): Promise<void> {
     const topic = await this.#ask(routes.describeTopic, { params: { name } }).catch(unlessUnknownTopic)
-    const replicationFactor = Math.min(REPLICAS, this.#parts.nodes.urls.length)
-    const size = topic === null ? { partitions, replicationFactor } : {}
+    const size = topic === null ? { partitions } : {}
     await this.#ask(routes.createQueue, { body: { name, ...size, ...settings } })
   }
 

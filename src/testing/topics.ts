@@ -8,6 +8,7 @@ import { validatorFor } from '../shared/http/validation.ts'
 import { within } from '../shared/io/clock.ts'
 import { nodeClock } from '../shared/io/node-clock.ts'
 import { AUDIT_TOPIC } from '../shared/metadata/internal-topics.ts'
+import { minIsrFor } from '../shared/metadata/min-isr.ts'
 import { isRegistryTopic, SCHEMAS_TOPIC } from '../shared/metadata/schemas-topic.ts'
 import { COPY_OF, OWNS_SCHEMAS } from '../shared/metadata/topic-config.ts'
 import { produce } from '../shared/protocol/kafka/apis/produce.ts'
@@ -24,8 +25,6 @@ import { contentOf, storedRecords } from './stored-records.ts'
 import type { NewRecord, Position, StoredRecord, TopicOptions, Within } from './types.ts'
 import { until, WITHIN_MS } from './until.ts'
 
-const REPLICAS = 3
-
 const isTopic = validatorFor(CreateTopicBody, 'topic')
 
 /** Topics of the cluster, and their records. */
@@ -38,14 +37,18 @@ export class Topics {
     this.#nodes = nodes
   }
 
-  /** Creates a topic. Resolves when every partition can be written. */
+  /** Creates a topic. Resolves when every partition can be written, or has a leader if too few brokers run for that. */
   async create(name: string, { partitions = 1, replicas, config = {} }: TopicOptions): Promise<void> {
-    const replicationFactor = replicas ?? Math.min(REPLICAS, this.#nodes.running.length)
-    const topic = { topicName: name, numPartitions: partitions, replicationFactor, config }
+    const size = { numPartitions: partitions, ...(replicas !== undefined && { replicationFactor: replicas }) }
+    const topic = { topicName: name, ...size, config }
     const verdict = isTopic(topic)
     if (verdict !== true) throw verdict.error
-    await this.#change(({ topics }) => topics.create(topicRequest(topic), OWN_WRITE), replicationFactor)
-    for (let partition = 0; partition < partitions; partition++) await this.#led(name, partition, true)
+    await this.#change(({ topics }) => topics.create(topicRequest(topic), OWN_WRITE), replicas)
+    const { image, running } = this.#nodes
+    const made = image.topic(name)!
+    const isWritable =
+      running.length >= minIsrFor(made.config, image.cluster, made.replicationFactor).required
+    for (let partition = 0; partition < partitions; partition++) await this.#led(name, partition, isWritable)
   }
 
   async delete(name: string): Promise<void> {

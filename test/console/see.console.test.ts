@@ -86,8 +86,7 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
     )
     const needed =
       'The cluster cannot do without the servers of broker 101, broker 103. Without broker 101, 1 partition would have no leader (alone-2).'
-    const advice =
-      '1 topic could have more replicas: alone. To do: dmq topic alter alone --replication-factor 3'
+    const advice = '1 topic could have more replicas: alone. To give each 3: dmq topic raise-replicas'
     await visit.sees(
       /Can a server be lost\?\s+The cluster cannot do without the servers of broker 101, broker 103/,
       'main',

@@ -26,6 +26,7 @@ export const STEPS: readonly Step[] = [
   'topic list',
   'topic describe orders',
   'topic alter orders -c retention.ms=3600000',
+  'topic raise-replicas',
   'topic promote --all',
   'topic delete-records orders -p 0 --before 1',
   'topic damage orders-0',

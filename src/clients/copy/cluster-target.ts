@@ -1,5 +1,4 @@
 import { FatalError } from '../../shared/base/errors.ts'
-import { countHosts } from '../../shared/base/hosts.ts'
 import { inParallel } from '../../shared/base/in-parallel.ts'
 import { pool } from '../../shared/base/memory-pool.ts'
 import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
@@ -9,6 +8,7 @@ import { isGroupTiming } from '../../shared/metadata/group-timing.ts'
 import { OF_BULLMQ } from '../../shared/metadata/share-config.ts'
 import { isTiered } from '../../shared/metadata/tier-config.ts'
 import { COPY_OF, TIERED } from '../../shared/metadata/topic-config.ts'
+import { replicasMax } from '../../shared/metadata/topic-defaults.ts'
 import { RestClient } from '../../shared/protocol/rest/client/client.ts'
 import { asFailure, type RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 import {
@@ -29,6 +29,7 @@ import type {
   GroupsLeft,
   GroupUpdate,
   NewTopic,
+  Replicas,
   ShareGroupSet,
   Target,
   TargetTopic,
@@ -89,6 +90,7 @@ export class ClusterTarget implements Target {
   #brokers = new Map<number, string>()
   /** Brokers that are away count too: a restart must not cost a topic its replicas. */
   #replicasMax = 0
+  #defaultReplicas = 1
   /** A version of the metadata that has all promotions. */
   #promotedAt: number | null = null
 
@@ -119,8 +121,8 @@ export class ClusterTarget implements Target {
 
   async #lookAtBrokers(): Promise<void> {
     const { brokers } = await this.#call(null, routes.listBrokers, { query: LINEARIZABLE })
-    // No two replicas of a partition share a machine.
-    this.#replicasMax = countHosts(brokers.filter(({ drain }) => drain?.mode !== 'DECOMMISSION'))
+    this.#replicasMax = replicasMax(brokers)
+    this.#defaultReplicas = (await this.#call(null, routes.listThinTopics)).replicationFactor
     const serving = brokers.filter(({ status }) => status !== 'OFFLINE')
     this.#brokers = new Map(serving.map(({ brokerId, host, port }) => [brokerId, httpUrl(host, port)]))
   }
@@ -145,23 +147,23 @@ export class ClusterTarget implements Target {
     return found
   }
 
-  replicasFor(wanted: number): number {
-    return Math.min(wanted, this.#replicasMax)
+  replicasFor({ replicationFactor, chosenReplicas }: Replicas): number {
+    return Math.min(chosenReplicas ?? Math.max(replicationFactor, this.#defaultReplicas), this.#replicasMax)
   }
 
   async ensure(topic: NewTopic, isNew: boolean, tell?: (note: string) => void): Promise<void> {
-    const { name, origin, config, partitions: numPartitions, replicationFactor: wanted } = topic
+    const { name, origin, config, partitions: numPartitions } = topic
     this.#leaders.delete(name)
     if (this.#replicasMax === 0) await this.#lookAtBrokers()
     if (this.#replicasMax === 0) throw new Later('the target has no broker')
-    const replicationFactor = this.replicasFor(wanted)
+    const replicationFactor = this.replicasFor(topic)
     // With fewer replicas than at the source, its minimum could never be met.
     const { 'min.insync.replicas': minimum, ...others } = config
     const fitting = { ...(Number(minimum) <= replicationFactor ? config : others), [COPY_OF]: origin }
     try {
       if (isNew)
         await this.#call(null, routes.createTopic, {
-          body: { topicName: name, numPartitions, replicationFactor, config: fitting },
+          body: { topicName: name, numPartitions, replicationFactor, allowOffline: true, config: fitting },
         })
       else await this.#call(null, routes.createPartitions, { params: { name }, body: { numPartitions } })
     } catch (error) {

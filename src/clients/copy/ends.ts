@@ -151,10 +151,16 @@ export type TargetTopic = {
   readonly config: Config
   readonly copiedAt?: number | undefined
 }
-export type NewTopic = Pick<SourceTopic, 'name' | 'origin' | 'replicationFactor' | 'exactFrom'> & {
-  readonly config: Config
-  readonly partitions: number
+/** `replicationFactor` is that of the source. In a cluster a topic gets the default there if that is more, unless the user has chosen a number. */
+export type Replicas = Pick<SourceTopic, 'replicationFactor'> & {
+  readonly chosenReplicas?: number | undefined
 }
+
+export type NewTopic = Pick<SourceTopic, 'name' | 'origin' | 'exactFrom'> &
+  Replicas & {
+    readonly config: Config
+    readonly partitions: number
+  }
 /** `end` undefined: ask again. `isAppended` false: the log did not end where the piece begins. An older target does not say. */
 export type Appended = {
   readonly end?: number
@@ -209,8 +215,8 @@ export interface Target {
   /** A cluster repairs itself from its replicas, and has none. */
   readonly repair?: Repair
   topics(): Promise<ReadonlyMap<string, TargetTopic>>
-  /** Returns how many replicas a new topic gets that wants so many. */
-  replicasFor(wanted: number): number
+  /** Returns how many replicas a new topic gets. */
+  replicasFor(topic: Replicas): number
   /** For a dry run: returns a line for everything that a commit would delete of this topic. */
   deletionsIn?(topic: NewTopic, starts: readonly number[], oldest: number | null): Promise<string[]>
   /** Creates the topic, or gives it more partitions. `tell` hears of configs that the target does not take. */

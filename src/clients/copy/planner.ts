@@ -207,7 +207,6 @@ export class Planner {
       copy.renameRecords = lettersRenamer(renamed, facts.config)
       copy.follow(offsets)
     }
-    const replicationFactor = this.#options.replicationFactor ?? source.replicationFactor
     this.#planned.set(name, {
       source,
       facts,
@@ -218,7 +217,8 @@ export class Planner {
         name: into,
         origin,
         config,
-        replicationFactor,
+        replicationFactor: source.replicationFactor,
+        chosenReplicas: this.#options.replicationFactor,
         partitions: partitions.length,
         ...(exactFrom !== undefined && { exactFrom }),
       },

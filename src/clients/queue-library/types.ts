@@ -61,7 +61,7 @@ export type QueueSettings = {
   readonly direct?: boolean | undefined
   /** Of a new queue. Default: `num.partitions` of the cluster, or 1. */
   readonly partitions?: number | undefined
-  /** Of a new queue. Default: 3, or as many as there are brokers. */
+  /** Of a new queue. Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined
   /** Attempts of a job before it is dead. Default: 5. */
   readonly attempts?: number | undefined

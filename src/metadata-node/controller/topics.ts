@@ -7,10 +7,13 @@ import { AUDIT_TOPIC, INTERNAL_TOPICS, internalPartitions } from '../../shared/m
 import { newTopicConfig } from '../../shared/metadata/min-isr.ts'
 import { isRegistryTopic } from '../../shared/metadata/schemas-topic.ts'
 import { OWNS_SCHEMAS } from '../../shared/metadata/topic-config.ts'
+import { isStaying, topicDefaults } from '../../shared/metadata/topic-defaults.ts'
 import type { MetadataState } from '../node/metadata-state.ts'
+import { placeWithAbsentHosts } from './placement/absent-hosts.ts'
 import { brokerLoads, plannedLists, type ResourcesOf } from './placement/image-view.ts'
 import { placePartitions } from './placement/place-partitions.ts'
 import { preferring } from './placement/preferred-leader.ts'
+import type { BrokerLoad } from './placement/view.ts'
 import type { Intent, Proposer, Write } from './proposer.ts'
 import { checkRegistryConfig, checkRegistryMark, ofRegistry } from './schemas-topic-rules.ts'
 import { checkTierSwitch } from './tier-rules.ts'
@@ -20,8 +23,11 @@ export type TopicRequest = {
   readonly config: Readonly<Record<string, string>>
 } & (
   | {
-      readonly numPartitions: number
-      readonly replicationFactor: number
+      /** Left out: the cluster's default. */
+      readonly numPartitions?: number | undefined
+      readonly replicationFactor?: number | undefined
+      /** True: hosts that are down get replicas too, if the others are too few. So it is for the default number anyway. */
+      readonly allowOffline?: boolean | undefined
       /** A topic of one partition gets the leader of this partition, as long as leaders stay even. Its topic may be only proposed yet. */
       readonly ledWith?: TopicPartition | undefined
     }
@@ -106,17 +112,7 @@ export class Topics {
     if (this.#parts.metadata.image.topic(topicName) !== undefined)
       throw new DmqError('TOPIC_ALREADY_EXISTS', `topic ${topicName} exists already`)
 
-    const assignments =
-      'assignments' in request
-        ? request.assignments
-        : this.#place(
-            request.numPartitions,
-            request.replicationFactor,
-            [],
-            request.numPartitions === 1 && request.ledWith
-              ? this.#preferredLeaderOf(request.ledWith)
-              : undefined,
-          )
+    const assignments = 'assignments' in request ? request.assignments : this.#placeTopic(request)
     if (INTERNAL_TOPICS.has(topicName) && assignments.length !== internalPartitions(topicName))
       throw internal(
         topicName,
@@ -134,6 +130,25 @@ export class Topics {
         ...config,
       },
     }
+  }
+
+  #placeTopic(request: Exclude<TopicRequest, { assignments: unknown }>): number[][] {
+    const { image } = this.#parts.metadata
+    const defaults = topicDefaults(image)
+    const {
+      numPartitions = defaults.numPartitions,
+      replicationFactor = defaults.replicationFactor,
+      ledWith,
+    } = request
+    const leader = numPartitions === 1 && ledWith ? this.#preferredLeaderOf(ledWith) : undefined
+    const brokers = preferring(this.#brokerLoads(), leader)
+    const size = { partitions: numPartitions, replicationFactor, seed: this.#seed }
+    if (request.replicationFactor !== undefined && request.allowOffline !== true)
+      return placePartitions({ brokers }, size)
+    return placeWithAbsentHosts(
+      brokers.filter(({ brokerId }) => isStaying(image.broker(brokerId)!)),
+      size,
+    )
   }
 
   #preferredLeaderOf({ topic, partition }: TopicPartition): number | undefined {
@@ -206,28 +221,30 @@ export class Topics {
 
     const lists =
       assignments ??
-      this.#place(added, topic.replicationFactor, plannedLists(this.#parts.metadata.image, topic))
+      placePartitions(
+        { brokers: this.#brokerLoads() },
+        {
+          partitions: added,
+          replicationFactor: topic.replicationFactor,
+          existing: plannedLists(this.#parts.metadata.image, topic),
+          seed: this.#seed,
+        },
+      )
     return { type: 'CreatePartitionsCommand', topicName, from, assignments: lists }
   }
 
-  /** Uses the number of all partitions to decide between equal brokers: it is the same on every node, and another with every topic. */
-  #place(
-    partitions: number,
-    replicationFactor: number,
-    existing: readonly (readonly number[])[],
-    leader?: number,
-  ): number[][] {
-    const { image } = this.#parts.metadata
+  /** The number of all partitions decides between equal brokers: it is the same on every node, and another with every topic. */
+  get #seed(): number {
+    return this.#parts.metadata.image.partitionCount + this.#coming.partitions
+  }
+
+  #brokerLoads(): BrokerLoad[] {
     const coming = this.#coming
-    const brokers = brokerLoads(image, this.#parts.resourcesOf).map(load => ({
+    return brokerLoads(this.#parts.metadata.image, this.#parts.resourcesOf).map(load => ({
       ...load,
       replicas: load.replicas + (coming.replicas.get(load.brokerId) ?? 0),
       leaders: load.leaders + (coming.leaders.get(load.brokerId) ?? 0),
     }))
-    return placePartitions(
-      { brokers: preferring(brokers, leader) },
-      { partitions, replicationFactor, existing, seed: image.partitionCount + coming.partitions },
-    )
   }
 }
 

@@ -139,7 +139,7 @@ import {
   handlePreviewClaim,
 } from './topics/tiers.ts'
 import { handleDescribeTopicConfigs } from './topics/topic-configs.ts'
-import { handleDescribeTopic, handleListTopics } from './topics/topics.ts'
+import { handleDescribeTopic, handleListThinTopics, handleListTopics } from './topics/topics.ts'
 import { handleUpdateTopic } from './topics/update-topic.ts'
 
 /** Endpoints under `/api/v1/metadata`. */
@@ -149,6 +149,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleDescribeCluster,
   handleSummarizeCluster,
   handleListTopics,
+  handleListThinTopics,
   handleListGroups,
   handleResetGroup,
   handleDeleteGroup,

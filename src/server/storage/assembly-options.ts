@@ -3,6 +3,7 @@ import type { Options } from '../options/options.ts'
 import type { AssemblyOptions } from './assembly-parts.ts'
 import type { KafkaServerOptions } from './kafka-server.ts'
 import type { MemoryBudgets } from './memory-budgets.ts'
+import { refuseUnnamedHost } from './shared-machine.ts'
 
 /** Translates the options of `dmq storage`. */
 export function assemblyOptionsOf(
@@ -11,13 +12,15 @@ export function assemblyOptionsOf(
   budgets: MemoryBudgets,
   login: NonNullable<KafkaServerOptions['login']>,
 ): AssemblyOptions {
+  const hostId = options.hostId ?? self.hostId
+  if (hostId === undefined) refuseUnnamedHost(self, services.storage)
   return {
     self: {
       brokerId: self.id,
       host: self.host,
       port: options.port ?? self.port,
       rack: options.rack ?? self.rack,
-      hostId: options.hostId ?? self.hostId,
+      hostId,
       pairedMetadataServiceId: self.pairedId,
       pairTimeoutMs: options.pairTimeoutMs!,
       heartbeatIntervalMs: options.heartbeatMs!,

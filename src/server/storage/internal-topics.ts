@@ -1,4 +1,4 @@
-import { countHosts, hostIdOf, type OnHost } from '../../shared/base/hosts.ts'
+import { countHosts } from '../../shared/base/hosts.ts'
 import type { Service } from '../../shared/io/services.ts'
 import { RECORDS_ARE_HELD, supports } from '../../shared/metadata/features.ts'
 import {
@@ -8,7 +8,7 @@ import {
 } from '../../shared/metadata/internal-topics.ts'
 import { SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import { TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
-import { topicDefaults } from '../../shared/metadata/topic-defaults.ts'
+import { allowingOffline, topicDefaults } from '../../shared/metadata/topic-defaults.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
@@ -48,15 +48,10 @@ export async function createInternalTopic(
     ...(CONFIGS[topicName] ?? COORDINATOR_CONFIG),
     'min.insync.replicas': String(internalMinIsr(replicationFactor)),
   }
-  const numPartitions = internalPartitions(topicName)
-  const live = all.filter(({ brokerId }) => image.isActive(brokerId))
-  const where =
-    countHosts(live) >= replicationFactor
-      ? { numPartitions, replicationFactor }
-      : { assignments: listsWithAbsent(live, all, replicationFactor, numPartitions) }
+  const size = { numPartitions: internalPartitions(topicName), replicationFactor, ...allowingOffline(image) }
 
   // If this fails, the caller asks again.
-  await controller.change(requestOf(routes.createTopic, { body: { topicName, config, ...where } }))
+  await controller.change(requestOf(routes.createTopic, { body: { topicName, config, ...size } }))
 }
 
 /** Creates a topic for dead letters, with the size that topics have by default. If this fails, the caller asks again. */
@@ -64,31 +59,11 @@ export async function createLetterTopic(
   topicName: string,
   { image, controller }: StorageNode,
 ): Promise<void> {
-  const body = { topicName, config: { [TAKES_DEAD_LETTERS]: 'true' }, ...topicDefaults(image) }
+  const body = {
+    topicName,
+    config: { [TAKES_DEAD_LETTERS]: 'true' },
+    ...topicDefaults(image),
+    ...allowingOffline(image),
+  }
   await controller.change(requestOf(routes.createTopic, { body }))
-}
-
-/** Gives replicas to hosts that are away too. They copy when they are back, so groups need not wait for them. */
-function listsWithAbsent(
-  live: readonly OnHost[],
-  all: readonly OnHost[],
-  replicas: number,
-  length: number,
-): number[][] {
-  const present = Map.groupBy(live, hostIdOf)
-  const absent = Map.groupBy(
-    all.filter(broker => !present.has(hostIdOf(broker))),
-    hostIdOf,
-  )
-  return Array.from({ length }, (_, partition) =>
-    [...turned([...present.values()], partition), ...turned([...absent.values()], partition)]
-      .slice(0, replicas)
-      // The next broker of a host has its turn when all hosts have led, so that each broker leads.
-      .map(brokers => turned(brokers, Math.floor(partition / Math.max(1, present.size)))[0]!.brokerId),
-  )
-}
-
-function turned<T>(list: readonly T[], by: number): T[] {
-  const first = by % Math.max(1, list.length)
-  return [...list.slice(first), ...list.slice(0, first)]
 }

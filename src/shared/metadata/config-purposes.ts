@@ -82,7 +82,7 @@ const OF_BROKERS: Readonly<Record<string, string>> = {
   'connections.max.reauth.ms':
     'A client with SASL has to log in again after this time; 0: only when its token expires.',
   'default.replication.factor':
-    'The replication factor of a topic that is created without one; lower if fewer brokers run.',
+    'The replication factor of a topic that is created without one; lower if the cluster has fewer hosts.',
   'errors.deadletterqueue.auto.create.topics.enable':
     'true: a missing topic for dead letters is created when the first letter is due.',
   'errors.deadletterqueue.topic.name.prefix':

@@ -176,9 +176,9 @@ test('internal topics: have a replica for each host, and wait for hosts, not for
   assert.equal(await bodyFor(1, 2, 3), null)
 
   machine.withBrokers(3).setStatus(3, 'OFFLINE')
-  const lists: number[][] = (await bodyFor(1, 2, 3)).assignments
-  for (const list of lists) assert.deepEqual(list.map(id => id % 10).sort(), [1, 2, 3])
-  assert.equal(new Set(lists.map(([leader]) => leader)).size, 4)
+  machine.accept(raised(22))
+  const { replicationFactor, allowOffline } = await bodyFor(1, 2, 3)
+  assert.deepEqual({ replicationFactor, allowOffline }, { replicationFactor: 3, allowOffline: true })
 })
 
 test('--advertise-step gives each server a port of its own from the same options', () => {

@@ -92,7 +92,7 @@ export function copy(program: Command): void {
     )
     .option(
       '-r, --replication-factor <n>',
-      'of new topics (default: as at the source, or as many as there are brokers)',
+      'of new topics (default: as at the source, or the default of the target if that is more; no more than there are hosts)',
       wholeNumber,
     )
     .option('--until <time>', 'only records up to this time, such as 2026-12-24T18:00:00Z', timeIn)

@@ -8,7 +8,7 @@ import { inOurWords } from '../remedies.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 import { moves, type PlannedMove } from './reassign.ts'
-import { assignments, configEntry } from './topic.ts'
+import { assignments, type CreateOptions, configEntry, shapeOf } from './topic.ts'
 
 type PlanView = Static<typeof PlanSchema>
 type StateView = PlanView['changed']['first'][number]['after']
@@ -81,27 +81,22 @@ function removeBroker(group: Command): void {
     })
 }
 
-type TopicOptions = {
-  partitions: number
-  replicationFactor: number
-  assignment?: number[][]
-  config: Record<string, string>
-}
-
 function createTopic(group: Command): void {
   clusterOptions(group.command('create-topic'))
     .argument('<name>', 'of the topic')
-    .option('-p, --partitions <n>', 'number of partitions', wholeNumber, 1)
-    .option('-r, --replication-factor <n>', 'replicas of each partition', wholeNumber, 1)
+    .option('-p, --partitions <n>', "number of partitions (default: the cluster's)", wholeNumber)
+    .option(
+      '-r, --replication-factor <n>',
+      "replicas of each partition (default: the cluster's)",
+      wholeNumber,
+    )
     .option('-a, --assignment <lists>', 'brokers of each partition instead, as 101:102,102:103', assignments)
     .option('-c, --config <key=value>', 'a config key; may be repeated', configEntry, {})
     .description('a topic is created')
     .addHelpText('after', '\nExample:\n  dmq plan create-topic orders -p 6 -r 3')
-    .action(async (topicName: string, options: TopicOptions, command: Command) => {
-      const { partitions: numPartitions, replicationFactor, assignment, config } = options
-      const shape =
-        assignment === undefined ? { numPartitions, replicationFactor } : { assignments: assignment }
-      const body: PlanBody = { action: 'create-topic', topic: { topicName, ...shape, config } }
+    .action(async (topicName: string, options: CreateOptions, command: Command) => {
+      const topic = { topicName, ...shapeOf(options), config: options.config }
+      const body: PlanBody = { action: 'create-topic', topic }
       await ask(command, body, `topic ${topicName} were created`)
     })
 }

@@ -2,8 +2,6 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
-import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
-import type { ConfigsView } from '../../../shared/protocol/rest/config-schemas.ts'
 import type { TopicLogs } from '../../../shared/protocol/rest/log-schemas.ts'
 import type { AnswerOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -14,6 +12,7 @@ import { sheet, table } from '../table.ts'
 import { damage } from './topic-damage.ts'
 import { deleteRecords } from './topic-delete-records.ts'
 import { promote } from './topic-promote.ts'
+import { raiseReplicas } from './topic-raise-replicas.ts'
 
 type LogView = TopicLogs['partitions'][number]
 /** `log`: null if the leader did not answer; left out if no leader was asked. */
@@ -28,6 +27,7 @@ export function topic(program: Command): void {
   list(group)
   describe(group)
   alter(group)
+  raiseReplicas(group)
   remove(group)
   deleteRecords(group)
   promote(group)
@@ -44,7 +44,7 @@ function create(group: Command): void {
     )
     .option(
       '-r, --replication-factor <n>',
-      'replicas of each partition (default: default.replication.factor of dmq config, or 1)',
+      'replicas of each partition (default: default.replication.factor of dmq config, or 3; no more than there are hosts)',
       wholeNumber,
     )
     .option('-a, --assignment <lists>', 'brokers of each partition instead, as 101:102,102:103', assignments)
@@ -52,12 +52,12 @@ function create(group: Command): void {
     .option('--validate-only', 'validate the request without creating the topic')
     .addHelpText(
       'after',
-      '\nExamples:\n  dmq topic create orders -p 6 -r 3\n  dmq topic create audit -r 3 -c retention.ms=-1 -c min.insync.replicas=2',
+      '\nExamples:\n  dmq topic create orders -p 6\n  dmq topic create audit -c retention.ms=-1',
     )
     .action(async (topicName: string, options: CreateOptions, command: Command) => {
-      const { assignment, config, validateOnly } = options
+      const { config, validateOnly } = options
       await inSession(command, async ({ client, print }) => {
-        const shape = assignment === undefined ? await sizeOf(client, options) : { assignments: assignment }
+        const shape = shapeOf(options)
         const body = { topicName, ...shape, config, ...(validateOnly === true ? { validateOnly } : {}) }
         const answer = await client.call(routes.createTopic, { body })
         print(answer, () =>
@@ -69,18 +69,17 @@ function create(group: Command): void {
     })
 }
 
-/** Takes what the options leave out from the configs of all brokers. */
-async function sizeOf(client: RestClient, { partitions, replicationFactor }: CreateOptions) {
-  const isWhole = partitions !== undefined && replicationFactor !== undefined
-  const none: Pick<ConfigsView, 'config'> = { config: {} }
-  const { config } = isWhole ? none : await client.call(routes.listConfigs)
+/** The controller takes what the options leave out from the configs of all brokers. */
+export function shapeOf({ partitions, replicationFactor, assignment }: CreateOptions) {
+  if (assignment !== undefined) return { assignments: assignment }
   return {
-    numPartitions: partitions ?? Number(config['num.partitions'] ?? 1),
-    replicationFactor: replicationFactor ?? Number(config['default.replication.factor'] ?? 1),
+    ...(partitions !== undefined && { numPartitions: partitions }),
+    ...(replicationFactor !== undefined && { replicationFactor }),
+    allowOffline: true,
   }
 }
 
-type CreateOptions = {
+export type CreateOptions = {
   partitions?: number
   replicationFactor?: number
   assignment?: number[][]

@@ -121,9 +121,7 @@ async function printPlan(copy: Copy, flags: CopyFlags): Promise<void> {
       offsets: source.partitions.reduce((sum, { start, end }) => sum + end - start, 0),
       isNew: before === undefined,
       replicas:
-        target.isCluster && before !== undefined
-          ? before.replicationFactor
-          : target.replicasFor(topic.replicationFactor),
+        target.isCluster && before !== undefined ? before.replicationFactor : target.replicasFor(topic),
       sourceReplicas: source.replicationFactor,
     }))
     .sort((a, b) => (a.topic < b.topic ? -1 : 1))

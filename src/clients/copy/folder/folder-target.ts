@@ -19,6 +19,7 @@ import {
   type NewTopic,
   nameOf,
   type Repair,
+  type Replicas,
   type ShareGroupSet,
   type Target,
   type TargetTopic,
@@ -146,11 +147,11 @@ export class FolderTarget implements Target {
     )
   }
 
-  replicasFor(wanted: number): number {
-    return wanted
+  replicasFor({ replicationFactor, chosenReplicas }: Replicas): number {
+    return chosenReplicas ?? replicationFactor
   }
 
-  async ensure({ partitions: count, ...topic }: NewTopic): Promise<void> {
+  async ensure({ partitions: count, chosenReplicas, ...topic }: NewTopic): Promise<void> {
     // Before any other file, so that the next run knows the folder for its own.
     if (this.#topics.size === 0) await this.#save()
     const known = this.#topics.get(topic.name)
@@ -160,7 +161,14 @@ export class FolderTarget implements Target {
       this.#folders.assign({ place: { topic: topic.name, partition: partitions.length }, saved })
       partitions.push(saved)
     }
-    this.#topics.set(topic.name, { ...known, ...topic, partitions, copiedAt: known?.copiedAt ?? null })
+    const replicationFactor = chosenReplicas ?? topic.replicationFactor
+    this.#topics.set(topic.name, {
+      ...known,
+      ...topic,
+      replicationFactor,
+      partitions,
+      copiedAt: known?.copiedAt ?? null,
+    })
   }
 
   async append(topic: string, _origin: string, pieces: readonly Piece[]): Promise<Appended[]> {

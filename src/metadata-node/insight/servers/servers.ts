@@ -4,8 +4,8 @@ import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { Obstacle, ServersView, ServerView } from '../../../shared/protocol/rest/server-schemas.ts'
 import { type AtStake, type Harm, recordsAtStake, type Tally } from './records-at-stake.ts'
+import { replicaAdvice } from './replica-advice.ts'
 import { type QuorumFacts, quorumObstacles, type Seat, seatsOf } from './seats.ts'
-import { thinTopics } from './thin-topics.ts'
 
 const NAMED_MAX = 5
 
@@ -35,7 +35,7 @@ export function judgeServers(facts: ServerFacts): ServersView {
     ...machines.map(machine => serverOf(facts, machine, seats, alone)),
     ...alone.map(seat => serverOf(facts, { brokers: [], records: null, seat }, seats, alone)),
   ]
-  return { version: image.version, verdict: verdictOn(servers), servers, advice: thinTopics(image) }
+  return { version: image.version, verdict: verdictOn(servers), servers, advice: replicaAdvice(image) }
 }
 
 type Machine = {

@@ -96,10 +96,12 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   const usualPartitions = queueLimitIn(after) === null ? defaults.numPartitions : 1
   const partitions = known?.rows.length ?? body.partitions ?? usualPartitions
   checkLimits(image, { name, config: after }, topic, partitions)
-  const replicationFactor = known?.replicationFactor ?? body.replicationFactor ?? defaults.replicationFactor
+  // A thin topic does not make the jobs and the dead letters of its queue thin.
+  const replicationFactor =
+    body.replicationFactor ?? Math.max(known?.replicationFactor ?? 1, defaults.replicationFactor)
   const wanted: TopicRequest[] = []
   const add = (topicName: string, numPartitions: number, config: Config): void =>
-    void wanted.push({ topicName, numPartitions, replicationFactor, config })
+    void wanted.push({ topicName, numPartitions, replicationFactor, allowOffline: true, config })
   const given = withJobSize(configOf(body.topicConfig ?? {}) as Config, body, known?.config)
   /** A job that the queue takes must also fit into its schedule and its dead letter. Neither limit is lowered: jobs may wait. */
   const roomIn = (topicName: string, extraBytes: number): Config => {

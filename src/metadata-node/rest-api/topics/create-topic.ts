@@ -39,6 +39,7 @@ export function topicRequest({
   topicName,
   numPartitions,
   replicationFactor,
+  allowOffline,
   assignments,
   config,
 }: Omit<CreateTopicBody, 'validateOnly'>): TopicRequest {
@@ -54,10 +55,5 @@ export function topicRequest({
     )
   }
 
-  if (numPartitions !== undefined && replicationFactor !== undefined)
-    return { ...base, numPartitions, replicationFactor }
-  throw new DmqError(
-    'INVALID_REQUEST',
-    'numPartitions and replicationFactor are missing; give both, or assignments',
-  )
+  return { ...base, numPartitions, replicationFactor, allowOffline }
 }

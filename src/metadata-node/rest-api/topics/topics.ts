@@ -1,9 +1,11 @@
 import { TextParts } from '../../../shared/http/answer.ts'
 import { knownTopics } from '../../../shared/metadata/known-topics.ts'
 import { sortedPosition } from '../../../shared/metadata/table/sorted-names.ts'
+import { thinTopics, topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
 import { describeTopicRow } from '../../../shared/protocol/rest/metadata-json.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { visibleTopicRow } from '../../../shared/rest/rights/visible.ts'
+import { onTopic } from '../../../shared/security/acl.ts'
 import { awaitFreshness, metadataEndpoint, notModified } from '../context.ts'
 import { topicText, unknownTopic } from './texts.ts'
 
@@ -25,6 +27,18 @@ export const handleListTopics = metadataEndpoint(routes.listTopics, async (conte
     version: image.version,
     topics: names.map(name => visibleTopicRow(access, describeTopicRow(image, image.topic(name)!))),
     ...(more ? { next: names.at(-1) } : {}),
+  }
+})
+
+export const handleListThinTopics = metadataEndpoint(routes.listThinTopics, async (context, call) => {
+  await awaitFreshness(context, { consistency: 'linearizable' })
+  const { image } = context.metadata
+  const access = context.security.accessOf(call.caller)
+  return {
+    replicationFactor: topicDefaults(image).replicationFactor,
+    topics: thinTopics(image)
+      .filter(({ name }) => access.sees(onTopic('DESCRIBE', name)))
+      .map(({ name, replicationFactor }) => ({ topicName: name, replicationFactor })),
   }
 })
 

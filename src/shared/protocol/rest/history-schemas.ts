@@ -104,7 +104,7 @@ export const ExplainPartitionParams = Type.Object({
 })
 export type ExplainPartitionParams = Static<typeof ExplainPartitionParams>
 
-const { topicName, numPartitions, replicationFactor, assignments, config } = CreateTopicBody.properties
+const { topicName, numPartitions, replicationFactor, allowOffline, assignments, config } = CreateTopicBody.properties
 export const PlanBody = Type.Object(
   {
     action: Type.Unsafe<
@@ -134,7 +134,7 @@ export const PlanBody = Type.Object(
     force: Type.Optional(Type.Boolean()),
     reassignments: Type.Optional(ReassignmentsBody),
     topic: Type.Optional(
-      Type.Object({ topicName, numPartitions, replicationFactor, assignments, config }, closed),
+      Type.Object({ topicName, numPartitions, replicationFactor, allowOffline, assignments, config }, closed),
     ),
   },
   closed,

@@ -47,7 +47,14 @@ export const CreateTopicBody = Type.Object(
       Type.Integer({
         minimum: 1,
         maximum: 30,
-        description: 'replicas of each partition. Left out: default.replication.factor of the cluster',
+        description:
+          'replicas of each partition. Left out: default.replication.factor of the cluster, which is 3, or the number of its hosts if that is less',
+      }),
+    ),
+    allowOffline: Type.Optional(
+      Type.Boolean({
+        description:
+          'true: if fewer hosts are online than replicationFactor, others get the remaining replicas, and copy them when they are back. Without replicationFactor that is always so',
       }),
     ),
     assignments: Type.Optional(Assignments),

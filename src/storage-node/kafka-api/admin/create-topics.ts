@@ -2,7 +2,7 @@ import { newTopicConfig } from '../../../shared/metadata/min-isr.ts'
 import { settledReplicas } from '../../../shared/metadata/reassignment.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import { checkTopicConfig } from '../../../shared/metadata/topic-config.ts'
-import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
+import { allowingOffline, topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { createTopics } from '../../../shared/protocol/kafka/apis/create-topics.ts'
 import { configsOf } from '../../../shared/protocol/kafka/described-configs.ts'
@@ -107,7 +107,7 @@ async function create(
 
   const where =
     assignments.length === 0
-      ? sizeOf(context, topic)
+      ? { ...sizeOf(context, topic), ...allowingOffline(context.broker.clusterView.image) }
       : { assignments: assignments.map(({ brokerIds }) => brokerIds) }
   const body = {
     topicName: topic.name,

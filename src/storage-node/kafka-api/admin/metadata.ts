@@ -8,7 +8,7 @@ import { knownTopics } from '../../../shared/metadata/known-topics.ts'
 import { membersOf } from '../../../shared/metadata/replication.ts'
 import type { Partition } from '../../../shared/metadata/table/partition-table.ts'
 import { type Topic, topicNameFault } from '../../../shared/metadata/topic.ts'
-import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
+import { allowingOffline, topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
 import { metadata, NO_OPERATIONS } from '../../../shared/protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
@@ -96,7 +96,7 @@ async function createMissing(context: KafkaContext, wanted: readonly Wanted[]): 
     name === null || image.topic(name) !== undefined || topicNameFault(name) !== null ? [] : name,
   )
 
-  const size = topicDefaults(image)
+  const size = { ...topicDefaults(image), ...allowingOffline(image) }
   await Promise.all(
     names.map(topicName => {
       if (topicName === GROUPS_TOPIC) return context.groups.createTopic()

@@ -100,10 +100,7 @@ test('too few replicas or voters are lasting obstacles, and topics are named onc
     verdict,
     'The cluster cannot do without the server of broker 1: 1 partition would have no leader (single-0)',
   )
-  assert.equal(
-    advice,
-    '1 topic could have more replicas: single. To do: dmq topic alter single --replication-factor 3',
-  )
+  assert.equal(advice, '1 topic could have more replicas: single. To give each 3: dmq topic raise-replicas')
 })
 
 test('the partitions at stake are those that the plan of the loss finds, in random clusters', async () => {

@@ -4,7 +4,6 @@ import { commandLine } from '../../../../shared/base/command-line.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { CreateTopicBody } from '../../../../shared/protocol/rest/schemas.ts'
 import { asTyped, write } from '../../api/client.ts'
-import { useOverview } from '../../api/feed.ts'
 import { useSession } from '../../api/session.ts'
 import { Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../parts/dialog.tsx'
@@ -14,18 +13,18 @@ import { go, href } from '../../state/route.ts'
 import type { PlanView } from '../brokers/plans.tsx'
 
 export function CreateTopic({ close }: Closable): VNode {
-  const online = useOverview()?.brokers.filter(({ status }) => status === 'ONLINE').length ?? 3
   const [fields, bind] = useFields({
     name: '',
     partitions: '6',
-    replicas: `${Math.max(1, Math.min(3, online))}`,
+    replicas: '',
     config: '',
   })
   const config = pairsIn(fields.config).map(([name, value]) => [name, value.trim()] as const)
   const topic = {
     topicName: fields.name.trim(),
     numPartitions: numberIn(fields.partitions),
-    replicationFactor: numberIn(fields.replicas),
+    ...(fields.replicas !== '' && { replicationFactor: numberIn(fields.replicas) }),
+    allowOffline: true,
     config: Object.fromEntries(config),
   }
   const command = commandLine('topic create', [topic.topicName], {
@@ -54,7 +53,7 @@ export function CreateTopic({ close }: Closable): VNode {
         <Field label="Name" hint="orders" {...bind('name')} />
         <div class="row">
           <Field label="Partitions" kind="number" {...bind('partitions')} />
-          <Field label="Replicas" kind="number" {...bind('replicas')} />
+          <Field label="Replicas" kind="number" hint="default" {...bind('replicas')} />
         </div>
         <Field
           label="Settings, one in each line"

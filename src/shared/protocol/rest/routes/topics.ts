@@ -1,3 +1,4 @@
+import { Type } from 'typebox'
 import { SCHEDULE_TARGET } from '../../../metadata/topic-config.ts'
 import { onCluster, onTopic } from '../../../security/acl.ts'
 import { IsrStatusBatchAnswer, IsrStatusBatchBody } from '../isr-schemas.ts'
@@ -60,7 +61,7 @@ export const createTopic = metadataRoute({
   schema: {
     summary: 'Creates a topic.',
     description:
-      'Give numPartitions and replicationFactor, or assignments. With validateOnly nothing is created.',
+      'Give numPartitions and replicationFactor, or assignments, or neither for the defaults of the cluster. With validateOnly nothing is created.',
     body: CreateTopicBody,
     querystring: WriteQuery,
     response: { 200: ValidTopicSchema, 201: TopicSchema },
@@ -184,6 +185,28 @@ export const listTopics = metadataRoute({
     summary: 'Topics by name, without their partitions.',
     querystring: ListTopicsQuery,
     response: { 200: TopicListSchema, 304: NotModified },
+  },
+})
+
+export const listThinTopics = metadataRoute({
+  name: 'listThinTopics',
+  method: 'GET',
+  path: '/thin-topics',
+  needs: 'login',
+  schema: {
+    summary: 'The topics that have fewer replicas than a new one would get.',
+    response: {
+      200: Type.Object({
+        replicationFactor: Type.Integer({ description: 'the number of replicas that a new topic gets' }),
+        topics: Type.Array(
+          Type.Object({
+            topicName: Type.String({ description: 'its name' }),
+            replicationFactor: Type.Integer({ description: 'the number of replicas that it has' }),
+          }),
+          { description: 'those that the caller may describe, by name' },
+        ),
+      }),
+    },
   },
 })
 

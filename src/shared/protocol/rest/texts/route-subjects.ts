@@ -9,7 +9,7 @@ const PATHS: Readonly<Record<string, RegExp>> = {
   'Queues and jobs': /^\/(queues|jobs)\b/,
   'Delayed, unique and repeating jobs': /^\/schedules\b/,
   Records: /^\/records\b/,
-  Topics: /^\/topics\b(?!.*\/lost-transactions)/,
+  Topics: /^\/(thin-)?topics\b(?!.*\/lost-transactions)/,
   'Consumer groups': /^\/consumer-groups\b/,
   Transactions: /\/(lost-)?transactions\b/,
   [REGISTRY]: /^\/(schemas|subjects|config)\b/,
