@@ -30,6 +30,8 @@ export type ClusterOptions = {
   hasLinks?: boolean
   /** A network with a host for each metadata node. */
   hosts?: Hosts | null
+  /** Variables of all nodes, such as secrets. */
+  env?: NodeJS.ProcessEnv
   /** Name of this machine. */
   host?: string
   /** Folder for all data; by default a temporary one. */
@@ -83,6 +85,7 @@ export class Cluster {
       if (hosts) node.runtime = hosts.on(i, node.runtime)
     }
     for (const entry of storage) cluster.#add('storage', entry, [...services, ...cluster.#args])
+    for (const node of cluster.all) node.env = { ...(hosts && { DMQ_INSECURE: 'true' }), ...options.env }
     return cluster
   }
 

@@ -2,18 +2,22 @@ import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { wholeNumber } from '../clients/cli/arguments.ts'
 import { printJson, printText } from '../clients/cli/output.ts'
+import { isTyped } from '../clients/cli/session.ts'
 import { printableValue } from '../shared/base/printable.ts'
 import { nodeDisk } from '../shared/io/node-disk.ts'
 import { nodeWorld } from '../shared/io/node-world.ts'
 import { withHome } from '../shared/io/text-file.ts'
 import { cert } from './certificates/cert-command.ts'
+import { makeIgnoredFolder } from './git-ignore.ts'
 import { collectBuffersRarely, keepHeapTight, startObjectsYoung } from './heap-flags.ts'
 import { untilResolves } from './listening.ts'
 import { server } from './machine/server-command.ts'
 import type { NodeSetup } from './node-setup.ts'
 import { addNodeOptions, nodeSources } from './options/node-flags.ts'
 import type { Options } from './options/options.ts'
+import { OPTIONS } from './options/options.ts'
 import { readOptions } from './options/read-options.ts'
+import { refuseSecretFlag } from './options/secret-flags.ts'
 import { die, type Server, stopOnSignals } from './process.ts'
 import { up } from './up/up.ts'
 
@@ -53,8 +57,7 @@ export function addServerCommands(program: Command): void {
   })
 
   const log = program.command('log').description('look into the logs of stopped nodes')
-  log
-    .command('dump')
+  withLogStore(log.command('dump'))
     .argument(
       '<folder>',
       'the data directory of the node, or a file with an object of tiered storage',
@@ -63,7 +66,6 @@ export function addServerCommands(program: Command): void {
     .description(
       'print the Raft log of a stopped metadata node, or the partition logs of a storage node, as JSON lines',
     )
-    .addOption(logStoreOption())
     .option('--partition <partition>', 'of a storage node: print only this partition, such as orders-0')
     .option('--records', 'of a storage node: also print keys, values and headers')
     .addHelpText(
@@ -115,13 +117,11 @@ type RecoveryFlags = {
 
 function recovery(program: Command): void {
   const several = (path: string, before: readonly string[]): string[] => [...before, withHome(path)]
-  program
-    .command('recover')
+  withLogStore(program.command('recover'))
     .argument('<folder>', 'the data directory of the voter', withHome)
     .description(
       'restart the quorum from one stopped voter, after its majority is lost permanently; previews the effect first',
     )
-    .addOption(logStoreOption())
     .option('--copy <file>', 'metadata-copy of a storage node; may be given several times', several, [])
     .option('--without-copies', 'forget what only storage nodes know: they stop serving its records')
     .option(
@@ -161,8 +161,7 @@ type CloneFlags = {
 }
 
 function cloning(program: Command): void {
-  program
-    .command('clone')
+  withLogStore(program.command('clone'))
     .argument('<folders...>', 'the copied data directories on this machine, of a server or of single nodes')
     .description(
       'turn stopped copies of the volumes of a cluster into a separate cluster, with an id of its own',
@@ -174,7 +173,6 @@ function cloning(program: Command): void {
       wholeNumber,
       1,
     )
-    .addOption(logStoreOption())
     .option(
       '--to-bucket-end',
       'tiered topics go on where the bucket ends, although everything else is of the snapshot',
@@ -193,8 +191,13 @@ function cloning(program: Command): void {
     })
 }
 
-function logStoreOption(): Option {
-  return new Option('--log-store <store>', 'where the Raft log is, if not in segments').default('segments')
+function withLogStore(command: Command): Command {
+  const option = new Option('--log-store <store>', 'where the Raft log is, if not in segments')
+    .default('segments')
+    .env(OPTIONS.logStore.env)
+  return command.addOption(option).hook('preAction', () => {
+    if (isTyped(command, 'logStore')) refuseSecretFlag(OPTIONS.logStore, command.opts().logStore)
+  })
 }
 
 function node(
@@ -212,6 +215,7 @@ function node(
     .action(async () => {
       const { options, warnings } = readOptions(nodeSources(command))
       for (const warning of warnings) printText(`dmq: ${warning}`, process.stderr)
+      if (options.dataDir === null) makeIgnoredFolder('.dmq', ['*'])
       stopOnSignals(await start(options))
     })
 }

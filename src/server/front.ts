@@ -1,3 +1,4 @@
+import { hostname } from 'node:os'
 import { messageOf } from '../shared/base/errors.ts'
 import type { AppOptions } from '../shared/http/app.ts'
 import { OwnHosts } from '../shared/http/own-hosts.ts'
@@ -8,16 +9,23 @@ import { VERSION } from './version.ts'
 
 /** Returns the options that the HTTP servers of both kinds of node have in common. */
 export function front(
-  { host, allowedHosts }: Options,
+  { host, allowedHosts, advertisedListeners }: Options,
   { metadata, storage }: Services,
   log: Log,
 ): Pick<AppOptions, 'version' | 'ownHosts' | 'onCrowd' | 'onBug'> {
   const configured = [...metadata, ...storage].map(service => service.host)
+  const advertised = Array.from((advertisedListeners ?? '').matchAll(/:\/\/([\w.-]+):/g), ([, name]) => name!)
   const named = (allowedHosts ?? '').split(',').map(name => name.trim())
 
   return {
     version: VERSION,
-    ownHosts: new OwnHosts([...configured, ...named, ...(host === null ? [] : [host])]),
+    ownHosts: new OwnHosts([
+      hostname(),
+      ...configured,
+      ...advertised,
+      ...named,
+      ...(host === null ? [] : [host]),
+    ]),
     onCrowd: connections =>
       log(
         'warn',

@@ -19,6 +19,8 @@ export function reachOf({ host = HOST, advertisedHost }: ClusterOptions): Reach 
 /** Returns the flags of a broker that serves at this port. 0: at any free one. */
 export function listenerFlags({ host, advertisedHost }: Reach, port: number): Record<string, string> {
   return {
+    // A test that names a host wants to be reached there.
+    insecure: 'true',
     listeners: `${KAFKA_LISTENER}://${hostPort(host, port)}`,
     'advertised-listeners': `${KAFKA_LISTENER}://${hostPort(advertisedHost, port)}`,
   }

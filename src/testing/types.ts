@@ -38,7 +38,7 @@ export type UserOptions = {
   readonly work?: readonly string[]
   /** Queues whose jobs it looks up, lists, counts, retries, removes and purges. */
   readonly manage?: readonly string[]
-  /** Default, if it consumes: its own name, alone or before `.` and `-`. */
+  /** Default, if it consumes: its own name. `billing-*` allows all that begin so. */
   readonly groups?: readonly string[]
   /** Default, if it produces: the same. */
   readonly transactionalIds?: readonly string[]

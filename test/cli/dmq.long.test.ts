@@ -319,13 +319,7 @@ test('dmq up runs a cluster, keeps its data, names ports in use, and ends with i
     '--kafka-port',
     String(kafkaPort),
   ]
-  const mistaken = await run(
-    ...args,
-    '--metadata-port',
-    String(port),
-    '--mirror',
-    'mysql://root:secret@db/dmq',
-  )
+  const mistaken = await run(...args, '--metadata-port', String(port), '--mirror', 'mysql://root@db/dmq')
   assert.equal(mistaken.code, 1, mistaken.err)
   assert.match(mistaken.err, /^dmq: the mirror is "sqlite:PATH" or "postgres:\/\/…"; "mysql:…" was given\n$/)
   const refused = await run(...args, '--metadata-port', String(port))
@@ -429,7 +423,14 @@ test('a start with a mistake in its configuration ends with one clear line', asy
       ['--services', services, '--node-id', '1', '--cluster-size', '3'],
       /kraft\.cluster-size is 3, but services\.json has 1/,
     ],
-    [['--services', services, '--node-id', '1', '--cluster-key', 'short'], /at least 16 are needed/],
+    [
+      ['--services', services, '--node-id', '1', '--cluster-key', CLUSTER_KEY],
+      /--cluster-key is a secret.* CLUSTER_KEY instead/,
+    ],
+    [
+      ['--services', services, '--node-id', '1', '--mirror', 'postgres://me:secret@db/dmq'],
+      /^(?!.*me:secret).*--mirror has a password.* DMQ_MIRROR instead/,
+    ],
   ]
   for (const [args, expected] of cases) {
     const { code, err } = await run('metadata', ...args)
@@ -437,5 +438,7 @@ test('a start with a mistake in its configuration ends with one clear line', asy
     assert.match(err, expected)
     assert.equal(err.trim().split('\n').length, 1, err)
   }
+  const short = await runWith({ CLUSTER_KEY: 'short' }, 'metadata', '--services', services, '--node-id', '1')
+  assert.match(short.err, /at least 16 are needed/)
   rmSync(folder, { recursive: true, force: true })
 })

@@ -49,7 +49,6 @@ async function machines(t: TestContext) {
         name: nameOf(n),
         voters: Array.from({ length: voters }, (_, i) => nameOf(i + 1 === as ? n : i + first)).join(),
         ...(id !== null && { id }),
-        'cluster-key': CLUSTER_KEY,
         'voter-replace-delay-ms': delayMs,
         'metadata-port': metadata,
         'storage-port': storage,
@@ -62,7 +61,12 @@ async function machines(t: TestContext) {
         'server',
         ...Object.entries(args).map(([flag, value]) => `--${flag}=${value}`),
       ]
-      running.set(n, new ForeignServer(`server ${n}`, { host: nameOf(n), port: health! }, command, {}))
+      running.set(
+        n,
+        new ForeignServer(`server ${n}`, { host: nameOf(n), port: health! }, command, {
+          env: { ...process.env, CLUSTER_KEY },
+        }),
+      )
     },
     async stop(n: number) {
       await running.get(n)!.end('SIGTERM')

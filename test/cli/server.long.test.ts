@@ -17,6 +17,9 @@ const onLinux = { skip: process.platform !== 'linux' && 'needs several loopback 
 const home = mkdtempSync(join(tmpdir(), 'dmq-server-'))
 after(() => rmSync(home, { recursive: true, force: true }))
 
+const keyFile = join(home, 'cluster.key')
+writeFileSync(keyFile, CLUSTER_KEY)
+
 async function portArguments() {
   const [metadata, storage, kafka] = await freePorts(3)
   const args = ['--metadata-port', `${metadata}`, '--storage-port', `${storage}`, '--kafka-port', `${kafka}`]
@@ -98,7 +101,7 @@ test(
   async () => {
     const { metadata, storage, args } = await portArguments()
     const voters = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
-    const shared = [...args, '--cluster-key', CLUSTER_KEY]
+    const shared = [...args, '--cluster-key-file', keyFile]
     const servers = voters.map(name =>
       startServer(name, ...shared, '--voters', voters.join(), '--name', name),
     )
@@ -154,7 +157,7 @@ test('a server that others could reach wants --insecure, and bad options make no
     [['--host', '0.0.0.0'], /give --tls-dir.* --insecure/],
     [['--listeners', 'A://0.0.0.0:9092'], /give --tls-dir.* --insecure/],
     [
-      ['--voters', '192.0.2.1', '--name', '192.0.2.1', '--cluster-key', CLUSTER_KEY],
+      ['--voters', '192.0.2.1', '--name', '192.0.2.1', '--cluster-key-file', keyFile],
       /give --tls-dir.* --insecure/,
     ],
     [['--advertise', '0.0.0.0:9092'], /an address at which clients reach this server/],
@@ -171,14 +174,14 @@ test('a server is in sync on a machine whose name has only an IPv6 address', {
   writeFileSync(hosts, '127.0.0.1 localhost\nfd00::1 six\n')
   const script = `
     ip link set lo up && ip address add fd00::1/128 dev lo && mount --bind ${hosts} /etc/hosts
-    "$@" server --insecure --name six --voters six --cluster-key "$KEY" --data-dir ${join(home, 'six')} >&2 &
+    "$@" server --insecure --name six --voters six --data-dir ${join(home, 'six')} >&2 &
     "$@" wait in-sync six:8081 --timeout 2m`
   const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child']
   const { stdout } = await promisify(execFile)(
     'unshare',
     [...namespaces, 'sh', '-ec', script, 'sh', process.execPath, main],
     {
-      env: { ...process.env, KEY: CLUSTER_KEY },
+      env: { ...process.env, CLUSTER_KEY },
     },
   )
   assert.match(stdout, /is in sync/)

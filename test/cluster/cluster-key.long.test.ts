@@ -10,11 +10,8 @@ test('a storage node with another cluster key never takes part, and says why', a
   await using cluster = await Cluster.prepare({ metadata: 1, storage: 2 })
   const [right, entry] = cluster.storage
   const services = ['--services', join(cluster.home, 'services.json')]
-  const wrong = new NodeProcess('storage', entry!.entry, cluster.home, [
-    ...services,
-    '--cluster-key',
-    'another-key-than-that-of-the-others',
-  ])
+  const wrong = new NodeProcess('storage', entry!.entry, cluster.home, services)
+  wrong.env = { CLUSTER_KEY: 'another-key-than-that-of-the-others' }
   cluster.storage[1] = wrong
   for (const node of cluster.metadata) node.start()
   await cluster.ready()

@@ -18,8 +18,8 @@ for (const [name, store, skip] of STORES) {
     `a cluster whose log is in ${name} outlives kill -9 of its controller, and of everybody`,
     skip,
     async () => {
-      const args = ['--log-store', store, '--session-timeout-ms', '600000', '--snapshot-bytes', '4096']
-      await using cluster = await Cluster.start({ metadata: 3, storage: 0, args })
+      const args = ['--session-timeout-ms', '600000', '--snapshot-bytes', '4096']
+      await using cluster = await Cluster.start({ metadata: 3, storage: 0, args, env: { LOG_STORE: store } })
       await cluster.write('POST', '/brokers', { brokerId: 7, host: 'localhost', port: 19_999 })
       const create = async (topicName: string): Promise<void> => {
         const { status, body } = await cluster.write('POST', '/topics', { topicName, assignments: [[7]] })

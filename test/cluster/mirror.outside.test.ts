@@ -85,9 +85,14 @@ describe('the mirror of a cluster of processes', () => {
   for (const [name, open, skip] of PLACES) {
     test(`in ${name} follows every controller, and tells no password`, skip, async () => {
       const place = await open()
-      const args = ['--mirror', place.option, '--session-timeout-ms', '600000']
+      const args = ['--session-timeout-ms', '600000']
       try {
-        await using cluster = await Cluster.start({ metadata: 3, storage: 0, args })
+        await using cluster = await Cluster.start({
+          metadata: 3,
+          storage: 0,
+          args,
+          env: { DMQ_MIRROR: place.option },
+        })
         await cluster.write('POST', '/brokers', { brokerId: 7, host: 'localhost', port: 19_999 })
         let topics = 0
         const create = async (): Promise<void> => {

@@ -25,14 +25,8 @@ describe('single sign-on, with a real issuer', unlessInstalled(CHROMIUM), () => 
     const groups = { ada: ['platform'], bob: ['analysts', 'admin'], job: ['analysts'], admin: ['analysts'] }
     issuer = await startIssuer(['job', 'admin'], { groups, consoles: roots.map(root => `${root}/console/`) })
     const all = [...issuer.args, '--sasl-oauthbearer-group-roles', 'platform=admin,analysts=viewer']
-    const signOn = [
-      '--oidc-issuer',
-      issuer.url,
-      '--oidc-client-id',
-      CLUSTER_CLIENT,
-      '--oidc-client-secret',
-      CLIENT_SECRET,
-    ]
+    const signOn = ['--oidc-issuer', issuer.url, '--oidc-client-id', CLUSTER_CLIENT]
+    for (const node of cluster.nodes.metadata) node.env = { DMQ_OIDC_CLIENT_SECRET: CLIENT_SECRET }
     await cluster.startSecure(all, [...all, ...signOn])
     await cluster.topic('orders')
     browser = await launch()

@@ -40,10 +40,11 @@ after(async () => {
   await cluster[Symbol.asyncDispose]()
 })
 
-async function restartWith(...args: string[]): Promise<void> {
+async function restartWith(secret: string, ...args: string[]): Promise<void> {
   const node = cluster.nodes.metadata[0]!
   await node.end('SIGTERM')
   node.ownArgs = [...usualArgs, ...args]
+  node.env = { ...node.env, DMQ_OIDC_CLIENT_SECRET: secret }
   node.start()
   await until('the node is ready', async () => (await fetch(`${node.url}/health/ready`)).ok)
 }
@@ -95,7 +96,7 @@ async function callerAfter({ code, out, err }: Run): Promise<[string, string[]]>
 }
 
 test("a wrong secret: both flows show Keycloak's words, and what DMQ has sent", async () => {
-  await restartWith('--oidc-client-secret=wrong')
+  await restartWith('wrong')
   const refusal =
     /Invalid client or Invalid client credentials. DMQ has sent the client id "dmq" with its secret/
   assert.match((await startLogin().ended).err, refusal)
@@ -104,7 +105,7 @@ test("a wrong secret: both flows show Keycloak's words, and what DMQ has sent", 
 })
 
 test('one confidential client that requires PKCE', async t => {
-  await restartWith(`--oidc-client-secret=${SECRET}`)
+  await restartWith(SECRET)
 
   await t.test('console: a person gets the role of its group', async () => {
     await using visit = await inConsole('ada')
@@ -134,6 +135,6 @@ test('one confidential client that requires PKCE', async t => {
 })
 
 test('a public client for terminals', async () => {
-  await restartWith('--oidc-client-secret=wrong', '--oidc-device-client-id=dmq-terminal')
+  await restartWith('wrong', '--oidc-device-client-id=dmq-terminal')
   assert.deepEqual(await callerAfter(await inTerminal('ada')), ['User:ada', ['admin']])
 })

@@ -22,6 +22,7 @@ describe('single sign-on behind proxies, for people of one domain with a role', 
     cluster.nodes.metadata[0]!.env = {
       https_proxy: proxy.url,
       no_proxy: 'other.test',
+      DMQ_OIDC_CLIENT_SECRET: 'secret',
       NODE_EXTRA_CA_CERTS: cluster.certificates.caFile,
     }
     await cluster.startSecure(
@@ -29,7 +30,6 @@ describe('single sign-on behind proxies, for people of one domain with a role', 
       [
         `--oidc-issuer=${issuer.url}`,
         '--oidc-client-id=dmq',
-        '--oidc-client-secret=secret',
         '--oidc-require-role',
         '--oidc-allowed-domains=example.org',
         `--sasl-oauthbearer-group-roles=${PLATFORM}=admin,analysts=viewer`,

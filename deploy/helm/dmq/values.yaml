@@ -25,8 +25,8 @@ upgradeCheck:
 # back, until 5 s after this time. 0: nothing caches.
 dnsCacheSeconds: 30
 
-# True: a pod waits rather than share a node with another server. False: pods are spread as evenly as the nodes allow.
-onePerNode: false
+# True: a pod waits rather than share a node with another server. False: two may share one, whose loss can then take the quorum.
+onePerNode: true
 # A label of nodes, such as topology.kubernetes.io/zone. Pods are spread over its values, and each becomes a rack.
 # The chart then makes a ClusterRole that may read nodes.
 rackLabel: ""
@@ -47,6 +47,8 @@ outside:
   address: ""
   # With NodePort the port of the address is the node port of the first server, and each further server adds 1.
   type: LoadBalancer
+  # An open cluster needs true here too: whoever reaches that address may read and delete everything.
+  insecure: false
   # Of these Services. A cloud's load balancer is public unless one of them says otherwise.
   annotations: {}
   labels: {}
@@ -82,8 +84,8 @@ backup:
   envSecret: ""
   # An existing account, for a cloud that gives pods their roles by it.
   serviceAccountName: ""
-  # True: users and ACLs too. That user then needs the role admin.
-  withUsers: false
+  # Required with a user. True: users and ACLs too, and that user needs the role admin. False: a restore brings back none.
+  withUsers: null
   # Further options, such as [--keep, 30d].
   args: []
   memory: 1Gi

@@ -25,7 +25,7 @@ export type NewQueueSettings = {
   readonly ratePerKey?: string | undefined
   /** An add fails with `KEY_IS_FULL` if its group has so many unfinished jobs. */
   readonly maxJobsPerKey?: number | undefined
-  /** Default: 3, or as many as there are brokers. */
+  /** Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined
   /** How many completed jobs are kept at most, and how many failed ones. Default: 100,000. */
   readonly historyMax?: number | undefined

@@ -115,6 +115,7 @@ const CONNECT = {
   tls: { expected: '{ ca, cert, key }', fits: isObject, isSecret: true },
   timeoutMs: whole(1, TIMER_MS_MAX),
   stream: BOOLEAN,
+  allowCleartextLogin: BOOLEAN,
 } satisfies Shape<ConnectOptions>
 
 const OF_JOB = {

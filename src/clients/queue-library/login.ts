@@ -1,11 +1,33 @@
 import { clearTimeout, setTimeout } from 'node:timers'
+import { namesLoopback } from '../../shared/base/loopback.ts'
 import { invalid, QueueError, textOf } from './errors.ts'
 import type { ConnectOptions } from './types.ts'
 
-/** Resolves with the headers that say who asks. */
-export type Login = () => Promise<Readonly<Record<string, string>>>
+/** Resolves with the headers that say who asks the node at this address. */
+export type Login = (url: string) => Promise<Readonly<Record<string, string>>>
 
-export function loginOf({ user, password, token }: ConnectOptions, timeoutMs: number): Login {
+/** `urls` are checked at once. The addresses that a metadata node names later are checked before each request. */
+export function loginOf(options: ConnectOptions, urls: readonly string[], timeoutMs: number): Login {
+  const headers = headersOf(options, timeoutMs)
+  if ((options.user ?? options.token) === undefined || options.allowCleartextLogin === true) return headers
+  const checked = new Set<string>()
+  const check = (url: string): void => void (checked.has(url) || checked.add(privateUrl(url)))
+  urls.forEach(check)
+  return async url => {
+    check(url)
+    return headers()
+  }
+}
+
+function privateUrl(url: string): string {
+  const { protocol, hostname } = new URL(url)
+  if (protocol === 'https:' || namesLoopback(hostname)) return url
+  throw invalid(
+    `${url} has no TLS, so others could read the login. Use https://. If a proxy on a private network adds TLS, give allowCleartextLogin: true, or DMQ_ALLOW_CLEARTEXT_LOGIN=true for dmq-bullmq/register`,
+  )
+}
+
+function headersOf({ user, password, token }: ConnectOptions, timeoutMs: number): () => ReturnType<Login> {
   if ((user === undefined) !== (password === undefined))
     throw invalid(`${user === undefined ? 'password' : 'user'} is given alone; give both user and password`)
   if (user !== undefined && token !== undefined) throw invalid('give either user and password, or token')

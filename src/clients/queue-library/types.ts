@@ -14,6 +14,8 @@ export type ConnectOptions = {
   readonly password?: string | undefined
   /** In place of user and password. A function is called for each request, so it should keep its token until that expires. */
   readonly token?: string | (() => string | Promise<string>) | undefined
+  /** True: the password or token also goes to `http://` addresses of other machines, where others can read it. Default: those are refused. */
+  readonly allowCleartextLogin?: boolean | undefined
   /** For `https://` addresses. */
   readonly tls?: TlsOptions | undefined
   /** A send, or the end of a `stop()`, fails when no node has taken anything for this many milliseconds. Default: 30,000. */

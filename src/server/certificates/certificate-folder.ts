@@ -11,6 +11,7 @@ import type { NodeName } from '../../shared/security/caller.ts'
 import { USER } from '../../shared/security/caller.ts'
 import { altNamesIn, commonNameIn, nodeUri } from '../../shared/security/certificate-names.ts'
 import { userNameFault } from '../../shared/security/user.ts'
+import { makeIgnoredFolder } from '../git-ignore.ts'
 import { holderFolder } from './holder-folder.ts'
 import { type AltName, type Issuer, issue, keyText, newCa, newKey, type Wish } from './issuer.ts'
 
@@ -161,7 +162,7 @@ export class CertificateFolder {
   async #addCa(others: readonly X509Certificate[]): Promise<void> {
     const key = newKey()
     const certificate = await newCa(key, this.#now)
-    nodeDisk.makeFolder(this.#path)
+    makeIgnoredFolder(this.#path, ['*.key'])
     // If the process ends between the two, the old CA still has its key.
     if (others.length > 0) this.#trust([...others.map(String), certificate])
     write(join(this.#path, CA_KEY), keyText(key))
@@ -181,6 +182,7 @@ export class CertificateFolder {
     const keyFile = join(folder, TLS_FILES.key)
     const key = existsSync(keyFile) && !hasNewKey ? keyIn(readPem(keyFile)) : newKey()
     const certificate = await issue(issuer, wish, key, this.#now, days)
+    makeIgnoredFolder(this.#path, ['*.key'])
     nodeDisk.makeFolder(folder)
     write(join(folder, TLS_FILES.ca), readTextFile(this.caFile))
     write(keyFile, keyText(key))

@@ -26,10 +26,8 @@ export async function runServer(flags: ServerFlags, sources: OptionSources): Pro
   const { options } = readOptions(sources)
   if (options.dataDir === null) throw new FatalError('where does this server keep its data? Give --data-dir')
   const folder = resolve(withHome(options.dataDir))
-  const isInsecure = flags.insecure === true || /^(true|yes|on|1)$/i.test(sources.env.DMQ_INSECURE ?? '')
+  const isInsecure = options.insecure === 'true'
   const isSecure = !isInsecure && options.tlsDir !== null
-  if (isInsecure && options.secure === 'true')
-    throw new FatalError('--secure and --insecure are both given; leave one of them out')
   const isPublic = isInsecure || isSecure
   const isLocal = !isPublic && flags.voters === undefined
   const place = placeOf(
@@ -139,7 +137,7 @@ function reachable(host: string): string {
   return isEveryAddress(host) ? '127.0.0.1' : host
 }
 
-/** Nodes get the flags of the server by their environment, where no other user sees a secret. */
+/** Nodes get the flags of the server by their environment. */
 function asVariables({ flags }: OptionSources): NodeJS.ProcessEnv {
   const given = (Object.values(OPTIONS) as OptionSpec[]).filter(({ flag }) => flags[flag] !== undefined)
   const variables: NodeJS.ProcessEnv = Object.fromEntries(

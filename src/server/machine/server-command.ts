@@ -8,7 +8,6 @@ export type ServerFlags = {
   readonly id?: number
   readonly advertise?: string
   readonly advertiseStep?: number
-  readonly insecure?: boolean
   readonly storageNodes?: number
   readonly storageDirs?: string
   readonly healthPort?: number
@@ -73,10 +72,6 @@ export function server(program: Command): void {
         '--health-port <port>',
         'answer /health/live, ready and in-sync for all nodes of this server together',
       ).argParser(portNumber),
-    )
-    .option(
-      '--insecure',
-      'serve other machines, and begin a new cluster open: without TLS and logins (DMQ_INSECURE=true)',
     )
     .addOption(port('metadata-port', 'REST port of the metadata nodes', 9091))
     .addOption(port('storage-port', 'REST port of the storage nodes', 8081))

@@ -129,7 +129,8 @@ export async function startMetadataServer(
   )
   const { consensus, metadata } = node
   image = () => metadata.image
-  nodeSecurity.refuseUnfitStart()
+  const host = options.host ?? self.host
+  await nodeSecurity.admitAddresses([host])
   void holders.start()
 
   // Duties of the controller.
@@ -249,7 +250,6 @@ export async function startMetadataServer(
     else if (request.url === STREAM_PATH) streams.accept(request, socket as Socket, head)
     else socket.end('HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
   })
-  const host = options.host ?? self.host
   await listenForRest(app, { host, port: options.port ?? self.port }, { certificates, options, onClosing })
   const started = { url: self.url, folder, version: VERSION }
   log(

@@ -16,7 +16,7 @@ export function requireClusterKey(file: string | null, secret: string | null): C
 
 /** Returns where the key of this node is from, for people: never the key itself. */
 export function keySource(file: string | null, secret: string | null): string {
-  return secret !== null ? 'CLUSTER_KEY or --cluster-key' : `the file ${file ?? LOCAL_KEY_FILE}`
+  return secret !== null ? 'CLUSTER_KEY' : `the file ${file ?? LOCAL_KEY_FILE}`
 }
 
 /**

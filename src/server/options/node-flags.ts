@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander'
 import { OPTIONS, type OptionSpec } from './options.ts'
 import type { OptionSources } from './read-options.ts'
+import { refuseSecretFlag } from './secret-flags.ts'
 
 /** Gives a command the options of nodes, except those with the flags `without`. */
 export function addNodeOptions(command: Command, without: readonly string[] = []): Command {
@@ -15,14 +16,16 @@ export function addNodeOptions(command: Command, without: readonly string[] = []
 
 export function nodeSources(command: Command): OptionSources {
   const values = command.opts<Record<string, string>>()
-  return { flags: flagValues(values), env: process.env, file: values.config ?? null }
+  const flags = flagValues(values)
+  for (const option of Object.values(OPTIONS) as OptionSpec[]) refuseSecretFlag(option, flags[option.flag])
+  return { flags, env: process.env, file: values.config ?? null }
 }
 
 /** Returns an option without a default or parsing: the option table does both, whatever the source. */
-function flagOf({ flag, env, purpose, default: value, hidden, isSwitch }: OptionSpec): Option {
+function flagOf({ flag, env, purpose, default: value, hidden, secret, isSwitch }: OptionSpec): Option {
   const standard = value === undefined ? '' : `; default ${value}`
   const option = new Option(`--${flag} ${isSwitch ? '[value]' : '<value>'}`, `${purpose} (${env}${standard})`)
-  return (isSwitch ? option.preset('true') : option).hideHelp(hidden === true)
+  return (isSwitch ? option.preset('true') : option).hideHelp(hidden === true || secret === true)
 }
 
 /** Commander names options in camelCase; the table names them as they are typed. */

@@ -57,7 +57,7 @@ export function checkedOption(spec: OptionSpec, given: Given, warn: (text: strin
   }
 
   // The text stays as it is: a folder or a password may really be like this, and earlier releases took it.
-  const slip = slipIn(written, secret === true)
+  const slip = slipIn(written, secret !== undefined)
   if (slip !== null) warn(placed(slip))
   if (spec.verbatim && written !== written.trim())
     warn(placed('begins or ends with blank space, which is taken as a part of it'))

@@ -10,8 +10,8 @@ export type OptionSpec = {
   readonly min?: number
   readonly max?: number
   readonly default?: string | number
-  /** Set when the value is never shown, not even if it is wrong. */
-  readonly secret?: true
+  /** Set when the value is never shown, not even if it is wrong, and is refused as a flag. `url`: it is refused only with a password in it. */
+  readonly secret?: true | 'url'
   /** Set when the text has several parts with commas between them. A file may give them as a list. */
   readonly list?: true
   /** Set when blank space around the text is a part of it. */
@@ -99,13 +99,7 @@ export const OPTIONS = {
     'text',
     'file with the secret that all nodes of the cluster share',
   ),
-  clusterKey: spec(
-    'cluster.key',
-    'cluster-key',
-    'text',
-    'the secret itself; better given by environment or file than as a flag',
-    { secret: true },
-  ),
+  clusterKey: spec('cluster.key', 'cluster-key', 'text', 'the secret itself', { secret: true }),
   tlsDir: spec(
     'tls.dir',
     'tls-dir',
@@ -119,6 +113,13 @@ export const OPTIONS = {
     { oneOf: ['true', 'false'] },
     'whether a new cluster requires TLS encryption and authentication, and enforces ACLs',
     { env: 'DMQ_SECURE', default: 'false', isSwitch: true },
+  ),
+  insecure: spec(
+    'insecure',
+    'insecure',
+    { oneOf: ['true', 'false'] },
+    'whether to serve other machines while the cluster requires no login: anybody who reaches it may then read and delete everything',
+    { env: 'DMQ_INSECURE', default: 'false', isSwitch: true },
   ),
   autoJoin: spec(
     'kraft.auto-join',
@@ -159,22 +160,22 @@ export const OPTIONS = {
     'log.store',
     'log-store',
     'text',
-    'where a metadata node keeps its Raft log: segments, sqlite:PATH (from the data directory), or postgres://user:password@host/database',
-    { default: 'segments', secret: true },
+    'where a metadata node keeps its Raft log: segments, sqlite:PATH (from the data directory), or postgres://user@host/database',
+    { default: 'segments', secret: 'url' },
   ),
   mirror: spec(
     'mirror',
     'mirror',
     'text',
-    'where the controller mirrors the metadata for SQL: sqlite:PATH or postgres://user:password@host/database (default: nowhere)',
-    { env: 'DMQ_MIRROR', secret: true },
+    'where the controller mirrors the metadata for SQL: sqlite:PATH or postgres://user@host/database (default: nowhere)',
+    { env: 'DMQ_MIRROR', secret: 'url' },
   ),
   datasourceUrl: spec(
     'spring.datasource.url',
     'datasource-url',
     'text',
     'the database of the mirror as a JDBC URL (jdbc:postgresql://… or jdbc:sqlite:PATH); the mirror option goes first',
-    { secret: true },
+    { secret: 'url' },
   ),
   datasourceUsername: spec(
     'spring.datasource.username',
@@ -186,7 +187,7 @@ export const OPTIONS = {
     'spring.datasource.password',
     'datasource-password',
     'text',
-    'password of that user; better given by environment or file than as a flag',
+    'password of that user',
     { secret: true, verbatim: true },
   ),
   mirrorHistoryDays: spec(
@@ -438,7 +439,7 @@ export const OPTIONS = {
     'oidc.client-secret',
     'oidc-client-secret',
     'text',
-    'its client secret, if it has one; better given by environment or file than as a flag',
+    'its client secret, if it has one',
     { env: 'DMQ_OIDC_CLIENT_SECRET', secret: true },
   ),
   oidcDeviceClientId: spec(
@@ -452,15 +453,15 @@ export const OPTIONS = {
     'oidc.device-client-secret',
     'oidc-device-client-secret',
     'text',
-    'the secret of that client, if it has one; better given by environment or file than as a flag',
+    'the secret of that client, if it has one',
     { env: 'DMQ_OIDC_DEVICE_CLIENT_SECRET', secret: true },
   ),
   oidcRequireRole: spec(
     'oidc.require-role',
     'oidc-require-role',
     { oneOf: ['true', 'false'] },
-    'whether only people with a role may log in at the issuer: one from their groups, or one that was granted in DMQ',
-    { env: 'DMQ_OIDC_REQUIRE_ROLE', default: 'false', isSwitch: true },
+    'true: only people with a role may log in at the issuer. false: everybody whom it knows. Left out: those with a role, an ACL of their own, or an allowed domain',
+    { env: 'DMQ_OIDC_REQUIRE_ROLE', isSwitch: true },
   ),
   oidcAllowedDomains: spec(
     'oidc.allowed-domains',

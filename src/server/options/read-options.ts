@@ -44,6 +44,9 @@ export function readOptions(sources: OptionSources): { options: Options; warning
   )
   for (const pair of PAIRS) if (secondCounts(pair, sources.flags)) options[pair[0]] = null
 
+  if (options.secure === 'true' && options.insecure === 'true')
+    throw new FatalError('--secure and --insecure are both given; leave one of them out')
+
   options.clusterKeyFile ??= keyFileIn(options.tlsDir as string | null)
   checkHeartbeats(options as unknown as Options, option => find(option, sources, yaml) !== null)
   return { options: options as unknown as Options, warnings }

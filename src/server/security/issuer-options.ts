@@ -80,7 +80,7 @@ export async function singleSignOnOf(options: Options): Promise<SingleSignOn | n
     oidcScopes,
     oidcUserClaim,
   } = options
-  const requiresRole = options.oidcRequireRole === 'true'
+  const requiresRole = options.oidcRequireRole === null ? null : options.oidcRequireRole === 'true'
   const given = [issuer, clientId, clientSecret, deviceId, deviceSecret, oidcAllowedDomains]
   if (given.every(value => value === null) && !requiresRole) return null
   if (issuer === null || clientId === null)

@@ -48,6 +48,9 @@ export class NodeSecurity {
   readonly #setup: NodeSetup
   readonly #kept: KeptMode
   readonly #image: () => Image
+  readonly #isInsecure: boolean
+  /** An address beyond loopback at which this node asks for a login only if the security mode does. */
+  #exposedAt: string | null = null
   #toldMode = ''
 
   /** Throws {@link FatalError} if the options or the certificates do not allow a start. */
@@ -68,6 +71,7 @@ export class NodeSecurity {
 
     this.#setup = setup
     this.#image = image
+    this.#isInsecure = options.insecure === 'true'
     this.#kept = new KeptMode(disk, folder, table, options.secure === 'true')
     this.watch = new CertificateWatch(clock, log)
     const load = bearerLoader(options, log)
@@ -117,8 +121,19 @@ export class NodeSecurity {
       )
     if (this.#kept.isByOption && this.#image().topicCount > 0)
       throw new FatalError(
-        `--secure is for new clusters, and ${this.#setup.folder} is of an open one: its clients would be cut off. Start without --secure (dmq server: with --insecure), and take the steps of docs/operating/securing.md`,
+        `--secure is for new clusters, and ${this.#setup.folder} is of an open one: its clients would be cut off. Start with --insecure in its place, and take the steps of docs/operating/securing.md`,
       )
+    if (this.#exposedAt !== null && this.security.mode.login !== 'required' && !this.#isInsecure)
+      throw new FatalError(
+        `${this.#exposedAt} is not on the loopback interface, and this cluster requires no login: anybody who reaches it could read and delete everything. ` +
+          'Start a new cluster with --secure and --tls-dir, which dmq cert create makes; docs/operating/securing.md has the steps for one that exists. On a private network, --insecure goes without',
+      )
+  }
+
+  /** To be called before the node listens at these addresses. Throws {@link FatalError} if that would let anybody in. */
+  async admitAddresses(hosts: readonly string[]): Promise<void> {
+    for (const host of hosts) if ((await isLoopback(host)) !== true) this.#exposedAt ??= host
+    this.refuseUnfitStart()
   }
 
   /** True if the metadata has an older mode than this node, or none. */

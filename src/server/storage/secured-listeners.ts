@@ -142,6 +142,11 @@ async function requireIssuer({ loadBearerVerifier }: NodeSecurity): Promise<void
   await loadBearerVerifier()
 }
 
+/** True if the listener takes clients that do not log in, unless the security mode requires that. */
+export function needsNoLogin({ protocol, tls }: SecuredListener): boolean {
+  return !protocol.startsWith('SASL') && tls?.clientAuth !== 'required'
+}
+
 /** Warns of listeners at which other machines may write and read without a login. */
 export async function warnOfOpenListeners(
   listeners: readonly SecuredListener[],
@@ -149,8 +154,8 @@ export async function warnOfOpenListeners(
   log: Log,
 ): Promise<void> {
   if (mode.login === 'required') return
-  for (const { name, host, port, protocol, tls } of listeners)
-    if (!protocol.startsWith('SASL') && tls?.clientAuth !== 'required' && (await isLoopback(host)) === false)
+  for (const { name, host, port } of listeners.filter(needsNoLogin))
+    if ((await isLoopback(host)) === false)
       log(
         'warn',
         'kafka.open',

@@ -50,7 +50,7 @@ import { budgetsOf, defaultMemoryBytes, type MemoryBudgets } from './memory-budg
 import { voterProbe } from './paired-voter.ts'
 import { rebalanceLogger } from './rebalance-log.ts'
 import { freeBytesIn } from './records-space.ts'
-import { securedListeners, warnOfOpenListeners } from './secured-listeners.ts'
+import { needsNoLogin, securedListeners, warnOfOpenListeners } from './secured-listeners.ts'
 import {
   brokerLogger,
   evictionLogger,
@@ -95,6 +95,8 @@ export async function startStorageServer(
   const nodeSecurity = new NodeSecurity(options, setup, parts, () => copy.image)
   const { security, certificates, dial } = nodeSecurity
   const secured = await securedListeners(kafkaListeners(options, self), options, { nodeSecurity, clock, log })
+  const host = options.host ?? self.host
+  await nodeSecurity.admitAddresses([host, ...secured.listeners.filter(needsNoLogin).map(one => one.host)])
   const common = front(options, services, log)
   const budgets = budgetsOf(options.memoryBytes ?? defaultMemoryBytes())
   const nameOf: TopicNames = topicId => copy.image.topicById(topicId)?.name
@@ -159,7 +161,6 @@ export async function startStorageServer(
     broker.waitForMetadata(image => image.version >= version, ms)
   const app = await storageApi(assembled.context, { ...common, requests, scrape, onClosing, reached })
   acceptReplicas(app, replication, broker, security, onClosing)
-  const host = options.host ?? self.host
   await listenForRest(app, { host, port: options.port ?? self.port }, { certificates, options, onClosing })
   logStart(setup, app, listeners, certificates !== null)
   void warnOfOpenListeners(secured.listeners, security.mode, log)

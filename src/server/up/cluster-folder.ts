@@ -1,15 +1,25 @@
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { FatalError } from '../../shared/base/errors.ts'
 import { LockFile } from '../../shared/io/lock-file.ts'
 import { nodeDisk, removeFile, removeTree } from '../../shared/io/node-disk.ts'
 import type { Service, Services } from '../../shared/io/services.ts'
 import { readServices } from '../../shared/io/services.ts'
+import { makeIgnoredFolder } from '../git-ignore.ts'
+import { CLIENT_FILES } from './secure-up.ts'
 
 /** The folder of `dmq up`. It may hold other people's files, so only what DMQ has made there is replaced or deleted. */
 
 const NODE_FOLDER = /^(metadata|storage)-\d+$/
+const OWN_ENTRIES = [
+  'cluster.key',
+  'services.json',
+  'certs/',
+  'metadata-[0-9]*/',
+  'storage-[0-9]*/',
+  ...CLIENT_FILES,
+].map(name => `/${name}`)
 /** Entries that a node makes in its data directory. The lock files go last, with the folder. */
 const OF_NODES =
   /^(raft|snapshots|records|metadata-copy|identity\.json|clean-stop\.json|security-mode\.json)(\.tmp)?$/
@@ -23,7 +33,7 @@ export function prepareFolder(
   services: Services,
   fresh: { readonly also: readonly string[] } | null,
 ): void {
-  mkdirSync(folder, { recursive: true })
+  makeIgnoredFolder(folder, OWN_ENTRIES)
   const file = join(folder, 'services.json')
   const nodes = nodeFolders(folder)
   const before = ownServices(file, nodes.length > 0)

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join, relative, resolve } from 'node:path'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { wholeNumber } from '../../clients/cli/arguments.ts'
 import { clusterClient } from '../../clients/cli/cluster-client.ts'
 import { DEFAULT_BOOTSTRAP } from '../../clients/cli/login/login-file.ts'
+import { isTyped } from '../../clients/cli/session.ts'
 import type { MirrorAddress } from '../../metadata-node/mirror/address.ts'
 import { mirrorAddress } from '../../metadata-node/mirror/address.ts'
 import { FatalError, messageOf } from '../../shared/base/errors.ts'
@@ -12,6 +13,7 @@ import { hostPort, isEveryAddress, servedUrl } from '../../shared/base/node-addr
 import { shellWord } from '../../shared/base/shell-word.ts'
 import { LOCAL_KEY_FILE } from '../../shared/io/cluster-key-file.ts'
 import { HttpClient } from '../../shared/io/http-client.ts'
+import { isLoopback } from '../../shared/io/ip-address.ts'
 import { listenAtAll } from '../../shared/io/listen.ts'
 import { parseServices, type Service, type Services } from '../../shared/io/services.ts'
 import { withHome } from '../../shared/io/text-file.ts'
@@ -20,6 +22,9 @@ import type { RestClient } from '../../shared/protocol/rest/client/client.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Child } from '../children.ts'
 import { hasEnded, MAIN, spawnNode, stopTogether } from '../children.ts'
+import { OPTIONS } from '../options/options.ts'
+import { readOptions } from '../options/read-options.ts'
+import { refuseSecretFlag } from '../options/secret-flags.ts'
 import { prepareFolder } from './cluster-folder.ts'
 import { asNode, CLIENT_FILES, equipAdmin, makeCertificates, tlsDirOf, wasSecure } from './secure-up.ts'
 
@@ -35,6 +40,8 @@ type UpOptions = {
   mirror?: string
   tierDir?: string
   host?: string
+  insecure?: boolean
+  allowedHosts?: string
 }
 type Node = Child & {
   readonly service: Service
@@ -60,11 +67,23 @@ export function up(program: Command): void {
     .option('--kafka-port <port>', "port of the first storage node for Kafka's clients", wholeNumber, 19092)
     .option('--folder <folder>', 'where data is kept for the next start', withHome, '.dmq')
     .option('--tier-dir <folder>', 'try tiered storage, with this folder in the place of a bucket')
-    .option(
-      '--mirror <url>',
-      'mirror the metadata for SQL: sqlite:PATH or postgres://user:password@host/database',
+    .addOption(
+      new Option(
+        '--mirror <url>',
+        'mirror the metadata for SQL: sqlite:PATH or postgres://user@host/database',
+      ).env(OPTIONS.mirror.env),
     )
-    .option('--host <address>', 'listen there and not at localhost, such as 0.0.0.0 in a container')
+    .option(
+      '--host <address>',
+      'listen there and not at localhost, such as 0.0.0.0 in a container; needs --secure or --insecure',
+    )
+    .addOption(
+      new Option(
+        '--insecure',
+        'with --host: anybody who reaches it may read and delete everything',
+      ).conflicts('secure'),
+    )
+    .option('--allowed-hosts <names>', 'more names by which clients reach its REST ports, with commas')
     .option('--secure', 'with TLS, authentication and ACLs; commands in this folder log in as the user admin')
     .option('--fresh', 'delete the data of the last run')
     .addHelpText(
@@ -74,7 +93,8 @@ export function up(program: Command): void {
     .action(runCluster)
 }
 
-async function runCluster(given: UpOptions): Promise<void> {
+async function runCluster(given: UpOptions, command: Command): Promise<void> {
+  if (isTyped(command, 'mirror')) refuseSecretFlag(OPTIONS.mirror, given.mirror)
   const begun = performance.now()
   const folder = resolve(given.folder)
   const isKept = given.fresh !== true && existsSync(join(folder, 'metadata-1', 'identity.json'))
@@ -83,6 +103,7 @@ async function runCluster(given: UpOptions): Promise<void> {
       `${given.folder} holds an open cluster. Add --fresh to forget it, or choose another --folder`,
     )
   const options = { ...given, secure: given.secure === true || (isKept && wasSecure(folder)) }
+  await refuseOpenHost(options)
   const services = layout(options)
   // Checked once here, and not by every node.
   const mirror = options.mirror === undefined ? null : mirrorAddress(options.mirror)
@@ -98,7 +119,11 @@ async function runCluster(given: UpOptions): Promise<void> {
   const secured = (kind: Node['kind'], { id }: Service): string[] =>
     options.secure ? ['--secure', '--tls-dir', tlsDirOf(options.folder, kind, id)] : []
 
-  const host = options.host === undefined ? [] : ['--host', options.host]
+  const host = [
+    ...(options.host === undefined ? [] : ['--host', options.host]),
+    ...(options.insecure === true && !options.secure ? ['--insecure'] : []),
+    ...(options.allowedHosts === undefined ? [] : ['--allowed-hosts', options.allowedHosts]),
+  ]
   const nodes = [
     ...services.metadata.map(service =>
       startNode('metadata', service, options.folder, mirrored(options), [
@@ -135,6 +160,16 @@ async function runCluster(given: UpOptions): Promise<void> {
     )
   http.close()
   process.stdout.write(`\n${welcome(services, options, performance.now() - begun)}\n\n`)
+}
+
+/** Each node would refuse too, but only after the folder is made. */
+async function refuseOpenHost({ host, secure, insecure }: UpOptions): Promise<void> {
+  const { options } = readOptions({ flags: {}, env: { DMQ_INSECURE: process.env.DMQ_INSECURE }, file: null })
+  if (host === undefined || secure || insecure || options.insecure === 'true' || (await isLoopback(host)))
+    return
+  throw new FatalError(
+    `${host} is not on the loopback interface, and anybody who reaches it could read and delete everything. Add --secure, or on a private network --insecure`,
+  )
 }
 
 function layout({ metadata, storage, metadataPort, storagePort, host: given }: UpOptions): Services {

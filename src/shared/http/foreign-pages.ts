@@ -1,4 +1,6 @@
 import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { DmqError } from '../base/errors.ts'
 import type { OwnHosts } from './own-hosts.ts'
 
@@ -11,11 +13,17 @@ const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
  * allowed. Such a page must not be able to change the cluster or to read the metadata while a user has it open.
  */
 export function foreignPageFault(
-  { method = '', url = '', headers }: Pick<IncomingMessage, 'method' | 'url' | 'headers'>,
+  {
+    method = '',
+    url = '',
+    headers,
+    socket,
+  }: Pick<IncomingMessage, 'method' | 'url' | 'headers'> & { readonly socket?: Socket },
   own: OwnHosts,
 ): DmqError | undefined {
   const { host, origin } = headers
-  if (host !== undefined && !own.has(host) && !PROBE.test(url))
+  const certificate = () => (socket as Partial<TLSSocket> | undefined)?.getX509Certificate?.()
+  if (host !== undefined && !own.has(host, certificate) && !PROBE.test(url))
     return new DmqError(
       'FORBIDDEN',
       `${JSON.stringify(host)} in the Host header is not a name of this node. Use the one in services.json, or an address, or start the node with --allowed-hosts.`,

@@ -1,13 +1,11 @@
+import { namesLoopback } from '../base/loopback.ts'
 import { plainHost } from '../base/node-address.ts'
 import { isIpAddress } from '../io/ip-address.ts'
 
-/** Domains in which nobody can register a name on the Internet. */
-const PRIVATE_DOMAIN = /(^|\.)(localhost|local|internal|lan|intranet|test|svc|home\.arpa)$/
-
 /**
  * Names of this node that a request may have in its `Host` header. A web page can have its own name lead to any address (DNS
- * rebinding); its requests then look like those of this node's own pages, except for the name. So a name that somebody may
- * have registered counts only if it is configured.
+ * rebinding); its requests then look like those of this node's own pages, except for the name. Any machine of a local network
+ * can announce a name under `.local`, or one without a dot. So a name counts only if it is configured.
  */
 export class OwnHosts {
   readonly #names: ReadonlySet<string>
@@ -16,10 +14,14 @@ export class OwnHosts {
     this.#names = new Set(names.map(plain))
   }
 
-  /** `host`: as in the header, with or without a port. */
-  has(host: string): boolean {
+  /** `host`: as in the header, with or without a port. `certificate`: the one that this node has shown on the connection. */
+  has(
+    host: string,
+    certificate?: () => { checkHost(name: string): string | undefined } | undefined,
+  ): boolean {
     const name = plain(host.replace(/:\d*$/, ''))
-    return isIpAddress(name) || !name.includes('.') || PRIVATE_DOMAIN.test(name) || this.#names.has(name)
+    if (isIpAddress(name) || namesLoopback(name) || this.#names.has(name)) return true
+    return /^[\w.-]+$/.test(name) && certificate?.()?.checkHost(name) !== undefined
   }
 }
 

@@ -1,4 +1,5 @@
 import { FatalError } from '../base/errors.ts'
+import { namesLoopback } from '../base/loopback.ts'
 import { refusePlaceholder } from '../base/placeholder.ts'
 
 /** A PostgreSQL server, and how to connect to it. */
@@ -109,7 +110,7 @@ export function postgresAddress(
   const password = take('password') || decoded(secret.join(':')) || beside.password
   if (password !== null) refusePlaceholder(password, 'the password of PostgreSQL')
 
-  const tls = tlsIn(take)
+  const tls = tlsIn(take, hosts)
   const target = take('target_session_attrs') ?? null
   const prepare = take('prepare')
   for (const name of ['channel_binding', 'gssencmode']) if (parameters.get(name) !== 'require') take(name)
@@ -198,9 +199,11 @@ function serversIn(
   return { hosts, ports }
 }
 
-function tlsIn(take: (name: string) => string | undefined): PostgresTls {
+function tlsIn(take: (name: string) => string | undefined, hosts: readonly string[]): PostgresTls {
+  // With libpq's default, a server that refuses TLS would get the login, and the password hashes of all users, in clear text.
+  const usual = hosts.every(host => host.startsWith('/') || namesLoopback(host)) ? 'prefer' : 'require'
   const rootCert = take('sslrootcert')
-  const given = take('sslmode') ?? (rootCert === 'system' ? 'verify-full' : 'prefer')
+  const given = take('sslmode') ?? (rootCert === 'system' ? 'verify-full' : usual)
   const mode = MODES.find(one => one === given)
   if (mode === undefined)
     throw new FatalError(`the URL of PostgreSQL has an unknown sslmode; expected one of ${MODES.join(', ')}`)

@@ -12,7 +12,7 @@ export type Application = {
   readonly work?: readonly string[]
   /** Queues whose jobs it looks up, lists, counts, retries, removes and purges, dead and scheduled ones too. */
   readonly manage?: readonly string[]
-  /** Left out: its own name, alone or before `.` and `-`, if it consumes. */
+  /** Left out: its own name, if it consumes. */
   readonly groups?: readonly string[] | undefined
   /** Left out: the same, if it produces. */
   readonly transactionalIds?: readonly string[] | undefined
@@ -36,8 +36,8 @@ export function allowing(
 /** Returns the least rights that Kafka's clients need to do that. */
 export function applicationAcls(principal: string, application: Application, isLiteral = false): Acl[] {
   const name = principal.slice(principal.indexOf(':') + 1)
-  // The bare prefix would give billing the groups of billing2.
-  const own = name.includes(EVERY) ? [] : [name, `${name}.*`, `${name}-*`]
+  // Any prefix would give billing the groups of another user, such as billing-eu.
+  const own = name.includes(EVERY) ? [] : [name]
   const {
     produce = [],
     consume = [],

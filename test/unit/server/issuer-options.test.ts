@@ -9,7 +9,7 @@ const signOnWith = (env: Record<string, string>) =>
 
 test('single sign-on: domains may have any letter case, and an @ before them', async () => {
   const signOn = await signOnWith({ ...ISSUER, DMQ_OIDC_ALLOWED_DOMAINS: '@Example.org, example.com' })
-  assert.deepEqual([signOn!.domains, signOn!.requiresRole], [['example.org', 'example.com'], false])
+  assert.deepEqual([signOn!.domains, signOn!.requiresRole], [['example.org', 'example.com'], null])
 })
 
 test('single sign-on: an option that could have no effect stops the start', async () => {

@@ -74,7 +74,11 @@ print as 1.073741824e+09.
 {{/* The flag would hide the same option in env, so it has those names too. */}}
 {{- define "dmq.allowedHosts" -}}
 {{- $env := include "dmq.texts" .Values.env | fromJson }}
-{{- $services := list (printf "%s.%s" .Release.Name .Release.Namespace) (printf "%s-console.%s" .Release.Name .Release.Namespace) }}
+{{- $services := list }}
+{{- range list .Release.Name (printf "%s-console" .Release.Name) }}
+{{- $inNamespace := printf "%s.%s" . $.Release.Namespace }}
+{{- $services = concat $services (list . $inNamespace (printf "%s.svc" $inNamespace) (printf "%s.svc.%s" $inNamespace $.Values.clusterDomain)) }}
+{{- end }}
 {{- append $services ($env.DMQ_SERVER_ALLOWED_HOSTS | default $env.SERVER_ALLOWED_HOSTS) | compact | join "," }}
 {{- end }}
 

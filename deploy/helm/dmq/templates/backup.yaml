@@ -51,6 +51,8 @@ spec:
                 {{- end }}
                 {{- if $backup.withUsers }}
                 - --users-from={{ include "dmq.votersAt" (list . 9091) }}
+                {{- else if $backup.user }}
+                - --without-users
                 {{- end }}
                 {{- range $backup.args }}
                 - {{ include "dmq.text" . | quote }}

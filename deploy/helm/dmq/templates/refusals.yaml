@@ -13,6 +13,9 @@
 {{- if and (or .Values.outside.annotations .Values.outside.labels) (not .Values.outside.address) }}
 {{- fail "outside.annotations and outside.labels are for the Services that outside.address makes: set that too" }}
 {{- end }}
+{{- if and $isOpen .Values.outside.address (ne .Values.outside.type "ClusterIP") (not .Values.outside.insecure) }}
+{{- fail "outside.address with insecure=true lets anybody who reaches its load balancer or node port read and delete everything. If only a private network reaches it, set outside.insecure=true" }}
+{{- end }}
 {{- with .Values.monitoring }}
 {{- if and (or .annotations .labels) (not (or (include "dmq.hasPodMonitor" $) .alerts)) }}
 {{- fail "monitoring.annotations and monitoring.labels are for what monitoring.podMonitor and monitoring.alerts make: set one of those too" }}
@@ -29,6 +32,9 @@
 {{- end }}
 {{- if and $backup.schedule (not $isOpen) (not (and $backup.user $backup.envSecret)) }}
 {{- fail "the backup of a secure cluster logs in: set backup.user, and backup.envSecret to a Secret with DMQ_SOURCE_PASSWORD" }}
+{{- end }}
+{{- if and $backup.schedule $backup.user (not (kindIs "bool" $backup.withUsers)) }}
+{{- fail "a cluster that is restored without its users lets no client in. Set backup.withUsers=true, and give backup.user the role admin; or set it to false" }}
 {{- end }}
 {{- if and $backup.withUsers (not $backup.user) }}
 {{- fail "backup.withUsers needs the login of an administrator: set backup.user too" }}

@@ -17,6 +17,7 @@ export function optionsIn(env: Environment): BackendOptions {
       // As with `dmq`, a CA asks for TLS, whatever the addresses begin with.
       urls: urlsIn(env).map(url => servedUrl(url, caFile !== null)),
       ...loginIn(env),
+      ...(env.DMQ_ALLOW_CLEARTEXT_LOGIN === 'true' && { allowCleartextLogin: true }),
       ...(caFile !== null && { tls }),
       newQueues: { direct: 'ifNew', ...newQueuesIn(env) },
     }

@@ -33,10 +33,12 @@ export function security(program: Command): void {
     .action(async (setting: keyof typeof STEPS, step: string, _flags: object, command: Command) => {
       if (!(STEPS[setting] as readonly string[]).includes(step))
         command.error(`error: ${setting} is one of ${STEPS[setting].join(', ')}`)
-      await inSession(command, async ({ client, print }) => {
+      await inSession(command, async ({ client, print, note }) => {
         const body = { [setting]: step, force: command.optsWithGlobals().force === true }
         const mode = await client.call(routes.changeSecurity, { body })
         print(mode, () => modeText(mode))
+        if (setting === 'login' && mode.login !== 'required')
+          note('NEEDS_INSECURE', 'from now on, a node that serves other machines starts only with --insecure')
       })
     })
 }

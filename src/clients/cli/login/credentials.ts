@@ -1,13 +1,12 @@
 import { X509Certificate } from 'node:crypto'
 import { loginIn } from '../../../shared/base/client-variables.ts'
 import { FatalError } from '../../../shared/base/errors.ts'
-import { plainHost } from '../../../shared/base/node-address.ts'
+import { namesLoopback } from '../../../shared/base/loopback.ts'
 import type { ClusterKey } from '../../../shared/io/cluster-key.ts'
 import { keyFileIn, readClusterKey } from '../../../shared/io/cluster-key-file.ts'
 import type { HttpOptions } from '../../../shared/io/http-client.ts'
 import { clientTlsOf } from '../../../shared/io/tls/client-tls.ts'
 import { namesOf } from '../../../shared/io/tls/peer.ts'
-import { isPrivate, REST } from '../../../shared/security/caller.ts'
 import { nodesIn } from '../../../shared/security/certificate-names.ts'
 import { claimsOf } from '../../../shared/security/node-claim.ts'
 import type { SavedLogin } from './login-file.ts'
@@ -58,14 +57,7 @@ export function credentialsFor(
   // Without a login, a proxy with TLS may stand before nodes that have none.
   const tls = hasTls && (isUser || caFile !== null || given === NO_LOGIN) ? own : null
   if (authorization !== undefined) {
-    const open = urls.find(
-      url =>
-        !isPrivate({
-          listener: REST,
-          isEncrypted: hasTls,
-          address: plainHost(new URL(url).hostname).replace(/^localhost$/, '::1'),
-        }),
-    )
+    const open = urls.find(url => !hasTls && !namesLoopback(new URL(url).hostname))
     if (open !== undefined)
       throw new FatalError(
         `${open} has no TLS, so others could read the login. Use https://, or give --ca-file`,

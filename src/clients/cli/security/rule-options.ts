@@ -43,7 +43,7 @@ export function applicationOptions(command: Command): Command {
     )
     .option(
       '--group <group>',
-      'its consumer group (default with --consume: its own name, alone or before . and -)',
+      "its consumer group, or with 'billing-*' all that begin so (default with --consume: its own name)",
       several,
     )
     .option('--transactional-id <id>', 'its transactional id (default with --produce: the same)', several)

@@ -27,8 +27,8 @@ import { issueToken } from './logins.ts'
 export type SingleSignOn = {
   readonly provider: IdentityProvider
   readonly rules: ClaimRules
-  /** True: a person without any role is refused. */
-  readonly requiresRole: boolean
+  /** True: a person without any role is refused. False: nobody is. Null: a person is refused whom no role, ACL or domain names. */
+  readonly requiresRole: boolean | null
   /** Null: people of every domain may log in. */
   readonly domains: readonly string[] | null
 }
@@ -104,7 +104,9 @@ function personOf(
     groupsText: groups,
     expiresAt,
   })
-  if (requiresRole && rolesOf(security.table, person).length === 0)
+  const hasRole = rolesOf(security.table, person).length > 0
+  const isNamed = domains !== null || security.table.acls.matching({ principal: person.principal }).length > 0
+  if (!hasRole && (requiresRole ?? !isNamed))
     throw new LoginRefused(
       `${name} has no role, and this cluster requires one (oidc.require-role). Ask an administrator for one${groups === null ? '' : `. The issuer has sent ${groups}`}`,
       name,

@@ -1,4 +1,5 @@
 import type { Static } from 'typebox'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import type { ChangeUserCommand } from '../../../shared/metadata/commands/change-user.ts'
@@ -173,10 +174,19 @@ async function change(
 }
 
 function submit(context: Context, call: Writing, wish: Wish): Promise<Outcome> {
-  return context.controller.duties.proposer.submit(writeOf(context, call), () => ({
-    type: 'ChangeUserCommand',
-    ...wish,
-  }))
+  return context.controller.duties.proposer.submit(writeOf(context, call), () => {
+    if (wish.action === 'create' || wish.action === 'upsert') refuseDeletedName(context, wish.name)
+    return { type: 'ChangeUserCommand', ...wish }
+  })
+}
+
+/** A certificate or an issuer's token has only a name. So those of the deleted user would log in as the new one. */
+function refuseDeletedName({ metadata }: Context, id: string): void {
+  if (metadata.image.security.revocationOf({ type: 'deletedUser', id })?.type !== 'deletedUser') return
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `a user ${id} has been deleted, and its certificates would log in as the new one. Choose another name. Or revoke them with dmq security revoke, if it had any, and run first: ${commandLine('user enable', [id])}`,
+  )
 }
 
 function rowOf({ metadata: { image }, clock }: Context, name: string): UserList['users'][number] {

@@ -24,11 +24,10 @@ export function subjectRight(operation: Operation, given: string): Need {
   return onTopic(operation, OF_A_TOPIC.exec(subject)?.[1] ?? subject)
 }
 
-/** Subjects that belong to no topic hold shared types, which every user may read. */
-export function readingRights(subject: string): Need[] {
-  return OF_A_TOPIC.test(plainSubject(subject)) ? [subjectRight('DESCRIBE', subject)] : []
+export function readingRight(subject: string): Need {
+  return subjectRight('DESCRIBE', subject)
 }
 
 export function seesSubject(access: Access, subject: string): boolean {
-  return readingRights(subject).every(need => access.sees(need))
+  return access.sees(readingRight(subject))
 }

@@ -43,11 +43,26 @@ test('a name that somebody may have registered to lead here is refused, also for
     for (const method of ['GET', 'POST']) assert.ok(isRefused(method, { host }), host)
 })
 
-test('addresses, private names and configured names are names of the node', () => {
+test('addresses, loopback and configured names are names of the node', () => {
   const hosts = [
-    ...['127.0.0.1:9091', '[::1]:9091', '[::1]', '10.0.0.7', 'localhost', 'LOCALHOST:80', 'host4', 'host4.'],
-    ...['dmq-0.dmq.default.svc.cluster.local', 'ip-10-0-0-7.ec2.internal', 'node1.dmq.example.com:9091'],
-    'loadbalancer.example.org',
+    '127.0.0.1:9091',
+    '[::1]:9091',
+    '[::1]',
+    '10.0.0.7',
+    'localhost',
+    'LOCALHOST:80',
+    'node1.dmq.example.com:9091',
+    'loadbalancer.example.org.',
   ]
   for (const host of hosts) assert.ok(!isRefused('POST', { host }), host)
+})
+
+test('a name that any machine of the local network can announce is none', () => {
+  for (const host of ['neighbour.local', 'host4', 'host4.', 'printer.lan:9091', 'ip-10-0-0-7.ec2.internal'])
+    assert.ok(isRefused('GET', { host }), host)
+})
+
+test('a name of the certificate that the node has shown is its own', () => {
+  const certificate = () => ({ checkHost: (name: string) => (name === 'dmq' ? name : undefined) })
+  assert.deepEqual([own.has('dmq:9091', certificate), own.has('other:9091', certificate)], [true, false])
 })

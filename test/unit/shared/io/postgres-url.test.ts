@@ -4,15 +4,17 @@ import { postgresAddress } from '../../../../src/shared/io/postgres-url.ts'
 
 const read = (url: string, env = {}) => postgresAddress(url, undefined, env)
 
-test('PostgreSQL URL: TLS is asked for as libpq and the JDBC driver understand it', () => {
+test('PostgreSQL URL: TLS is asked for as libpq and the JDBC driver understand it, and is required beyond loopback', () => {
   const modes = {
-    'postgres://db/x': 'prefer',
+    'postgres://db/x': 'require',
+    'postgres://localhost/x': 'prefer',
+    'postgres://localhost,db/x': 'require',
     'postgres://db/x?sslmode=disable': 'disable',
     'postgres://db/x?ssl=true': 'require',
     'postgres://db/x?requiressl=1': 'require',
     'postgres://db/x?sslmode=require&sslrootcert=ca.pem': 'verify-ca',
     'postgres://db/x?sslrootcert=system': 'verify-full',
-    'jdbc:postgresql://db/x': 'prefer',
+    'jdbc:postgresql://db/x': 'require',
     'jdbc:postgresql://db/x?ssl=true': 'verify-full',
     'jdbc:postgresql://db/x?ssl': 'verify-full',
     'jdbc:postgresql://db/x?ssl=true&sslmode=require&sslrootcert=ca.pem': 'require',

@@ -20,7 +20,7 @@ import {
   VersionParams,
 } from '../registry-schemas.ts'
 import { registryRoute, relayed, storageRoute } from '../route.ts'
-import { readingRights, settingsRight, subjectRight } from '../subject-rights.ts'
+import { readingRight, settingsRight, subjectRight } from '../subject-rights.ts'
 
 const Names = Type.Array(Type.String())
 const Numbers = Type.Array(Type.Integer())
@@ -32,14 +32,14 @@ const onSubject = (operation: Operation) =>
   rights(({ params }) => [subjectRight(operation, textIn(params.subject))])
 const CHANGES_SETTINGS = rights(({ params }) => [settingsRight(textIn(params.subject))])
 const READS_SUBJECT = rights(request => [
-  ...readingRights(textIn(request.params.subject)),
+  readingRight(textIn(request.params.subject)),
   ...ofReferences(request),
 ])
 
 /** Messages about a schema tell of the types that it refers to. */
 function ofReferences({ body: { references } }: Unchecked): Need[] {
   const subjects = Array.isArray(references) ? references.map(reference => textIn(reference?.subject)) : []
-  return [...new Set(subjects)].flatMap(readingRights)
+  return [...new Set(subjects)].map(readingRight)
 }
 
 /** Ids belong to the whole cluster, so an import needs a right on that. */
