@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { readTextFile } from '../shared/io/text-file.ts'
+import { requireTextFile } from '../shared/io/text-file.ts'
 
 /**
  * Makes a folder for keys and data, and keeps them out of a project's git repository. A new or empty folder is ignored whole. One that
@@ -9,7 +9,7 @@ import { readTextFile } from '../shared/io/text-file.ts'
 export function makeIgnoredFolder(folder: string, patterns: readonly string[]): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const file = join(folder, '.gitignore')
-  const text = existsSync(file) ? readTextFile(file) : ''
+  const text = existsSync(file) ? requireTextFile(file) : ''
   const lines = text.split(/\r?\n/)
   const missing = (readdirSync(folder).length === 0 ? ['*'] : patterns).filter(one => !lines.includes(one))
   if (missing.length === 0 || lines.includes('*')) return

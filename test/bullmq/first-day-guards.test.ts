@@ -76,7 +76,7 @@ test('look-ups are split into requests that the cluster takes, and one that is a
 test('in an outage, requests that have waited long for their turn fail without another wait', async t => {
   let now = 0
   t.mock.method(performance, 'now', () => now)
-  const queue = new SharedQueue({ timeoutMs: 30_000 } as Nodes, 'away', {})
+  const queue = new SharedQueue({ timeoutMs: 30_000 } as Nodes, 'away', 0, {})
   const timedOut = Promise.withResolvers<never>()
   const request = t.mock.fn(() => timedOut.promise)
   const all = Promise.allSettled(Array.from({ length: 100 }, () => queue.inTurn(request)))

@@ -60,7 +60,13 @@ async function signUp(NODE_OPTIONS: string): Promise<{ dmq: number; redis: numbe
   await run(process.execPath, NEXT, 'build')
   const [port] = (await freePorts(1)) as [number]
   const REDIS_URL = `redis://${redis.connection.host}:${redis.connection.port}`
-  const env = { ...options.env, NODE_OPTIONS, REDIS_URL, DMQ_URL: scene.cluster.restUrl }
+  const env = {
+    ...options.env,
+    NODE_OPTIONS,
+    REDIS_URL,
+    DMQ_ALLOW_REDIS: 'true',
+    DMQ_URL: scene.cluster.restUrl,
+  }
   const command = [process.execPath, NEXT, 'start', '--hostname', HOST, '--port', `${port}`]
   const server = new ForeignServer('Next.js', { host: HOST, port }, command, { cwd: project, env })
   try {

@@ -110,6 +110,7 @@ function run(extension: 'mjs' | 'cjs', code: string, options: Options = {}): Pro
     QUEUE: queue,
     OPTIONS: JSON.stringify({ connection: redis.connection }),
     SECRET: 'yes',
+    DMQ_ALLOW_REDIS: 'true',
     ...(options.env ?? { DMQ_URL: scene.cluster.restUrl }),
   }
   return new Promise(resolve =>
@@ -167,7 +168,7 @@ for (const [onNode, node] of Object.entries(NODES)) {
       const ran = await run(extension, `${code}; ${rest}`, { node, flags: ['--no-warnings'] })
       assert.match(
         ran.printed,
-        /^dmq-bullmq\/register: BullMQ in .* was loaded first, .* are on Redis\. .*--import .*\n$/,
+        /^dmq-bullmq\/register: BullMQ was loaded first, .* are on Redis\. .*--import .*\n$/,
       )
       assert.deepEqual(await jobsOf(ran), { dmq: ['later'], redis: ['early'] })
     }
@@ -234,6 +235,17 @@ for (const field of ['module', 'main']) {
       assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['bundled', 'second'] })
     })
 }
+
+test('register: without DMQ_ALLOW_REDIS a queue that it cannot reach fails, and no job goes to Redis', async () => {
+  const env = { DMQ_URL: scene.cluster.restUrl, DMQ_ALLOW_REDIS: '' }
+  for (const ran of [
+    await run('cjs', await bundled(`${QUEUES}; ${SENDS}`), { flags: FLAG, env }),
+    await run('cjs', `const { queue } = require('./queues.cjs'); require('${REGISTER}'); ${SENDS}`, { env }),
+  ]) {
+    assert.match(ran.printed, /on Redis.*set DMQ_ALLOW_REDIS=true/i)
+    assert.deepEqual([ran.hasFailed, await jobsOf(ran)], [true, { dmq: [], redis: [] }])
+  }
+})
 
 test('register beside a bundle: the setting that it names brings the jobs to DMQ', async () => {
   const ran = await run('cjs', await bundled(`${QUEUES}; ${SENDS}`, { external: ['bullmq'] }), {

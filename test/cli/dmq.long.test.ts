@@ -46,7 +46,7 @@ test('a topic is created, listed, described, altered and deleted', async () => {
     described.partitions.map((partition: { leader: number }) => partition.leader),
     [101, 101],
   )
-  const altered = await run('topic', 'alter', 'orders', '-p', '3', '-c', 'retention.ms=')
+  const altered = await run('topic', 'alter', 'orders', '-p', '3', '--reset', 'retention.ms')
   assert.equal(altered.code, 0, altered.err)
   assert.match(altered.out, /^\s+2\s+101\s+0\s+101\s+101/m)
   assert.match((await run('topic', 'delete', 'orders')).out, /topic orders deleted/)

@@ -70,11 +70,11 @@ test('plain lines keep their bytes, less the marks of Windows; a flag keeps thos
 test('writing stops at a bad line, and names it and its field', async () => {
   const good = '{"key":"k","value":"ok"}\r\n'
   const cases: [input: string | Buffer, flags: string[], expected: RegExp, written: number][] = [
-    [Buffer.from('\ufeffone\r\n', 'utf16le'), [], /line 1: it is UTF-16; save the text as UTF-8/, 0],
+    [Buffer.from('one\r\n', 'utf16le'), [], /line 1: it has zero bytes, as UTF-16 does; save it as UTF-8/, 0],
     [
       Buffer.concat([latin1('a\n'), Buffer.from('two\r\n', 'utf16le')]),
       ['-k', 'k'],
-      /line 2: it is UTF-16/,
+      /line 2: it has zero bytes/,
       1,
     ],
     [

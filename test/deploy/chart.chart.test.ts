@@ -22,7 +22,7 @@ import {
   tool,
 } from './tools.ts'
 
-const OUTSIDE = 'outside.address=$(POD_NAME).kafka.example.org:31092'
+const OUTSIDE = 'outside.address=$(POD_NAME).kafka.example.org:31092,outside.insecure=true'
 const SECURE = ['insecure=false', 'tlsSecret=dmq-tls', 'keySecret=']
 const OF_A_COMPANY = [
   'imagePullSecrets[0].name=pull',
@@ -36,7 +36,7 @@ const OF_A_COMPANY = [
   ...['runAsUser', 'runAsGroup', 'fsGroup'].map(id => `securityContext.${id}=null`),
 ]
 const BACKUP = ['backup.schedule=0 3 * * *', 'backup.to=s3://backups/prod']
-const BACKUP_LOGIN = ['backup.user=backup', 'backup.envSecret=backup']
+const BACKUP_LOGIN = ['backup.user=backup', 'backup.envSecret=backup', 'backup.withUsers=false']
 const TIER = [
   'tier.bucket=s3://events/prod',
   'tier.endpoint=http://s3.example.org',
@@ -227,7 +227,10 @@ test('the Service of the console leads only to ready pods with a metadata node, 
     'statefulset.kubernetes.io/pod-name': 'dmq-0',
   })
   const [{ args }] = statefulSet(['env.SERVER_ALLOWED_HOSTS=dmq.example.org']).spec.template.spec.containers
-  assert.ok(args.includes('--allowed-hosts=dmq.prod,dmq-console.prod,dmq.example.org'), args.join(' '))
+  const names = ['dmq', 'dmq-console'].flatMap(name =>
+    ['', '.prod', '.prod.svc', '.prod.svc.cluster.local'].map(end => name + end),
+  )
+  assert.ok(args.includes(`--allowed-hosts=${names},dmq.example.org`), args.join(' '))
 })
 
 test('the pod of the upgrade check starts without the Secrets, and those of the servers wait for them', () => {
@@ -245,11 +248,23 @@ test('two renderings are equal, and further servers leave the pods as they are',
 test('the chart is never insecure by itself, and refuses values that cannot work', () => {
   assert.throws(() => rendered(['insecure=false']), /set insecure=true/)
   assert.throws(() => rendered(['servers=2']), /each voter needs a server/)
-  assert.throws(() => rendered(['outside.address=kafka.example.org:9093']), /an address of its own/)
+  assert.throws(
+    () => rendered(['outside.address=kafka.example.org:9093', 'outside.insecure=true']),
+    /an address of its own/,
+  )
   assert.throws(() => rendered(['voters=0']), /at least one/)
   assert.throws(() => rendered(['secondListener=true']), /set tlsSecret too/)
   assert.throws(() => rendered([...SECURE, 'secondListener=true', OUTSIDE]), /only one of them/)
   assert.throws(() => rendered([...SECURE, ...BACKUP]), /set backup.user/)
+  assert.throws(
+    () => rendered([...SECURE, ...BACKUP, ...BACKUP_LOGIN.slice(0, 2)]),
+    /Set backup.withUsers=true/,
+  )
+  assert.throws(() => rendered([OUTSIDE, 'outside.insecure=false']), /set outside.insecure=true/)
+  assert.ok(
+    statefulSet([]).spec.template.spec.affinity.podAntiAffinity
+      .requiredDuringSchedulingIgnoredDuringExecution,
+  )
   assert.throws(() => rendered([...BACKUP, 'backup.withUsers=true']), /login of an administrator/)
   assert.throws(() => rendered(['tlsSecret=tls', ...BACKUP, ...BACKUP_LOGIN]), /set secondListener=true/)
 })
@@ -366,7 +381,12 @@ test('pull secrets, labels, annotations, a priority, options from a Secret and f
 })
 
 test('NodePort: each broker has the node port that it advertises', () => {
-  const values = ['outside.address=kafka.example.org:31092', 'outside.type=NodePort', 'storageNodes=2']
+  const values = [
+    'outside.address=kafka.example.org:31092',
+    'outside.insecure=true',
+    'outside.type=NodePort',
+    'storageNodes=2',
+  ]
   const nodePorts = objectsIn(rendered(values))
     .filter(({ spec }) => spec.type === 'NodePort')
     .map(({ spec }) => spec.ports.map(({ nodePort }: any) => nodePort))

@@ -175,15 +175,19 @@ test('order by key holds through a backoff and refuses priorities, which a limit
   await (await newQueue({ maxRunningPerKey: 1 })).send(1, { key: 'k', priority: 1, attempts: 50 })
 })
 
-test('purge refuses a key that is undefined, and a list takes that for no filter', async () => {
+test('a purge and a list refuse a key that is undefined', async () => {
   const queue = await newQueue()
   await send(queue, 'acme', 2)
-  for (const state of [undefined, 'completed'] as const)
-    await assert.rejects(queue.purge({ state, key: undefined }), {
+  for (const call of [
+    () => queue.purge({ key: undefined }),
+    () => queue.purge({ state: 'completed', key: undefined }),
+    () => queue.jobs({ key: undefined }),
+  ])
+    await assert.rejects(async () => call(), {
       code: 'INVALID_ARGUMENT',
       message: /^key is undefined/,
     })
-  assert.equal((await queue.jobs({ key: undefined })).length, 2)
+  assert.equal((await queue.jobs()).length, 2)
 })
 
 test('each key that a send accepts can be listed, paused and purged', async () => {

@@ -11,7 +11,7 @@ test('subjects follow the rights on their topics, at storage nodes and through m
     admin: { roles: ['admin'] as const },
     shop: { produce: ['orders', 'Shared'] },
     reader: { consume: ['orders'] },
-    bank: { produce: ['hidden'] },
+    bank: { produce: ['hidden'], consume: ['Shared'] },
   }
   await using cluster = await startCluster({ security: { users }, topics: { orders: 1 } })
   const login = (name: string) => ({ authorization: `Basic ${btoa(`${name}:${name}-secret`)}` })
@@ -26,11 +26,12 @@ test('subjects follow the rights on their topics, at storage nodes and through m
     const secret = await bank.register('hidden-value', order({ name: 'sum', type: 'Money' }), { references })
     await bank.register('hidden-key', order())
 
-    assert.deepEqual(await reader.get('/subjects'), ['Shared', 'orders-value'])
-    assert.deepEqual(await reader.get('/schemas'), [shared, open])
+    assert.deepEqual(await reader.get('/subjects'), ['orders-value'])
+    assert.deepEqual(await reader.get('/schemas'), [open])
+    assert.deepEqual(await shop.get('/schemas'), [shared, open])
     assert.deepEqual(await reader.get(`/schemas/ids/${open.id}/subjects`), ['orders-value'])
     assert.equal((await reader.get(`/schemas/ids/${open.id}?subject=hidden-key`)).subject, 'orders-value')
-    assert.deepEqual(await reader.get('/subjects/Shared/versions/1/referencedby'), [])
+    assert.deepEqual(await shop.get('/subjects/Shared/versions/1/referencedby'), [])
     assert.equal((await reader.ok('POST', '/subjects/orders-value', reader.bodyOf(order()))).id, open.id)
     for (const path of [
       `/schemas/ids/${secret.id}`,
@@ -40,6 +41,7 @@ test('subjects follow the rights on their topics, at storage nodes and through m
       '/subjects/hidden-value/versions',
       '/subjects/:.::.:hidden-value/versions/1',
       '/config/hidden-value',
+      '/subjects/Shared/versions/1',
     ])
       await reader.refused(40301, 'GET', path)
     const peeking = reader.bodyOf('"Order"', {

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { runCommand } from '../../harness/cli.ts'
 import { Cluster } from '../../harness/cluster.ts'
+import { CLUSTER_KEY } from '../../harness/program.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-closed-'))
@@ -14,7 +15,7 @@ after(() => rmSync(home, { recursive: true }))
 test('a node of an open cluster serves other machines only if it is told --insecure', async () => {
   await using cluster = await Cluster.prepare({ metadata: 1, storage: 1 })
   const [metadata, storage] = cluster.all
-  const refused = async (node, ...args) => {
+  const refused = async (node: any, ...args: string[]) => {
     const place = [
       '--node-id',
       `${node.entry.id}`,
@@ -23,7 +24,7 @@ test('a node of an open cluster serves other machines only if it is told --insec
       '--services',
       join(cluster.home, 'services.json'),
     ]
-    const { code, err } = await runCommand([node.kind, ...place, ...args])
+    const { code, err } = await runCommand([node.kind, ...place, ...args], { env: { CLUSTER_KEY } })
     assert.equal(code, 1, err)
     assert.match(err, /0\.0\.0\.0 is not on the loopback interface.*--insecure/)
   }

@@ -459,14 +459,22 @@ describe('logins and rights over REST', () => {
       savedAt: 0,
     })
     const to = `https://localhost:${controller!.entry.port}`
-    const flags = { withUsers: true, to, timeout: 60_000, caFile: cluster.certificates.caFile }
+    const flags = {
+      withUsers: true,
+      from: 'backup',
+      to,
+      timeout: 60_000,
+      caFile: cluster.certificates.caFile,
+    }
     t.mock.property(process, 'env', {
       ...process.env,
       DMQ_USER: 'admin',
       DMQ_PASSWORD: cluster.admin.password,
     })
     const notes: string[] = []
-    const restore = await userCopyOf({ from: store } as never, flags as never, note => notes.push(note))
+    const restore = await userCopyOf({} as never, { from: store } as never, flags as never, note =>
+      notes.push(note),
+    )
     assert.match(await restore!(), /restored 0 users and 1 ACL,/)
     assert.match(notes.join(), /left out.*app\.example/)
   })

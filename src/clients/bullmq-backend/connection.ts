@@ -19,15 +19,16 @@ export class Connection {
     this.#settings = settings
   }
 
-  use(name: string): Use {
-    const used = this.#queues.get(name) ?? {
-      queue: new SharedQueue(this.#nodes, name, this.#settings),
+  use(name: string, db: number): Use {
+    const key = `${db} ${name}`
+    const used = this.#queues.get(key) ?? {
+      queue: new SharedQueue(this.#nodes, name, db, this.#settings),
       users: 0,
     }
-    this.#queues.set(name, used)
+    this.#queues.set(key, used)
     used.users += 1
     const end = (): void => {
-      if (--used.users === 0) this.#queues.delete(name)
+      if (--used.users === 0) this.#queues.delete(key)
       if (this.#queues.size > 0) return
       this.#nodes.close()
       this.#nodes = this.#newNodes()

@@ -2,6 +2,7 @@ import type { BackendFactory, IQueueBackend } from 'bullmq'
 import { checked } from '../queue-library/checks.ts'
 import { type BackendParts, backendOf } from './backend.ts'
 import { Connection } from './connection.ts'
+import { databaseOf } from './database.ts'
 import { queueNameOf } from './names.ts'
 import { Siblings } from './siblings.ts'
 import type { BackendOptions } from './types.ts'
@@ -12,7 +13,7 @@ export { queueNameOf } from './names.ts'
 export type * from './types.ts'
 
 /**
- * Returns a factory of backends, with which BullMQ's classes keep their jobs in DMQ. Their option `connection` is then not used.
+ * Returns a factory of backends, with which BullMQ's classes keep their jobs in DMQ. Of their option `connection`, only `db` counts then.
  *
  * ```ts
  * setDefaultBackendFactory(dmqBackend({ urls: 'http://localhost:9091' }))
@@ -31,7 +32,13 @@ export function dmqBackend(options: BackendOptions): BackendFactory {
     siblings: Siblings,
   ): IQueueBackend {
     const shared = role === 'queue' && failsAtOnce(options) ? impatient : usual
-    return backendOf({ name, options, role, use: shared.use(queueNameOf(name, options.prefix)), siblings })
+    return backendOf({
+      name,
+      options,
+      role,
+      use: shared.use(queueNameOf(name, options.prefix), databaseOf(options.connection)),
+      siblings,
+    })
   }
   return (name, given, { blocking, withBlockingConnection } = {}) => {
     const own = given ?? {}

@@ -1,4 +1,5 @@
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
+import type { BackupFacts } from '../../shared/protocol/kafka/backup-facts.ts'
 import { AppendsLost, nameOf, type Source, type SourceGroup, type Target, type WholeTopic } from './ends.ts'
 import { GroupCopy } from './group-copy.ts'
 import { Lanes, stallOf, type Totals } from './lanes.ts'
@@ -235,13 +236,23 @@ export class Copy {
     const settings = hasSettings
       ? await this.outages.attempt(subject, () => this.source.settings())
       : undefined
-    await this.#commitState({ whole: state, ...(settings && { settings }) })
+    const facts = hasSettings ? await this.#backupFacts() : null
+    await this.#commitState({ whole: state, ...(settings && { settings }), ...(facts && { facts }) })
 
     this.#schedules.endRound(this.#roundBeganAt)
     for (const { source, partitions } of whole) {
       this.#wholeAt.set(source.name, this.#roundBeganAt)
       for (const copy of partitions) copy.hasMissedRecords = false
     }
+  }
+
+  /** A queue that was deleted and made again is no deletion. */
+  async #backupFacts(): Promise<BackupFacts | null> {
+    const subject = { key: ' deletions', text: 'what the source has deleted on purpose is not saved' }
+    const facts = await this.outages.attempt(subject, async () => (await this.source.backupFacts?.()) ?? null)
+    if (!facts || !this.source.isCluster) return facts ?? null
+    const live = new Set(this.groupCopy.all.map(({ groupId }) => groupId))
+    return { ...facts, deletions: facts.deletions.filter(one => !('queue' in one && live.has(one.queue))) }
   }
 
   /** A commit that has lost appends is not repeated: what it claims of the topics may no longer be true. */

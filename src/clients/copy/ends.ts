@@ -1,5 +1,6 @@
 import type { Loan } from '../../shared/base/memory-pool.ts'
 import type { TopicPartition } from '../../shared/base/topic-partition.ts'
+import type { BackupFacts } from '../../shared/protocol/kafka/backup-facts.ts'
 import type { LastRecord } from '../../shared/protocol/kafka/copied-batches.ts'
 import type { AbortedFrom } from '../../shared/protocol/kafka/fetched-batches.ts'
 import type { CopiedGroup, CopiedShare, Piece } from '../../shared/protocol/rest/copy-schemas.ts'
@@ -138,6 +139,8 @@ export interface Source {
   groups(): Promise<SourceGroup[]>
   /** Commands of `dmq` for the ACLs, quotas and configs of the cluster. */
   settings(): Promise<readonly string[]>
+  /** Null: it does not tell, as Apache Kafka does not. */
+  backupFacts?(): Promise<BackupFacts | null>
   /** Returns something for each, in the same order: `bytesMax` in all, or one batch. Batches are good until `loan` ends. */
   read(wanted: readonly Wanted[], bytesMax: number, loan?: Loan): Promise<Read[]>
   close(): void
@@ -176,6 +179,7 @@ export type WholeTopic = Moments & { readonly name: string; readonly starts: rea
 
 export type Commit = {
   readonly settings?: readonly string[]
+  readonly facts?: BackupFacts
   readonly whole?: readonly WholeTopic[]
 }
 

@@ -123,8 +123,15 @@ export class Planner {
   async lookAtSource(isNeeded: (place: TopicPartition) => boolean): Promise<SourceTopic[]> {
     const { topics: patterns, isFollowing, clock } = this.#options
     const names = patterns.filter(one => !one.endsWith('*'))
+    const isBackedUp = this.#source.isCluster && !this.#target.isCluster
+    // Between two clusters, such topics are of the source's vendor or of its tools.
+    const isOfSystem = (name: string): boolean =>
+      name.startsWith(this.#source.isCluster && this.#target.isCluster ? '__' : '__dmq')
     const isNamed = (name: string): boolean =>
-      names.includes(name) || (!name.startsWith('__') && matches(patterns, name))
+      names.includes(name) ||
+      // Without its schemas, no record of a backup could be decoded.
+      (name === SCHEMAS_TOPIC && isBackedUp) ||
+      (!isOfSystem(name) && matches(patterns, name))
     const isWanted = (name: string): boolean => {
       if (isNamed(name)) return true
       if (name === SCHEMAS_TOPIC) this.#options.tell(SCHEMAS_ARE_LEFT_OUT)
@@ -248,7 +255,7 @@ export class Planner {
     const loss = retentionLoss(config, facts, clock.epoch())
     return (
       loss &&
-      `the target would delete records at once: ${loss}. Keep them with --config retention.ms=-1 (and retention.bytes), or give --accept-retention`
+      `the target's retention would not keep all records: ${loss}. Keep them with --config retention.ms=-1 (and retention.bytes), or give --accept-retention`
     )
   }
 }

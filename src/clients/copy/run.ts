@@ -1,8 +1,10 @@
 // What `dmq copy` does between its command line and its output. The simulator runs the same.
+
 import { FatalError } from '../../shared/base/errors.ts'
 import type { Copy } from './copy.ts'
 import { nameOf } from './ends.ts'
 import { finish } from './finish.ts'
+import { PARTIAL } from './folder/verify.ts'
 import { type Following, follow } from './follow.ts'
 import { listed } from './listed.ts'
 
@@ -54,16 +56,21 @@ function assertSomethingToCopy({ source, options, topics, faults }: Copy): void 
 }
 
 /** Tells what is known against a backup as a whole. Returns what the user has to decide. */
-function doubtsOfBackup({ source, options, topics, partitions }: Copy): string[] {
+function doubtsOfBackup({ source, target, options, topics, partitions }: Copy): string[] {
   const moments = new Set(topics.map(({ source }) => source.moments?.stillAt))
   if (!source.isCluster && partitions.length > 1 && (moments.has(null) || moments.size > 1))
     options.tell(
       'the partitions of this backup may end at different moments, so a transaction may be in some of them and not in others. A backup with --finish, while the producers are stopped, has one end for all',
     )
-  if (source.damage === undefined) return []
-  if (!options.skipsDamaged) return [`${source.damage}. --skip-damaged goes on with the spare`]
-  options.tell(source.damage)
-  return []
+  if (options.skipsDamaged) {
+    if (source.damage !== undefined) options.tell(source.damage)
+    return []
+  }
+  const partial = target.isCluster ? topics.filter(({ source }) => source.moments?.wholeAt === null) : []
+  return [
+    ...(source.damage === undefined ? [] : [`${source.damage}. --skip-damaged goes on with the spare`]),
+    ...partial.map(({ source }) => `${source.name}: ${PARTIAL}. --skip-damaged restores that`),
+  ]
 }
 
 async function tellDeletions({ target, options, topics }: Copy): Promise<void> {

@@ -174,7 +174,7 @@ export class ScheduleCopy {
 }
 
 function anew({ into }: PartitionCopy): string {
-  return `To copy it again, run at the target: ${commandLine('topic delete', [into])}. Then run this again`
+  return `To copy it again, run at the target: ${commandLine('topic delete', [into], { '--yes': true })}. Then run this again`
 }
 
 function isSchedule({ facts }: PlannedTopic): boolean {

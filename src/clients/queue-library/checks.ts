@@ -32,6 +32,8 @@ type Rule = {
   readonly expected: string
   readonly fits: (value: unknown) => boolean
   readonly isSecret?: true
+  /** Leaving it out takes more jobs, so `undefined`, as from a field that a request lacks, is refused. */
+  readonly selects?: true
 }
 type Shape<T> = { readonly [Key in keyof T]-?: Rule }
 
@@ -83,6 +85,9 @@ function oneOf(...words: string[]): Rule {
 function oneOrOlder(words: readonly string[], ...older: string[]): Rule {
   return { ...oneOf(...words, ...older), expected: oneOf(...words).expected }
 }
+
+const selector = (rule: Rule): Rule => ({ ...rule, selects: true })
+const DEAD_FILTER = { reason: selector(NAME), search: selector(NAME), where: selector(NAME) }
 
 const BACKOFF = oneOf('off', 'fixed', 'exponential')
 const KEEP: Rule = {
@@ -194,24 +199,22 @@ const SHAPES = {
     key: TEXT,
     headers: HEADERS,
   } satisfies Shape<RepeatOptions>,
-  deadJobs: { reason: NAME, search: NAME, where: NAME } satisfies Shape<DeadFilter>,
+  deadJobs: DEAD_FILTER satisfies Shape<DeadFilter>,
   jobs: {
-    state: oneOrOlder(STATE_FILTERS, 'waiting', 'dying'),
-    search: NAME,
-    name: NAME,
-    key: TEXT,
-    reason: NAME,
-    where: NAME,
+    state: selector(oneOrOlder(STATE_FILTERS, 'waiting', 'dying')),
+    name: selector(NAME),
+    key: selector(TEXT),
+    ...DEAD_FILTER,
     after: { expected: 'the `next` of a page', fits: value => value === null || NAME.fits(value) },
     limit: whole(1, 1_000),
   } satisfies Shape<JobFilter>,
   purge: {
-    state: oneOrOlder([...PHASES, 'delayed', 'active', 'failed'], 'waiting'),
-    key: TEXT,
+    state: selector(oneOrOlder([...PHASES, 'delayed', 'active', 'failed'], 'waiting')),
+    key: selector(TEXT),
   } satisfies Shape<PurgeOptions>,
   keys: {
     by: oneOf('largest', 'oldest', 'failures', 'full', 'settings'),
-    search: TEXT,
+    search: selector(TEXT),
     limit: whole(1, 1_000),
   } satisfies Shape<KeyFilter>,
   setKey: {
@@ -223,7 +226,7 @@ const SHAPES = {
     resets: BOOLEAN,
   } satisfies Shape<KeySettings>,
   statuses: {
-    state: oneOf(...TRACKED_STATES),
+    state: selector(oneOf(...TRACKED_STATES)),
     skip: COUNT,
     limit: whole(1, TRACKED_LIMITS.page),
   } satisfies Shape<StatusFilter>,
@@ -276,7 +279,9 @@ export function checked<T extends object>(call: keyof typeof SHAPES, options: T)
       throw invalid(
         `${call} has no option ${shown(name)}; it has ${Object.keys(shape).join(', ')}${call === 'send' ? sendAdvice(name) : name === 'limiter' ? LIMITER_ADVICE : ''}`,
       )
-    const { fits, expected, isSecret } = shape[name]!
+    const { fits, expected, isSecret, selects } = shape[name]!
+    if (given === undefined && selects)
+      throw invalid(`${name} is undefined; expected ${expected}. If it is not to select, leave it out`)
     if (given !== undefined && !fits(given))
       throw invalid(`${name} is ${isSecret ? kindOf(given) : shown(given)}; expected ${expected}`)
   }

@@ -1,7 +1,7 @@
 import { stateOfPurge } from '../../shared/protocol/rest/bulk-counts.ts'
 import { changeAllAnywhere, type OlderCalls } from '../../shared/protocol/rest/client/older-change-all.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
-import { invalid, QueueError } from './errors.ts'
+import { QueueError } from './errors.ts'
 import { askQueue, type NamedQueue } from './job-info.ts'
 import { keyInRequest } from './key-in-request.ts'
 import { keysNeedUpgrade, removeDead } from './older-nodes.ts'
@@ -11,10 +11,6 @@ import type { PurgeOptions, Queue } from './types.ts'
 /** Resolves with the number of the jobs that are dropped. */
 export async function purge(queue: NamedQueue & Queue<unknown>, options: PurgeOptions): Promise<number> {
   const { state, key } = options
-  if (key === undefined && 'key' in options)
-    throw invalid(
-      'key is undefined; expected the key whose jobs are to be dropped. To drop the jobs of all keys, leave it out',
-    )
   const calls: OlderCalls = {
     change: body => askQueue(queue, routes.changeJobsAtStorage, { body }, CHANGE_MS),
     purge: body => askQueue(queue, routes.purgeQueueAtStorage, { body }, CHANGE_MS),

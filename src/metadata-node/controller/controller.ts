@@ -63,6 +63,8 @@ export type Duties = {
   readonly topics: Topics
   /** Those under way, by the name of the queue. Null: its request was refused. */
   readonly queueCreations: Map<string, Promise<ServedQueue | null>>
+  /** The commits under way that give a queue its `connection.db`, by the name of the queue. */
+  readonly databaseClaims: Map<string, Promise<unknown>>
   readonly brokers: BrokerLifecycle
   readonly isrs: InSyncReplicas
   readonly elections: LeaderElections
@@ -163,6 +165,7 @@ export class Controller {
       term,
       proposer,
       queueCreations: new Map(),
+      databaseClaims: new Map(),
       brokers,
       publisher,
       linkWatch: new LinkWatch(sessionTimeoutMs, parts),

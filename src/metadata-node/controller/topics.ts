@@ -5,8 +5,10 @@ import type { Random } from '../../shared/io/random.ts'
 import { PARTITIONS_PER_REQUEST_MAX } from '../../shared/metadata/commands/create-topic.ts'
 import { AUDIT_TOPIC, INTERNAL_TOPICS, internalPartitions } from '../../shared/metadata/internal-topics.ts'
 import { newTopicConfig } from '../../shared/metadata/min-isr.ts'
+import { queueTopicOf } from '../../shared/metadata/schedule-topic.ts'
 import { isRegistryTopic } from '../../shared/metadata/schemas-topic.ts'
-import { OWNS_SCHEMAS } from '../../shared/metadata/topic-config.ts'
+import type { Topic } from '../../shared/metadata/topic.ts'
+import { OWNS_SCHEMAS, SCHEDULE_TARGET } from '../../shared/metadata/topic-config.ts'
 import { isStaying, topicDefaults } from '../../shared/metadata/topic-defaults.ts'
 import type { MetadataState } from '../node/metadata-state.ts'
 import { placeWithAbsentHosts } from './placement/absent-hosts.ts'
@@ -159,7 +161,7 @@ export class Topics {
     )?.[0]
   }
 
-  /** `force`: deletes even a topic in which coordinators keep their state. */
+  /** `force`: deletes even a topic in which coordinators, the registry or a queue keep their state. */
   async delete(topicName: string, force: boolean, write: Write): Promise<void> {
     if (topicName === AUDIT_TOPIC)
       throw new DmqError('INTERNAL_TOPIC', `${topicName} is the audit log, which nobody deletes`)
@@ -168,6 +170,11 @@ export class Topics {
     const topic = this.#parts.metadata.image.topic(topicName)
     if (topic !== undefined && isRegistryTopic(topic) && !force)
       throw ofRegistry('without them no record could be decoded; with force=true it is deleted all the same')
+    if (topic !== undefined && queueTopicOf(topic) !== null && !force)
+      throw ofQueue(
+        topicName,
+        'dmq queue purge and dmq queue delete remove them; with force=true it is deleted all the same',
+      )
     await this.#parts.proposer.submit(write, () => ({ type: 'DeleteTopicCommand', topicName }))
   }
 
@@ -182,6 +189,7 @@ export class Topics {
       const topic = image.topic(topicName)
       if (topic !== undefined) {
         checkRegistryConfig(topic, config)
+        checkQueueLogConfig(topic, config)
         checkTierSwitch(image, topic, config)
       }
       return { type: 'UpdateTopicConfigCommand', topicName, config }
@@ -253,6 +261,17 @@ function internal(topicName: string, why: string): DmqError {
     'INTERNAL_TOPIC',
     `${topicName} keeps what groups and transactions have come to: ${why}`,
   )
+}
+
+function ofQueue(topicName: string, advice: string): DmqError {
+  return new DmqError('INTERNAL_TOPIC', `${topicName} stores the jobs of a queue: ${advice}`)
+}
+
+/** Without its target the log would be an ordinary topic, whose jobs never run and whose records anybody may delete. */
+function checkQueueLogConfig(topic: Topic, config: Readonly<Record<string, string | null>>): void {
+  const target = queueTopicOf(topic)
+  if (target !== null && SCHEDULE_TARGET in config && config[SCHEDULE_TARGET]?.trim() !== target)
+    throw ofQueue(topic.name, `its ${SCHEDULE_TARGET} cannot be changed`)
 }
 
 /** Without a value of its own, the audit log would follow the configs of all brokers, which operators may set. */

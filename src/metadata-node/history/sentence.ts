@@ -111,6 +111,10 @@ function commandText(command: Command, done: Done): string {
       return `quota of ${quotaText(command, command.limits)}`
     case 'AllocateProducerIdsCommand':
       return `broker ${command.brokerId} got ${counted(command.count, 'producer id')}, from ${command.first} on`
+    case 'NoteDeletionCommand':
+      return 'queue' in command
+        ? 'a queue was deleted'
+        : `records of ${counted(command.ranges.length, 'partition')} were deleted`
     case 'NoteRejectionCommand':
       return `a request was refused: ${command.message}`
   }

@@ -79,6 +79,7 @@ import {
   handleRedriveQueue,
   handleResumeQueue,
 } from './queues/operations.ts'
+import { handleRecordDatabase } from './queues/record-database.ts'
 import { relay } from './queues/relay.ts'
 import { handleListQueues } from './queues/views.ts'
 import { handleAppend } from './raft/append.ts'
@@ -126,7 +127,7 @@ import { handleSyncConsistency, handleSyncStatus } from './sync/sync-status.ts'
 import { handleAlterPartitions } from './topics/alter-partitions.ts'
 import { handleMoveTiers, handleTieBucket } from './topics/bucket.ts'
 import { handleCreateTopic } from './topics/create-topic.ts'
-import { handleDeleteTopic } from './topics/delete-topic.ts'
+import { handleDeleteTopic, handleNoteDeletedRecords } from './topics/delete-topic.ts'
 import { handleIsrStatusBatch } from './topics/isr-status-batch.ts'
 import { handleListCopies, handleTopicLogs } from './topics/logs.ts'
 import { handleCreatePartitions, handleDescribeLeader, handleDescribePartition } from './topics/partitions.ts'
@@ -154,6 +155,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleResetGroup,
   handleDeleteGroup,
   handleCreateQueue,
+  handleRecordDatabase,
   handleListQueues,
   relay(routes.describeQueue),
   relay(routes.listJobs),
@@ -191,6 +193,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleCreateTopic,
   handleUpdateTopic,
   handleDeleteTopic,
+  handleNoteDeletedRecords,
   handleCreatePartitions,
   handleDescribePartition,
   handleDescribeLeader,

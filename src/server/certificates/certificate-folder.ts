@@ -3,8 +3,9 @@ import { chmodSync, existsSync, readdirSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { FatalError } from '../../shared/base/errors.ts'
+import { readKeyText } from '../../shared/io/cluster-key-file.ts'
 import { nodeDisk } from '../../shared/io/node-disk.ts'
-import { readTextFile } from '../../shared/io/text-file.ts'
+import { requireTextFile } from '../../shared/io/text-file.ts'
 import { certificatesIn, keyIn } from '../../shared/io/tls/certificate-set.ts'
 import { readPem, TLS_FILES } from '../../shared/io/tls/certificates.ts'
 import type { NodeName } from '../../shared/security/caller.ts'
@@ -67,7 +68,7 @@ export class CertificateFolder {
     if (!hasClusterKey) return folder
     const key = join(this.#path, CLUSTER_KEY)
     if (!existsSync(key)) write(key, `${randomBytes(32).toString('hex')}\n`)
-    write(join(folder, CLUSTER_KEY), readTextFile(key))
+    write(join(folder, CLUSTER_KEY), readKeyText(key))
     return folder
   }
 
@@ -184,7 +185,7 @@ export class CertificateFolder {
     const certificate = await issue(issuer, wish, key, this.#now, days)
     makeIgnoredFolder(this.#path, ['*.key'])
     nodeDisk.makeFolder(folder)
-    write(join(folder, TLS_FILES.ca), readTextFile(this.caFile))
+    write(join(folder, TLS_FILES.ca), requireTextFile(this.caFile))
     write(keyFile, keyText(key))
     write(join(folder, TLS_FILES.cert), certificate)
     return folder

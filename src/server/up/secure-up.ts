@@ -6,7 +6,7 @@ import { clientSettings } from '../../clients/cli/security/client-settings.ts'
 import { servedUrl } from '../../shared/base/node-address.ts'
 import type { HttpOptions } from '../../shared/io/http-client.ts'
 import type { Services } from '../../shared/io/services.ts'
-import { readTextFile } from '../../shared/io/text-file.ts'
+import { requireTextFile } from '../../shared/io/text-file.ts'
 import { TLS_FILES } from '../../shared/io/tls/certificates.ts'
 import type { RestClient } from '../../shared/protocol/rest/client/client.ts'
 import type { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
@@ -75,7 +75,7 @@ export async function equipAdmin(
   // curl shows a certificate only with TLS. A password it would send to http:// as well.
   const own = (name: string): string => JSON.stringify(file(join('certs', `user-${ADMIN}`, name)))
   const texts = {
-    'kafkajs.json': JSON.stringify({ brokers, ssl: { ca: [readTextFile(caFile)] }, sasl }, null, 2),
+    'kafkajs.json': JSON.stringify({ brokers, ssl: { ca: [requireTextFile(caFile)] }, sasl }, null, 2),
     'kcat.conf': librdkafka,
     'client.properties': java,
     '.curlrc': `location\ncacert = ${own(TLS_FILES.ca)}\ncert = ${own(TLS_FILES.cert)}\nkey = ${own(TLS_FILES.key)}`,

@@ -99,7 +99,7 @@ export const ERRORS = {
     409,
     17,
     false,
-    'The topic is internal: it stores consumer offsets, transaction state or schemas.',
+    'The topic is internal: it stores consumer offsets, transaction state, schemas or the jobs of a queue.',
   ),
   TOPIC_ALREADY_EXISTS: row(409, 36, false, 'A topic with this name exists.'),
   DUPLICATE_BROKER: row(409, 101, true, 'Another live process has this broker id.'),

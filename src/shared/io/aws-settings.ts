@@ -1,11 +1,11 @@
 // What the AWS CLI takes from its environment and its config file, where the SDK does otherwise.
 
-import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { NotText } from '../base/decode-text.ts'
 import { messageOf } from '../base/errors.ts'
 import { BucketError } from './bucket.ts'
-import { withHome } from './text-file.ts'
+import { readTextFile } from './text-file.ts'
 
 export type AwsSettings = {
   readonly profile: string | undefined
@@ -50,8 +50,9 @@ export function awsSettings(env: NodeJS.ProcessEnv = process.env): AwsSettings {
 
 function textIn(path: string): string {
   try {
-    return readFileSync(withHome(path), 'utf8')
-  } catch {
+    return readTextFile(path)
+  } catch (error) {
+    if (error instanceof NotText) throw new BucketError(`${path} cannot be read: ${error.message}`, 'refused')
     return ''
   }
 }
@@ -61,7 +62,7 @@ function profileIn(text: string, profile: string): Map<string, string> {
   const values = new Map<string, string>()
   let isOwn = false
   let block = ''
-  for (const line of text.replace(/^\uFEFF/, '').split(/\r?\n/)) {
+  for (const line of text.split(/\r?\n/)) {
     const section = /^\s*\[\s*(?:profile\s+)?["']?(.*?)["']?\s*\]/.exec(line)
     if (section !== null) [isOwn, block] = [section[1] === profile, '']
     const [, indent, key, value] = /^(\s*)([\w.-]+)\s*=(.*)$/.exec(line) ?? []
@@ -75,7 +76,7 @@ function profileIn(text: string, profile: string): Map<string, string> {
 
 function bundleIn(path: string | undefined): Buffer | undefined {
   try {
-    return path === undefined ? undefined : readFileSync(withHome(path))
+    return path === undefined ? undefined : Buffer.from(readTextFile(path))
   } catch (error) {
     throw new BucketError(
       `cannot read the file of AWS_CA_BUNDLE or ca_bundle: ${messageOf(error)}`,

@@ -1,10 +1,11 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { counted } from '../base/counted.ts'
+import { encodingOf, withoutBom } from '../base/decode-text.ts'
 import { FatalError, messageOf } from '../base/errors.ts'
 import { refusePlaceholder } from '../base/placeholder.ts'
 import { ClusterKey } from './cluster-key.ts'
-import { readTextFile, withHome } from './text-file.ts'
+import { withHome } from './text-file.ts'
 
 const CHARACTERS_MIN = 16
 
@@ -22,11 +23,28 @@ export function readClusterKey(file: string | null, secret: string | null): Clus
   if (file === null) return existsSync(LOCAL_KEY_FILE) ? readClusterKey(LOCAL_KEY_FILE, null) : null
   let content: string
   try {
-    content = readTextFile(file).trim()
+    content = readKeyText(file).trim()
   } catch (error) {
     throw new FatalError(unreadableText(file, error))
   }
   return checked(content, `the cluster key in ${file}`, isComment)
+}
+
+/**
+ * A key may be random bytes, and all nodes must read it as they always have. So this alone is not strict: bytes that are no UTF-8
+ * become U+FFFD, and UTF-16 is also known by its zero bytes.
+ */
+export function readKeyText(file: string): string {
+  const bytes = readFileSync(withHome(file))
+  const marked = encodingOf(bytes)
+  const encoding = !bytes.includes(0) ? 'utf-8' : marked === 'utf-8' ? encodingByZeros(bytes) : marked
+  return encoding === 'utf-8' ? withoutBom(bytes).toString() : new TextDecoder(encoding).decode(bytes)
+}
+
+function encodingByZeros(bytes: Buffer): ReturnType<typeof encodingOf> {
+  const start = bytes.toString('latin1', 0, Math.min(bytes.length - (bytes.length % 2), 32))
+  if (/^([\t\n\r -~\xa0-\xff]\0)+$/.test(start)) return 'utf-16le'
+  return /^(\0[\t\n\r -~\xa0-\xff])+$/.test(start) ? 'utf-16be' : 'utf-8'
 }
 
 /** The name of the file is left out if it looks like a key that was given in its place. */

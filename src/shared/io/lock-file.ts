@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { FatalError, messageOf } from '../base/errors.ts'
 import type { Disk } from './disk.ts'
 import { KernelLock } from './kernel-lock.ts'
-import { isRunning, nameOfProcess, type ProcessName } from './running-process.ts'
+import { isCertainlyRunning, isRunning, nameOfProcess, type ProcessName } from './running-process.ts'
 
 /**
  * Keeps a second process out of a data directory.
@@ -27,6 +27,11 @@ export class LockFile {
     if (holder !== null && !takesKernelLock(holder) && holder.pid !== process.pid && isRunning(holder)) {
       held.release()
       throw inUseByFirstRelease(path, holder)
+    }
+    // Somebody has deleted `lock.held`, so this is the lock of another file.
+    if (holder !== null && holder.pid !== process.pid && isCertainlyRunning(holder)) {
+      held.release()
+      throw inUse(path, holder)
     }
     disk.replaceFile(path, Buffer.from(JSON.stringify(nameOfProcess(process.pid))))
     return new LockFile(disk, path, held)
@@ -54,7 +59,7 @@ function take(path: string): KernelLock | null {
   }
 }
 
-/** The host name came into the file with the kernel's lock. Such a holder has ended if that lock is free, whoever has its pid now. */
+/** The host name came into the file with the kernel's lock. If that lock is free, the pid alone does not show that such a holder runs. */
 function takesKernelLock(holder: ProcessName): boolean {
   return holder.host !== undefined
 }

@@ -1,10 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls'
 import type { Options } from 'postgres'
 import { FatalError, messageOf } from '../base/errors.ts'
 import type { PostgresAddress, PostgresTls } from './postgres-url.ts'
+import { readTextFile } from './text-file.ts'
 
 /**
  * Returns the options with which the package `postgres` connects to an address. It is never given the URL: it reads
@@ -73,7 +74,7 @@ function sslOf(tls: PostgresTls, hosts: readonly string[]): false | 'prefer' | C
 
 function contentOf(path: string | undefined): Buffer | undefined {
   try {
-    return path === undefined ? undefined : readFileSync(path)
+    return path === undefined ? undefined : Buffer.from(readTextFile(path))
   } catch (error) {
     throw new FatalError(
       `the URL of PostgreSQL names a file for TLS that cannot be read (${messageOf(error)})`,

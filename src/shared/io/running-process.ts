@@ -32,6 +32,12 @@ export function isRunning(name: ProcessName): boolean {
   }
 }
 
+/** True only if the system tells that this very process runs, and not another with its pid. */
+export function isCertainlyRunning(name: ProcessName): boolean {
+  const now = nameOfProcess(name.pid)
+  return ![name.bootId, name.startedAt, now.bootId, now.startedAt].includes(UNKNOWN) && isRunning(name)
+}
+
 function differ(one: string, other: string): boolean {
   return one !== UNKNOWN && other !== UNKNOWN && one !== other
 }

@@ -220,7 +220,6 @@ function joined(value: unknown): unknown {
 function text(value: unknown, at: string): string {
   if (typeof value !== 'string' || value.trim() === '')
     throw mistake(at, `expected a text, got ${JSON.stringify(value)}`)
-  if (value.includes('\ufffd')) throw mistake(at, 'has bytes that are not UTF-8; save the file as UTF-8')
   return value.trim()
 }
 

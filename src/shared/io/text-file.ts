@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { utf16ByMark, utf16ByZeros, withoutBom } from '../base/encodings.ts'
+import { decodeText } from '../base/decode-text.ts'
+import { FatalError, messageOf } from '../base/errors.ts'
 
 /**
  * Puts the home folder in the place of a leading `~`, where no shell has: in files, variables, and `--flag=~/path`.
@@ -11,9 +12,16 @@ export function withHome(path: string): string {
   return /^~($|[/\\])/.test(path) && !existsSync(path) ? join(homedir(), path.slice(1)) : path
 }
 
-/** Reads a file that people write: UTF-8 with or without a byte order mark, or UTF-16 as PowerShell saves it. Other bytes become U+FFFD. */
+/** Reads a file that people write. The caller names the file in its error. */
 export function readTextFile(path: string): string {
-  const bytes = readFileSync(withHome(path))
-  const utf16 = bytes.includes(0) ? (utf16ByMark(bytes) ?? utf16ByZeros(bytes)) : null
-  return utf16 === null ? withoutBom(bytes).toString() : new TextDecoder(utf16).decode(bytes)
+  return decodeText(readFileSync(withHome(path)))
+}
+
+/** The same for a caller that has nothing to add. Throws {@link FatalError}, which names the file. */
+export function requireTextFile(path: string): string {
+  try {
+    return readTextFile(path)
+  } catch (error) {
+    throw new FatalError(`${path} cannot be read: ${messageOf(error)}`)
+  }
 }

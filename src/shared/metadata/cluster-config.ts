@@ -134,7 +134,10 @@ export function clusterNumber(config: ClusterConfig | undefined, name: string): 
 }
 
 /** Returns the configs in force for a topic: its own, and for the others those that are set for all brokers. */
-export function topicConfigUnder(config: ClusterConfig | undefined, topic: Topic): Topic['config'] {
+export function topicConfigUnder(
+  config: ClusterConfig | undefined,
+  topic: Pick<Topic, 'config'>,
+): Topic['config'] {
   if (config === undefined) return topic.config
   const usual = DEFAULTS_OF_TOPICS.flatMap(name => {
     const value = config[brokerNameOf(name)]

@@ -1,5 +1,6 @@
 import type { ClusterConfig } from './cluster-config.ts'
 import type { OwnConfig } from './config-owners.ts'
+import type { Deletion } from './deletions.ts'
 import { type FeatureLevels, FIRST_LEVELS } from './features.ts'
 import type { Quota } from './quotas.ts'
 import type { ClusterTiers } from './tier.ts'
@@ -25,6 +26,8 @@ export type ClusterRow = {
   readonly recoveredAt?: number
   /** Absent: nothing has needed it yet. */
   readonly tiers?: ClusterTiers
+  /** Oldest first. Absent: none is recorded. */
+  readonly deletions?: readonly Deletion[]
 }
 
 /** Request to even out the load. It holds until the load is even. */
@@ -50,6 +53,7 @@ export function clusterRowOf({
   quotas,
   recoveredAt,
   tiers,
+  deletions,
 }: ClusterRow): ClusterRow {
   return {
     features,
@@ -62,5 +66,6 @@ export function clusterRowOf({
     ...(quotas === undefined ? {} : { quotas }),
     ...(recoveredAt === undefined ? {} : { recoveredAt }),
     ...(tiers === undefined ? {} : { tiers }),
+    ...(deletions === undefined ? {} : { deletions }),
   }
 }

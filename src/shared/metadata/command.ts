@@ -16,6 +16,7 @@ import * as createTopic from './commands/create-topic.ts'
 import * as deleteTopic from './commands/delete-topic.ts'
 import * as drainBroker from './commands/drain-broker.ts'
 import * as electLeaders from './commands/elect-leaders.ts'
+import * as noteDeletion from './commands/note-deletion.ts'
 import * as noteRefill from './commands/note-refill.ts'
 import * as noteRejection from './commands/note-rejection.ts'
 import * as noteWriteFault from './commands/note-write-fault.ts'
@@ -69,6 +70,7 @@ export type Command = (
   | alterReplicas.AlterReplicasCommand
   | drainBroker.DrainBrokerCommand
   | electLeaders.ElectLeadersCommand
+  | noteDeletion.NoteDeletionCommand
   | noteRefill.NoteRefillCommand
   | noteRejection.NoteRejectionCommand
   | noteWriteFault.NoteWriteFaultCommand
@@ -109,6 +111,7 @@ export const COMMAND_TYPES: readonly CommandType[] = [
   'AlterReplicasCommand',
   'DrainBrokerCommand',
   'ElectLeadersCommand',
+  'NoteDeletionCommand',
   'NoteRefillCommand',
   'NoteRejectionCommand',
   'NoteWriteFaultCommand',
@@ -188,6 +191,8 @@ function decideInForce(image: Image, command: Command, moment: Moment): Decision
       return drainBroker.decide(image, command, moment)
     case 'ElectLeadersCommand':
       return electLeaders.decide(image, command, moment)
+    case 'NoteDeletionCommand':
+      return noteDeletion.decide(image, command)
     case 'NoteRefillCommand':
       return noteRefill.decide(image, command, moment)
     case 'NoteRejectionCommand':

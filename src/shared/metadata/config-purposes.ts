@@ -19,6 +19,8 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
   'delete.retention.ms': 'How long compaction retains a tombstone (a record with a null value).',
   'errors.deadletterqueue.group.enable': 'true: share groups may write their dead letters to this topic.',
   'dmq.schedule.target': 'A topic: each record waits here until it is due, and is then appended there.',
+  'dmq.retention.from':
+    'arrival: retention.ms counts from the arrival of a record at a replica, if its timestamp is earlier. timestamp: only from that, as in Kafka.',
   'dmq.retention.wait.for': 'A share group: retention.ms deletes no record that it has not finished.',
   'file.delete.delay.ms': 'No effect: files are deleted when nobody reads them any more.',
   'flush.messages': 'No effect: every record is flushed to disk (fsync) before it is acknowledged.',
@@ -118,7 +120,7 @@ const OF_BROKERS: Readonly<Record<string, string>> = {
   'num.partitions': 'The number of partitions of a topic that is created without one.',
   'offset.metadata.max.bytes': 'The maximum size of the metadata that a consumer may commit with an offset.',
   'offsets.retention.minutes':
-    'How long the committed offsets of a group are retained after its last member left and its last commit.',
+    'How long the committed offsets of a group are retained after its last member left and its last commit. Unless this is set, an offset also stays while it lies within its log.',
   'offsets.topic.num.partitions': 'Partitions of the topic in which groups are kept.',
   'transaction.max.timeout.ms': 'The longest transaction timeout that a producer may ask for.',
   'transaction.state.log.num.partitions': 'Partitions of the topic in which transactions are kept.',
@@ -135,6 +137,8 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
   'dmq.share.history.ms': 'How long a finished tracked job is kept. Each stays for a minute at least.',
   'dmq.share.bullmq':
     'Whether commands and the console show the queue as one of BullMQ. guess: if it tracks all jobs, and has 100 attempts or an escaped name. Creating or changing the queue stores that guess.',
+  'dmq.share.bullmq.db':
+    'The connection.db of the first BullMQ program that has used the queue. Programs with another are refused. -1: there was none yet.',
   'dmq.share.direct':
     "Whether the leader of the queue's schedule hands out its jobs. All are tracked then, and those that are added there never enter the topic.",
   'dmq.share.tracked':

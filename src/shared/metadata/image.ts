@@ -106,7 +106,7 @@ export class Image implements WritableImage {
   }
 
   /** Returns the configs in force for a topic: see {@link topicConfigUnder}. */
-  configOf(topic: Topic, brokerId?: number): Topic['config'] {
+  configOf(topic: Pick<Topic, 'config'>, brokerId?: number): Topic['config'] {
     return topicConfigUnder(
       brokerId === undefined ? this.#cluster.config : configAtBroker(this.#cluster, brokerId),
       topic,

@@ -1,10 +1,14 @@
+import { scheduleNameOf } from '../base/schedule-name.ts'
 import type { Topic } from './topic.ts'
-import { SCHEDULE_TARGET } from './topic-config.ts'
+import { configNumber, SCHEDULE_TARGET } from './topic-config.ts'
 
 /** What a schedule needs. Each is stated, so that no config of all brokers can change it. */
 const NEEDED = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
 
-export { scheduleNameOf } from '../base/schedule-name.ts'
+/** Removed jobs leave too few bytes for the dirty ratio of a quiet queue, so their data would stay. */
+const COMPACTION_LAG_MS = 24 * 3_600_000
+
+export { scheduleNameOf }
 
 /** Returns the configs of a schedule. Its segments are small, so that a new leader reads few jobs that are gone. */
 export function scheduleTopicConfig(target: string): Record<string, string> {
@@ -19,6 +23,18 @@ export function scheduleTopicConfig(target: string): Record<string, string> {
 /** Returns the topic to which the records of this one go when they are due; null: it is no schedule. */
 export function scheduleTargetOf({ config }: Pick<Topic, 'config'>): string | null {
   return config[SCHEDULE_TARGET] || null
+}
+
+/** Returns `max.compaction.lag.ms`, which has a default of its own in a schedule. `config`: the one in force. */
+export function compactionLagMsOf(config: Topic['config']): number {
+  const isUsual = scheduleTargetOf({ config }) !== null && config['max.compaction.lag.ms'] === undefined
+  return isUsual ? COMPACTION_LAG_MS : configNumber(config, 'max.compaction.lag.ms')
+}
+
+/** Returns the topic of the queue whose jobs this topic stores; null: it is no queue's log. */
+export function queueTopicOf(topic: Pick<Topic, 'name' | 'config'>): string | null {
+  const target = scheduleTargetOf(topic)
+  return target !== null && topic.name === scheduleNameOf(target) ? target : null
 }
 
 /** Returns why a topic cannot have this config and so many partitions; null: it can, or it is no schedule. */

@@ -10,6 +10,7 @@ import {
 import {
   BATCH_CHECK_IS_OPTIONAL,
   FEATURES,
+  RETENTION_COUNTS_ARRIVAL,
   SCHEMAS_ARE_REGISTERED,
   TOPICS_ARE_QUEUES,
   TOPICS_HAVE_TIERS,
@@ -38,6 +39,8 @@ export const VALIDATE_COMPRESSED = 'dmq.validate.compressed.batches'
 export const OWNS_SCHEMAS = 'dmq.schema.registry'
 /** Names a share group: `retention.ms` deletes no record that this group has not finished. */
 export const RETENTION_WAITS_FOR = 'dmq.retention.wait.for'
+/** `arrival`: `retention.ms` counts from a record's timestamp or its arrival, whichever is later. `timestamp`: as in Kafka. */
+export const RETENTION_FROM = 'dmq.retention.from'
 /** Names a topic: each record of this one is appended there when it is due. */
 export const SCHEDULE_TARGET = 'dmq.schedule.target'
 /** If true, share groups may write their dead letters to the topic. */
@@ -101,6 +104,12 @@ export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
   'confluent.value.subject.name.strategy': STRATEGY,
   [VALIDATE_COMPRESSED]: { ...OFF, default: 'true', since: BATCH_CHECK_IS_OPTIONAL },
   [RETENTION_WAITS_FOR]: { type: 'word', default: '', ...ADDED, since: TOPICS_ARE_QUEUES },
+  [RETENTION_FROM]: {
+    type: 'choice',
+    choices: ['arrival', 'timestamp'],
+    default: 'arrival',
+    since: RETENTION_COUNTS_ARRIVAL,
+  },
   [SCHEDULE_TARGET]: { ...OTHER_TOPIC, ...ADDED, since: TOPICS_ARE_QUEUES },
   [TAKES_DEAD_LETTERS]: OFF,
   'follower.replication.throttled.replicas': REPLICAS,

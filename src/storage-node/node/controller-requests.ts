@@ -66,6 +66,14 @@ export class ControllerRequests {
     return callNode(node, routes.allocateProducerIds, { body: place.broker }).catch(() => null)
   }
 
+  /** Returns the database that the queue has then, which is another if that came first. Null: no controller has answered. */
+  async recordDatabase(name: string, db: number): Promise<{ readonly db?: number } | null> {
+    const { url } = this
+    if (url === null) return null
+    const node = { http: this.#parts.http, url, timeoutMs: TIMEOUT_MS }
+    return callNode(node, routes.recordDatabase, { body: { name, db } }).catch(() => null)
+  }
+
   commitTier(commit: TierCommit): Promise<void> {
     return this.#tell((node, broker) => callNode(node, routes.commitTier, { body: { ...broker, ...commit } }))
   }

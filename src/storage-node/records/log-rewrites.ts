@@ -61,6 +61,13 @@ export class LogRewrites {
     log.segments.close()
   }
 
+  /** {@link LogTrimmer.trim} */
+  async trim(log: PartitionLog): Promise<boolean> {
+    if (this.#repairs > 0) return false
+    if (log.closedRanges.length === 0) await this.roll(log)
+    return this.#run(log, () => log.trimmer.trim())
+  }
+
   /** {@link LogRepairer.checkTransactions}. The result is in the next checkpoint. */
   async checkTransactions(log: PartitionLog): Promise<void> {
     await this.#run(log, () => log.repairer.checkTransactions())

@@ -18,6 +18,7 @@ import { LogFiles } from './log/log-files.ts'
 import { LogReader } from './log/log-reader.ts'
 import { LogRecovery } from './log/log-recovery.ts'
 import { LogRepairer } from './log/log-repairer.ts'
+import { LogTrimmer } from './log/log-trimmer.ts'
 import { LogTruncator } from './log/log-truncator.ts'
 import { TailFlusher } from './log/tail-flusher.ts'
 import type { LogState } from './log-state.ts'
@@ -68,6 +69,7 @@ export class PartitionLog {
   readonly compaction: LogCompaction
   readonly damage: LogDamage
   readonly repairer: LogRepairer
+  readonly trimmer: LogTrimmer
   readonly replacer: SegmentReplacer
   readonly recovery: LogRecovery
 
@@ -100,6 +102,7 @@ export class PartitionLog {
     this.truncator = new LogTruncator(content, this.reader, aborted)
     this.compaction = new LogCompaction(content, { search, replacer, aborted })
     this.repairer = new LogRepairer(content, this, replacer, aborted)
+    this.trimmer = new LogTrimmer(content, search, replacer)
     this.recovery = new LogRecovery(content, this.truncator)
   }
 
@@ -176,6 +179,11 @@ export class PartitionLog {
     return time >= 0 && Number.isFinite(time) ? time : null
   }
 
+  /** Returns a time by which the record at this offset had come to this node, in epoch milliseconds; undefined: that is not known. */
+  arrivalOf(offset: number): number | undefined {
+    return this.#content.tail.arrivalOf(offset) ?? this.segments.holding(offset)?.arrivedAt
+  }
+
   /** Returns the bytes of the batches from this offset on. The segment that holds the offset counts with an estimated share. */
   bytesFrom(offset: number): number {
     return this.segments.bytesFrom(offset, this.#content.flushedEnd) + this.#content.tail.bytesFrom(offset)
@@ -238,7 +246,7 @@ export class PartitionLog {
 
   #admit(given: Buffer, header: BatchHeader): void {
     const batch = pool.kept(given)
-    this.#content.tail.add(batch, null)
+    this.#content.tail.add(batch, null, this.#content.now())
     this.#content.end = lastOffsetOf(batch) + 1
     learnBatch(this, batch, header, this.#content.now())
     const { baseOffset: offset, leaderEpoch } = header

@@ -1,10 +1,17 @@
 import { lowerBound } from '../../shared/base/lower-bound.ts'
 import { pool } from '../../shared/base/memory-pool.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
+import { isRecent, type Kept } from './kept.ts'
 import { timeOr } from './segments/segment-file.ts'
 
 /** `part`: the part of the journal that has the batch; null while it is not durable. */
-type TailBatch = { readonly bytes: Buffer; readonly last: number; part: number | null }
+type TailBatch = {
+  /** By this node's clock, in epoch milliseconds. A batch that is read from the journal comes again. */
+  readonly arrivedAt: number
+  readonly bytes: Buffer
+  readonly last: number
+  part: number | null
+}
 
 /** What the tails of one disk share: the bytes that they may still keep of flushed batches, and the number of all others. */
 export type TailMemory = { spareBytes: number; batches: number }
@@ -49,8 +56,8 @@ export class Tail {
   }
 
   /** Takes a batch, and releases it when it is not needed any more. */
-  add(bytes: Buffer, part: number | null): void {
-    this.#batches.push({ bytes, last: lastOffsetOf(bytes), part })
+  add(bytes: Buffer, part: number | null, arrivedAt: number): void {
+    this.#batches.push({ bytes, last: lastOffsetOf(bytes), part, arrivedAt })
     this.#bytes += bytes.length
     this.#memory.batches += 1
   }
@@ -91,10 +98,18 @@ export class Tail {
     return this.unflushed(Number.POSITIVE_INFINITY)
   }
 
-  /** Returns the offset of the oldest batch with records since this time; null: there is none. Times are epoch milliseconds. */
-  firstSince(since: number, now: number): number | null {
-    for (const batch of this.all()) if (timeOr(batch, now) >= since) return baseOffsetOf(batch)
-    return null
+  /** Returns the offset of the oldest batch that is young enough to stay; null: there is none. `now`: epoch milliseconds. */
+  firstRecent(kept: Kept, now: number): number | null {
+    const batch = this.#batches.find(
+      ({ bytes, arrivedAt }, i) => i >= this.#flushed && isRecent(kept, timeOr(bytes, now), arrivedAt),
+    )
+    return batch === undefined ? null : baseOffsetOf(batch.bytes)
+  }
+
+  /** Returns when the batch with this offset came, in epoch milliseconds; undefined: it is not here. It may be flushed. */
+  arrivalOf(offset: number): number | undefined {
+    const batch = this.#batches[this.#indexOf(offset)]
+    return batch !== undefined && baseOffsetOf(batch.bytes) <= offset ? batch.arrivedAt : undefined
   }
 
   bytesFrom(offset: number): number {

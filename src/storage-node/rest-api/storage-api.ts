@@ -45,6 +45,7 @@ import { handleStoragePartitions } from './endpoints/partitions.ts'
 import { handlePing } from './endpoints/ping.ts'
 import { handlePositions } from './endpoints/positions.ts'
 import {
+  handleClaimDatabase,
   handleCreateQueue,
   handlePassOnLimits,
   handlePassOnPause,
@@ -145,6 +146,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleShowOldestJobs,
   handleRetryJob,
   handleRemoveJob,
+  handleClaimDatabase,
   handleCreateQueue,
   handlePassOnPause,
   handlePassOnResume,

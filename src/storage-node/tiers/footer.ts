@@ -3,7 +3,7 @@ import type { OffsetRange, SegmentRef } from '../../shared/metadata/tier.ts'
 import type { EpochStart } from '../records/leader-epochs.ts'
 import type { Aborted } from '../records/producers/transactions.ts'
 
-/** `records`: those that consumers get. `latest`: the time by which they expire; batches without a timestamp count from their upload. */
+/** `records`: those that consumers get. `latest`: the time from which their retention counts; batches without a timestamp count from their upload. */
 export type Span = OffsetRange & {
   readonly bytes: number
   readonly records: number

@@ -24,7 +24,12 @@ export type StableReader = (
   to: number,
   bytesMax: number,
   loan: Loan,
-) => Promise<{ readonly batches: readonly Buffer[]; readonly aborted: readonly Aborted[] }>
+) => Promise<{
+  readonly batches: readonly Buffer[]
+  readonly aborted: readonly Aborted[]
+  /** Retention counts from this time at the earliest, in epoch milliseconds. Left out: from their timestamps. */
+  readonly arrivedAt?: number | undefined
+}>
 
 /** A remote segment before its upload. The batches are read twice, for the footer and to be sent, and are never all in memory. */
 export class SegmentUpload {
@@ -59,7 +64,11 @@ export class SegmentUpload {
     for (let span = this.span; span.to < end; span = this.span) {
       if (span.bytes >= segmentBytes || this.#aborted.size >= ABORTED_MAX) return
       const loan = new Loan()
-      const { batches, aborted } = await this.#read(span.to, end, Math.min(chunkBytes, segmentBytes), loan)
+      const {
+        batches,
+        aborted,
+        arrivedAt = -1,
+      } = await this.#read(span.to, end, Math.min(chunkBytes, segmentBytes), loan)
       for (const one of aborted) this.#aborted.set(one.marker, one)
       // A read ends with its file, and each chunk costs its readers a request.
       const fits = (this.#chunks.at(-1)?.bytes ?? chunkBytes) + bytesOf(batches) <= chunkBytes
@@ -88,7 +97,10 @@ export class SegmentUpload {
           Math.max(chunk.maxTimestamp, maxTimestampOf(batch)),
           Number.MAX_SAFE_INTEGER,
         )
-        chunk.latest = Math.min(Math.max(chunk.latest, timeOr(batch, now)), Number.MAX_SAFE_INTEGER)
+        chunk.latest = Math.min(
+          Math.max(chunk.latest, timeOr(batch, now), Math.floor(arrivedAt)),
+          Number.MAX_SAFE_INTEGER,
+        )
       }
       chunk.crc = await this.#sums.add(batches, chunk.crc)
       this.#chunks.push(chunk)

@@ -47,7 +47,7 @@ export function planWrite(body: Buffer, rules: WriteRules): WritePlan {
   const refused: WritePlan['refused'][number][] = []
 
   for (const [i, bytes] of linesIn(body).entries()) {
-    const placed = place(bytes, i === 0, rules)
+    const placed = place(bytes, rules)
     if (placed === null) continue
     if ('errorCode' in placed) {
       refused.push({ ...placed, line: i + 1 })
@@ -73,11 +73,10 @@ export function planWrite(body: Buffer, rules: WriteRules): WritePlan {
 /** Returns the record of a line with its partition, or why it is refused. Null: the line is blank. */
 function place(
   bytes: Buffer,
-  isFirst: boolean,
   { partitions, turn, limits, jobJudge }: WriteRules,
 ): { partition: number; record: NewRecord } | BatchFault | null {
   const invalid = (message: string): BatchFault => ({ errorCode: KAFKA_ERRORS.INVALID_REQUEST, message })
-  const line = parseRecordLine(bytes, isFirst)
+  const line = parseRecordLine(bytes)
   if (line === null) return null
   if (typeof line === 'string') return invalid(line)
 

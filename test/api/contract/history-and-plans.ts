@@ -120,7 +120,7 @@ test('a plan says what would change, and changes nothing', async () => {
       { action: 'lose-broker', brokerId: 101, rack: 'a' },
       { action: 'drain', brokerId: 101, force: true },
       { action: 'nothing', brokerId: 101 },
-      { action: 'create-topic', topic: { topicName } },
+      { action: 'create-topic', topic: {} },
     ])
       assertError(await write('POST', '/plan', body), 'INVALID_REQUEST')
     const { message, details } = (await write('POST', '/plan', { action: 'nothing', brokerId: 101 })).body

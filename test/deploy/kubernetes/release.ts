@@ -74,7 +74,7 @@ export class Release {
       kubectl label namespace ${this.namespace} pod-security.kubernetes.io/enforce=restricted
       ${certificate},${this.service},${ANY_NODE}
       ${secret}
-      helm install --wait dmq ${chart} --set image=${image},cpu=10m,${values}`)
+      helm install --wait dmq ${chart} --set image=${image},cpu=10m,onePerNode=false,${values}`)
   }
 
   async createAdministrator(): Promise<void> {

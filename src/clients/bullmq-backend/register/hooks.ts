@@ -11,7 +11,7 @@ import { dmqBackend } from '../index.ts'
 import { optionsIn } from './environment.ts'
 import { markAsKnown, watchConnections, watchEarlierConnections } from './redis-watch.ts'
 import { preloadInSandboxes, type Sandbox } from './sandboxes.ts'
-import { LOAD_FIRST, UPGRADE, warn } from './warn.ts'
+import { UPGRADE, warn } from './warn.ts'
 
 /** `queue-base` is in every version, and each class that makes a queue loads it. */
 const FILE =
@@ -31,9 +31,8 @@ const shared = globalThis as { [FACTORY]?: BackendFactory }
 if (shared[FACTORY] === undefined) {
   shared[FACTORY] = dmqBackend(optionsIn(process.env))
   watchConnections()
-  // Bun loads all imported CommonJS before it runs any ES module, so there the order of the imports cannot be told.
   for (const loaded of Object.values(createRequire(process.execPath).cache ?? {}))
-    if (loaded?.loaded) serveFile(loaded, process.versions.bun === undefined)
+    if (loaded?.loaded) serveFile(loaded, true)
   afterEachLoad(loaded => serveFile(loaded, false))
 }
 
@@ -44,7 +43,7 @@ export function serveImported(bullmq: Exports): void {
     )
   serve(bullmq)
   const { prototype } = bullmq.RedisConnection!
-  markAsKnown(prototype, false)
+  markAsKnown(prototype)
   watchEarlierConnections(prototype)
 }
 
@@ -59,14 +58,11 @@ function serveFile({ filename, exports }: Omit<Loadable, 'load'>, isLate: boolea
   if (version === null) return
   const takesBackends = Number.parseInt(version, 10) >= 6
   if (takesBackends) serve(exports)
-  if (exports.RedisConnection !== undefined) markAsKnown(exports.RedisConnection.prototype, isLate)
-  if (file !== 'queue-base') return
-  if (!takesBackends)
+  const connection = exports.RedisConnection?.prototype
+  if (connection !== undefined) markAsKnown(connection)
+  if (connection !== undefined && takesBackends && isLate) watchEarlierConnections(connection)
+  if (file === 'queue-base' && !takesBackends)
     warn(`BullMQ ${version} in ${folder} takes no backend, so its queues stay on Redis. ${UPGRADE}`)
-  else if (isLate)
-    warn(
-      `BullMQ in ${folder} was loaded first, so the queues and workers that were made until now are on Redis. ${LOAD_FIRST}`,
-    )
 }
 
 /** Null: it is another package. The folder's name does not tell, because a package can be installed under an alias. */

@@ -5,7 +5,7 @@
 // Such a queue is not moved to DMQ: it looks the same as one that the program keeps on Redis with `createRedisBackend`.
 
 import { EventEmitter } from 'node:events'
-import { LOAD_FIRST, UPGRADE, warn } from './warn.ts'
+import { LOAD_FIRST, refuseRedis, UPGRADE, warn } from './warn.ts'
 
 /** The constructor assigns it, in versions 5 and 6. */
 const ASSIGNED = 'handleClientClose'
@@ -36,13 +36,14 @@ function onAssigned(this: Connection, value: unknown): void {
   if (typeof this.checkBlockingOptions !== 'function') return
   this[SEEN] = true
   if (this[KNOWN]) return
-  Object.getPrototypeOf(this)[KNOWN] = true
   const copy = `BullMQ ${this.packageVersion ?? 5}${placeOfCaller()}`
-  warn(
-    Number.parseInt(this.packageVersion ?? '5', 10) < 6
-      ? `${copy} takes no backend, so its queues stay on Redis. ${UPGRADE}`
-      : `${copy} was loaded by a bundler or another loader, so ITS QUEUES ARE ON REDIS, where no worker of DMQ gets their jobs. Keep bullmq out of the bundle (Next.js: serverExternalPackages: ['bullmq'] in next.config.mjs; esbuild: --external:bullmq), or import 'dmq-bullmq/register' first in the file that makes the queues`,
-  )
+  const isOld = Number.parseInt(this.packageVersion ?? '5', 10) < 6
+  const message = isOld
+    ? `${copy} takes no backend, so its queues stay on Redis. ${UPGRADE}`
+    : `${copy} was loaded by a bundler or another loader, so ITS QUEUES ARE ON REDIS, where no worker of DMQ gets their jobs. Keep bullmq out of the bundle (Next.js: serverExternalPackages: ['bullmq'] in next.config.mjs; esbuild: --external:bullmq), or import 'dmq-bullmq/register' first in the file that makes the queues`
+  if (!isOld) refuseRedis(message)
+  Object.getPrototypeOf(this)[KNOWN] = true
+  warn(message)
 }
 
 /** Returns words that name the file which has made the assignment, if the stack tells it. */
@@ -53,13 +54,11 @@ function placeOfCaller(): string {
   return file === undefined ? '' : ` in ${file}`
 }
 
-/** `wasLate`: the program is told already that this copy may have queues on Redis. */
-export function markAsKnown(prototype: Connection, wasLate: boolean): void {
+export function markAsKnown(prototype: Connection): void {
   prototype[KNOWN] = true
-  if (wasLate) prototype[CHECKS_EARLIER] = true
 }
 
-/** In a bundle and on Bun, the order of the imports cannot be told. A connection from before the watch shows when it is next used. */
+/** A connection from before the watch shows when it is next used. */
 export function watchEarlierConnections(prototype: Connection): void {
   const client = Object.getOwnPropertyDescriptor(prototype, 'client')
   // Without the watch, which an older copy of this package does not start, every connection would pass for an earlier one.
@@ -70,10 +69,10 @@ export function watchEarlierConnections(prototype: Connection): void {
     ...client,
     get(this: Connection): unknown {
       if (!this[SEEN]) {
+        const message = `BullMQ was loaded first, so the queues and workers that were made before are on Redis. ${LOAD_FIRST}`
+        refuseRedis(message)
         Object.defineProperty(prototype, 'client', client)
-        warn(
-          `BullMQ was loaded first, so the queues and workers that were made before are on Redis. ${LOAD_FIRST}`,
-        )
+        warn(message)
       }
       return client.get!.call(this)
     },

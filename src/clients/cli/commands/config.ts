@@ -1,14 +1,18 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
 import type { ConfigsView } from '../../../shared/protocol/rest/config-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
+import { configEntry, configReset } from '../config-entry.ts'
+import { refuseShorterRetention } from '../records/shorter-retention.ts'
 import type { Session } from '../session.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
 type Owner = { readonly broker?: number | undefined; readonly group?: string | undefined }
 type Changes = Record<string, string | null>
+
+const YES = 'change it although records are then deleted; without it they are shown'
 
 export function config(program: Command): void {
   const group = program
@@ -26,7 +30,8 @@ export function config(program: Command): void {
     })
 
   withOwner(group.command('set'))
-    .argument('<configs...>', "such as log.retention.ms=1d, by Kafka's names for brokers", entry)
+    .argument('<configs...>', "such as log.retention.ms=1d, by Kafka's names for brokers", configEntry)
+    .option('--yes', YES)
     .description('set configs, which take effect at once. Topics that have a config of their own keep it')
     .addHelpText(
       'after',
@@ -35,7 +40,8 @@ export function config(program: Command): void {
     .action(change)
 
   withOwner(group.command('remove'))
-    .argument('<names...>', 'such as log.retention.ms', name)
+    .argument('<names...>', 'such as log.retention.ms', configReset)
+    .option('--yes', YES)
     .description('reset configs to their defaults')
     .addHelpText('after', '\nExample:\n  dmq config remove log.retention.ms')
     .action(change)
@@ -47,8 +53,13 @@ function withOwner(command: Command): Command {
     .addOption(new Option('--group <group>', 'of this consumer group').conflicts('broker'))
 }
 
-async function change(config: Changes, { broker, group }: Owner, command: Command): Promise<void> {
+async function change(
+  config: Changes,
+  { broker, group, yes }: Owner & { readonly yes?: boolean },
+  command: Command,
+): Promise<void> {
   await inSession(command, async session => {
+    if (yes !== true && group === undefined) await refuseShorterRetention(session, { broker, config })
     const body = { config, broker, group }
     show(session, await session.client.call(routes.changeConfigs, { body }), {
       broker,
@@ -70,16 +81,6 @@ function show({ print, note }: Session, view: ConfigsView, { broker, group }: Ow
       'OWN_CONFIGS',
       `these have configs of their own: ${own.map(one => `${one.kind} ${one.name}`).join(', ')}`,
     )
-}
-
-function entry(text: string, before: Changes = {}): Changes {
-  const match = /^([^=]+)=(.+)$/.exec(text)
-  if (match === null) throw new InvalidArgumentError('Expected NAME=VALUE, such as log.retention.ms=1d.')
-  return { ...before, [match[1]!.trim()]: match[2]! }
-}
-
-function name(text: string, before: Changes = {}): Changes {
-  return { ...before, [text]: null }
 }
 
 function configsText(config: ConfigsView['config']): string {

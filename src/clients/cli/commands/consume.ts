@@ -25,6 +25,7 @@ type ConsumeOptions = {
 
 const ALL = 1_000_000_000
 const NEWEST = 10
+const LINE_END = Buffer.from('\n')
 
 export function consume(program: Command): void {
   clusterOptions(program.command('consume <topic>'))
@@ -128,13 +129,16 @@ function warnOfBatch({ partition, offset, unreadable }: RecordLine): void {
   )
 }
 
-/** A pipe gets the value as it is. */
+/** A pipe gets the bytes of the value, and an empty line for none. */
 function showValue({ partition, offset, value, decoded, unreadable }: RecordLine): void {
   if (unreadable !== undefined) return
   if (decoded?.value !== undefined && 'error' in decoded.value)
     printText(printable(`dmq: ${partition}/${offset} is not decoded: ${decoded.value.error}`), process.stderr)
-  const text = textOf(value, decoded?.value)
-  process.stdout.write(`${process.stdout.isTTY ? printable(text) : text}\n`)
+  const { stdout } = process
+  if (stdout.isTTY) stdout.write(`${printable(textOf(value, decoded?.value))}\n`)
+  else if (decoded?.value !== undefined && 'json' in decoded.value)
+    stdout.write(`${textOf(value, decoded.value)}\n`)
+  else stdout.write(Buffer.concat([bytesOf(value) ?? Buffer.alloc(0), LINE_END]))
 }
 
 function showRecord(record: RecordLine): void {

@@ -31,9 +31,13 @@ export type CopyFlags = CredentialFlags & {
         | 'verify'
         | 'withoutGroups'
         | 'withUsers'
+        | 'withoutUsers'
+        | 'withDeleted'
+        | 'insecure'
         | 'skipLost'
         | 'skipDamaged'
         | 'keepWhileAtSource'
+        | 'deleteWhileAtSource'
         | 'acceptRetention'
         | 'json',
         boolean
@@ -72,7 +76,18 @@ export function copy(program: Command): void {
       '--users-from <nodes>',
       'also back up users, roles and ACLs, from these metadata nodes of DMQ; needs an administrator',
     )
-    .option('--with-users', 'also restore the users, roles and ACLs of the backup')
+    .option(
+      '--with-users',
+      'restore the users, roles and ACLs of the backup (default, unless --topic is given)',
+    )
+    .addOption(
+      new Option('--without-users', 'back up or restore no users, although the source has some').conflicts([
+        'usersFrom',
+        'withUsers',
+      ]),
+    )
+    .option('--insecure', 'restore the backup of a secured cluster into one that lets everybody in')
+    .option('--with-deleted', 'also restore the topics, queues and records that were deleted on purpose')
     .addOption(
       several('--topic <names>', "only these, or with 'bills.*' all that begin so", text =>
         text.split(',').map(name => name.trim()),
@@ -109,8 +124,17 @@ export function copy(program: Command): void {
       'delete older files of the backup, such as 30d; schedules are compacted, and other compacted topics stay',
       ageIn,
     )
-    .option('--keep-while-at-source', 'with --keep: delete no records that the source still has')
-    .option('--skip-damaged', 'skip the damaged records of a backup, and print their offsets')
+    .option('--keep-while-at-source', 'with --keep: delete no records that the source still has (default)')
+    .addOption(
+      new Option(
+        '--delete-while-at-source',
+        'with --keep: also delete records that the source still has',
+      ).conflicts('keepWhileAtSource'),
+    )
+    .option(
+      '--skip-damaged',
+      'restore what is whole of a damaged or unfinished backup, and print the offsets that are skipped',
+    )
     .option('--skip-lost', 'continue although the source has deleted records before they were copied')
     .option('--accept-retention', "continue although the target's retention will delete records")
     .option('--bytes-per-second <n>', 'maximum rate, such as 50MB', rateIn)

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
+import { FatalError } from '../../../shared/base/errors.ts'
 import { isJson } from '../../../shared/base/json-text.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
@@ -24,7 +25,7 @@ import type { Session } from '../session.ts'
 import { headerOf } from './produce.ts'
 
 type RepeatFlags = {
-  readonly value: string
+  readonly value?: string
   readonly key?: string
   readonly header: readonly Header[]
   readonly cron?: string
@@ -52,7 +53,7 @@ function setCommand(group: Command, word: string): void {
   queueCommand(
     group,
     word,
-    'define a repeating job (a cron job), or change it',
+    'define a repeating job (a cron job), or change it: what is left out stays as it is',
     `reports daily --cron '30 2 * * *' --zone Europe/Berlin --value '{"kind":"sales"}'`,
     'reports poll --every 5m',
   )
@@ -66,25 +67,18 @@ function setCommand(group: Command, word: string): void {
         'skip, the default: leave a run out while the last one is unfinished',
       ).choices(['skip', 'allow']),
     )
-    .option('--value <json>', 'the job', '{}')
+    .option('--value <json>', 'the job (default: {})')
     .option('-k, --key <text>', 'its key')
     .option('-H, --header <name=value>', 'a header; may be repeated', headerOf, [])
     .action(
       onQueue<RepeatFlags>(async (session, queue, flags, { args: [, name] }) => {
-        const { value, key, header: headers, cron, zone, every, overlap } = flags
-        if (!isJson(value))
+        if (flags.value !== undefined && !isJson(flags.value))
           session.note('DOUBTFUL_LINE', 'the value is not valid JSON, and workers of dmq-queue reject it')
         const client = await storageClient(session)
-        const defined = await inSchedule(session, queue, topic => {
+        const defined = await inSchedule(session, queue, async topic => {
           const body = {
             name: name!,
-            value,
-            key,
-            headers,
-            cron,
-            zone,
-            every,
-            overlap,
+            ...definitionOf(flags, await repeatBefore(session, { queue, topic, name: name! })),
             queue: topic === scheduleNameOf(queue) ? undefined : queue,
           }
           return atPresentVersion(version =>
@@ -97,6 +91,34 @@ function setCommand(group: Command, word: string): void {
         )
       }),
     )
+}
+
+/** Undefined: there is none. */
+async function repeatBefore(
+  session: Session,
+  { queue, topic, name }: Record<'queue' | 'topic' | 'name', string>,
+): Promise<RepeatView | undefined> {
+  const client = await storageClient({ ...session, client: session.verbatim })
+  const listed = await client.call(routes.listRepeats, { params: { topic }, query: { name } })
+  return listed.repeats.find(one => isOfQueue(queue, one))
+}
+
+function definitionOf(flags: RepeatFlags, before: RepeatView | undefined) {
+  if (before?.job === null && flags.value === undefined)
+    throw new FatalError(
+      'this user may not read the job that is defined, so it cannot be kept. Give --value, with its --key and headers',
+    )
+  const hasTime = (flags.cron ?? flags.every) !== undefined
+  const cron = hasTime ? flags.cron : (before?.cron ?? undefined)
+  return {
+    value: flags.value ?? (before?.job ? before.job.value : '{}'),
+    key: flags.key ?? before?.job?.key,
+    headers: flags.header.length > 0 ? flags.header : (before?.job?.headers ?? []),
+    cron,
+    zone: flags.zone ?? (cron === undefined ? undefined : (before?.zone ?? undefined)),
+    every: hasTime ? flags.every : (before?.everyMs ?? undefined),
+    overlap: flags.overlap ?? before?.overlap,
+  }
 }
 
 function listCommand(group: Command, word: string): void {

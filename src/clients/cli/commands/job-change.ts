@@ -22,7 +22,7 @@ type Flags = DeadFilter & { readonly state?: StateFilter; readonly dryRun?: bool
 
 export function retryCommand(group: Command): void {
   const description =
-    'run a job now that is dead, retrying or scheduled, or the failed descendants of a parent; or all such jobs that match'
+    'run a job now that is dead, retrying or scheduled, or the failed descendants of a parent; or all dead and retrying jobs that match'
   const examples = ['emails --state retrying', "emails --state dead --reason 'timed out' --dry-run"]
   matchOptions(jobCommand(group, 'retry', description, '[job]', ...examples))
     .option('--dry-run', 'count the jobs that match, and change nothing')

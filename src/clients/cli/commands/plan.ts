@@ -4,11 +4,12 @@ import { counted } from '../../../shared/base/counted.ts'
 import type { PlanBody, PlanSchema } from '../../../shared/protocol/rest/history-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
+import { configEntry } from '../config-entry.ts'
 import { inOurWords } from '../remedies.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 import { moves, type PlannedMove } from './reassign.ts'
-import { assignments, type CreateOptions, configEntry, shapeOf } from './topic.ts'
+import { assignments, type CreateOptions, shapeOf } from './topic.ts'
 
 type PlanView = Static<typeof PlanSchema>
 type StateView = PlanView['changed']['first'][number]['after']

@@ -9,7 +9,7 @@ import { stopThenGiveUp } from '../../../shared/io/repeated-signals.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import { wholeNumber } from '../arguments.ts'
 import { JobAdder } from '../records/added-jobs.ts'
-import { lineGroups } from '../records/input-lines.ts'
+import { lineGroups, withoutUtf16 } from '../records/input-lines.ts'
 import { type Header, jobLines, jsonLines, type LineForm, plainLines } from '../records/line-records.ts'
 import { LineWriter } from '../records/line-writer.ts'
 import { RecordSender } from '../records/record-sender.ts'
@@ -25,7 +25,12 @@ import { clusterOptions, inSession, type Session } from '../session.ts'
 
 export type ProduceOptions = LineForm &
   SchemaFlags &
-  ScheduleFlags & { readonly value?: string; readonly json?: boolean; readonly text?: boolean }
+  ScheduleFlags & {
+    readonly value?: string
+    readonly json?: boolean
+    readonly records?: boolean
+    readonly text?: boolean
+  }
 
 export function produce(program: Command): void {
   recordOptions(program.command('produce <topic>'))
@@ -50,6 +55,7 @@ export function recordOptions(command: Command): Command {
       'the key of all records; with --key-separator, of the lines without one',
       wholeText,
     )
+    .option('--records', 'each line is a record with its key and headers, as dmq consume --json prints it')
     .option('--key-separator <text>', 'each line begins with a key, up to this', separatorOf)
     .option('-H, --header <name=value>', 'a header; may be repeated', headerOf, [])
     .option(
@@ -59,7 +65,7 @@ export function recordOptions(command: Command): Command {
     )
     .option(
       '--keep-bytes',
-      'keep a byte order mark at the start, and \\r at the ends of lines; take UTF-16 as bytes',
+      'keep a byte order mark at the start, and \\r at the ends of lines; take UTF-16 and zero bytes as they are',
     )
     .option(
       '--schema <latest|id>',
@@ -72,12 +78,18 @@ export function recordOptions(command: Command): Command {
     .hook('preAction', checkOptions)
 }
 
+/** `dmq produce --json` is the other end of `dmq consume --json`. Jobs are JSON anyway, so there that flag is only about the output. */
+function readsRecords(command: Command): boolean {
+  const { value, json, records } = command.optsWithGlobals<ProduceOptions>()
+  return value === undefined && (records === true || (json === true && command.name() === 'produce'))
+}
+
 function checkOptions(command: Command): void {
   const options = command.optsWithGlobals<ProduceOptions>()
-  const { value, json = false, keySeparator, keepBytes = false } = options
-  if (json && value === undefined && (keySeparator !== undefined || keepBytes))
+  const { keySeparator, keepBytes = false } = options
+  if (readsRecords(command) && (keySeparator !== undefined || keepBytes))
     command.error(
-      `error: ${keepBytes ? '--keep-bytes' : '--key-separator'} is for plain lines, and with --json each line is JSON`,
+      `error: ${keepBytes ? '--keep-bytes' : '--key-separator'} is for plain lines, and here each line is a record in JSON`,
     )
   if ((options.message && !options.schema) || (options.keyMessage && !options.keySchema))
     command.error('error: --message needs --schema, and --key-message needs --key-schema')
@@ -94,20 +106,20 @@ export async function writeRecords(
   queue?: string,
 ): Promise<void> {
   const options = command.optsWithGlobals<ProduceOptions>()
-  const { value, json = false, keepBytes = false } = options
+  const { value, keepBytes = false } = options
+  const hasRecords = readsRecords(command)
   const told = new Set<string>()
   const doubt = (text: string): void => {
     if (!told.has(text)) session.note('DOUBTFUL_LINE', text)
     told.add(text)
   }
-  const read =
-    json && value === undefined
-      ? jsonLines(options, doubt)
-      : plainLines({ ...options, keepBytes: keepBytes || value !== undefined }, doubt)
+  const read = hasRecords
+    ? jsonLines(options, doubt)
+    : plainLines({ ...options, keepBytes: keepBytes || value !== undefined }, doubt)
   const expectsJson = noun === 'job' && options.text !== true
   if (expectsJson && value !== undefined && !isJson(value))
     doubt('the value is not valid JSON. It is sent as it is, and workers of dmq-queue reject it')
-  const checked = expectsJson && value === undefined && !json ? jobLines(read) : read
+  const checked = expectsJson && value === undefined && !hasRecords ? jobLines(read) : read
   const encoded = await encodingLines(checked, session.verbatim, topic, options)
   const scheduled = isScheduled(options) ? new ScheduledLines(encoded, options) : null
   const adder = queue === topic && options.partition === undefined ? new JobAdder(topic, options) : undefined
@@ -118,7 +130,7 @@ export async function writeRecords(
     await sender
       .open()
       .catch(error => Promise.reject(scheduled === null ? error : withoutSchedule(error, topic)))
-    if (value === undefined) await writeInput(writer)
+    if (value === undefined) await writeInput(writer, keepBytes ? process.stdin : withoutUtf16(process.stdin))
     else await writer.write([Buffer.from(value)])
   } finally {
     writer.close()
@@ -155,7 +167,7 @@ Examples:
   dmq consume orders --json | dmq produce copies --json`
 
 /** Writes the standard input. After a signal it writes what it has read; after a second one it waits no more. */
-async function writeInput(writer: LineWriter): Promise<void> {
+async function writeInput(writer: LineWriter, input: AsyncIterable<Buffer>): Promise<void> {
   const interrupted = new RequestFailed('INTERRUPTED', 'stopped by a signal')
   const stop = new AbortController()
   const givenUp = Promise.withResolvers<never>()
@@ -165,7 +177,7 @@ async function writeInput(writer: LineWriter): Promise<void> {
   )
   const writeAll = async (): Promise<void> => {
     if (fstatSync(0).isDirectory()) throw new Error('it is a folder')
-    for await (const lines of lineGroups(process.stdin, stop.signal)) await writer.write(lines)
+    for await (const lines of lineGroups(input, stop.signal)) await writer.write(lines)
     if (stop.signal.aborted) throw interrupted
   }
 

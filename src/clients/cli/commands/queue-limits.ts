@@ -43,16 +43,21 @@ export function limitCommand(group: Command): void {
     group,
     'limit',
     'change the rate limit and the concurrency limits of a queue',
-    'crm --rate 10/1m --pin',
+    'crm --rate 10/1m',
     'crm --unpin',
   )
   limitOptions(command)
-    .option('--pin', 'keep all its limits when an application calls createQueue with others')
+    .option(
+      '--pin',
+      'keep all its limits when an application calls createQueue with others (default when a limit is set)',
+    )
     .addOption(new Option('--unpin', 'let the next createQueue set them again').conflicts('pin'))
     .action(
       onQueue<LimitFlags>(async ({ client, print }, groupId, flags) => {
         const limits = limitsIn(flags)
-        const body = { ...limits, isPinned: flags.unpin ? false : flags.pin }
+        const isChanged = Object.values(limits).some(limit => limit !== undefined)
+        // Otherwise the next start of an application would undo them.
+        const body = { ...limits, isPinned: flags.unpin ? false : flags.pin || isChanged || undefined }
         if (Object.values(body).every(value => value === undefined))
           command.error(
             'error: give a limit, such as --rate 10/1m, or --pin or --unpin. dmq queue describe shows the present ones',
@@ -62,9 +67,8 @@ export function limitCommand(group: Command): void {
           body => client.exchange(keyed(requestOf(routes.limitQueue, { params: { groupId }, body }))),
           tooOld,
         )
-        const isChanged = Object.values(limits).some(limit => limit !== undefined)
         const lasting = answer.isPinned
-          ? 'They are pinned, so createQueue leaves them alone'
+          ? 'They are pinned, so createQueue leaves them alone until --unpin'
           : 'An application that calls createQueue with other limits sets those; --pin prevents that'
         print(
           answer,

@@ -7,10 +7,15 @@ import { OF_BULLMQ } from '../../../shared/metadata/share-config.ts'
 import { flowSentences } from '../../../shared/protocol/rest/client/change-all.ts'
 import { keyed } from '../../../shared/protocol/rest/client/keyed-request.ts'
 import { sendSettings } from '../../../shared/protocol/rest/client/newer-settings.ts'
-import type { CreatedQueue, CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type {
+  CreatedQueue,
+  CreateQueueBody,
+  SparedTopic,
+} from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { amount, duration, typedName, wholeNumber } from '../arguments.ts'
+import { configEntry } from '../config-entry.ts'
 import { tooOld } from '../older-nodes.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
@@ -22,7 +27,6 @@ import { olderCommands } from './queue-older.ts'
 import { purge } from './queue-purge.ts'
 import { receiveCommand } from './queue-receive.ts'
 import { redrive } from './queue-redrive.ts'
-import { configEntry } from './topic.ts'
 
 export function queue(program: Command): void {
   const group = program
@@ -121,8 +125,8 @@ function create(group: Command): void {
       amount(text, 'bytes'),
     )
   limitOptions(command)
-    .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configText, {})
-    .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configText, {})
+    .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configEntry, {})
+    .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configEntry, {})
     .action(
       onQueue<CreateFlags>(async ({ client, print, note }, name, flags) => {
         const { topic, partitions, replicationFactor, from, attempts, backoff, order, config, topicConfig } =
@@ -159,12 +163,6 @@ function create(group: Command): void {
         print(created, () => createdText(created, flags.track === true || flags.direct === true))
       }),
     )
-}
-
-/** A new queue has nothing to return to a default, so an empty value is the empty text. */
-function configText(text: string, before: Record<string, string>): Record<string, string> {
-  const entries = Object.entries(configEntry(text, before))
-  return Object.fromEntries(entries.map(([key, value]) => [key, value ?? '']))
 }
 
 function createdText(
@@ -259,6 +257,7 @@ function remove(group: Command): void {
             `queue ${printable(typedName(command))} ${yes ? 'is' : 'would be'} deleted`,
             ...(gone.length === 0 ? [] : [`with all records of: ${gone.join(', ')}`]),
             ...(kept.length === 0 ? [] : [`topics that stay: ${kept.join(', ')}`]),
+            ...(answer.spared ?? []).map(sparedText),
             ...flowSentences(answer.flows, printable),
             ...(yes ? [] : ['', UNCHANGED]),
           ]
@@ -266,6 +265,16 @@ function remove(group: Command): void {
         },
       ),
     )
+}
+
+function sparedText({ topic, isOlder, groups }: SparedTopic): string {
+  const why =
+    groups.length > 0
+      ? `is read by ${groups.join(', ')}`
+      : isOlder
+        ? 'is older than the queue'
+        : 'is read by a group'
+  return `${topic} ${why}. If nobody needs it: ${commandLine('topic delete', [topic])}`
 }
 
 /** On the standard error output, so that programs which read the table get only its rows. */

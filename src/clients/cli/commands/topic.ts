@@ -1,15 +1,18 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { TopicLogs } from '../../../shared/protocol/rest/log-schemas.ts'
-import type { AnswerOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { TopicView } from '../../../shared/protocol/rest/schemas.ts'
+import { allTopics } from '../all-topics.ts'
 import { wholeNumber } from '../arguments.ts'
+import { configEntry, configReset } from '../config-entry.ts'
+import { refuseShorterRetention } from '../records/shorter-retention.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { sheet, table } from '../table.ts'
 import { damage } from './topic-damage.ts'
+import { deleteTopic } from './topic-delete.ts'
 import { deleteRecords } from './topic-delete-records.ts'
 import { promote } from './topic-promote.ts'
 import { raiseReplicas } from './topic-raise-replicas.ts'
@@ -19,8 +22,6 @@ type LogView = TopicLogs['partitions'][number]
 type PartitionWithLog = TopicView['partitions'][number] & { readonly log?: LogView | null }
 type TopicWithLogs = Omit<TopicView, 'partitions'> & { readonly partitions: readonly PartitionWithLog[] }
 
-const PAGE = 1_000
-
 export function topic(program: Command): void {
   const group = program.command('topic').description('create, list, describe, alter and delete topics')
   create(group)
@@ -28,7 +29,7 @@ export function topic(program: Command): void {
   describe(group)
   alter(group)
   raiseReplicas(group)
-  remove(group)
+  deleteTopic(group)
   deleteRecords(group)
   promote(group)
   damage(group)
@@ -94,14 +95,7 @@ function list(group: Command): void {
     .addHelpText('after', '\nExample:\n  dmq topic list --json')
     .action(async (_options: object, command: Command) => {
       await inSession(command, async ({ client, print }) => {
-        const topics: AnswerOf<typeof routes.listTopics>['topics'] = []
-        let after: string | undefined
-        do {
-          const page = await client.call(routes.listTopics, { query: { limit: PAGE, after } })
-          topics.push(...page.topics)
-          after = page.next
-        } while (after !== undefined)
-
+        const topics = await allTopics(client)
         const rows = topics.map(view => [
           view.topicName,
           view.numPartitions,
@@ -132,15 +126,20 @@ function describe(group: Command): void {
     })
 }
 
+type AlterOptions = {
+  config: Record<string, string>
+  reset: Record<string, null>
+  partitions?: number
+  replicationFactor?: number
+  yes?: boolean
+}
+
 function alter(group: Command): void {
   clusterOptions(group.command('alter <name>'))
     .description('change the config of a topic, or add partitions')
-    .option(
-      '-c, --config <key=value>',
-      'set a config key; "key=" returns it to its default; may be repeated',
-      configEntry,
-      {},
-    )
+    .option('-c, --config <key=value>', 'set a config key; may be repeated', configEntry, {})
+    .option('--reset <key>', 'return a config key to its default; may be repeated', configReset, {})
+    .option('--yes', 'change it although records are then deleted; without it they are shown')
     .option(
       '-p, --partitions <n>',
       'the new total number of partitions; later records of a key may then go to another one',
@@ -151,49 +150,35 @@ function alter(group: Command): void {
       'after',
       '\nExamples:\n  dmq topic alter orders -c retention.ms=3600000\n  dmq topic alter orders -p 12\n  dmq topic alter orders -r 3',
     )
-    .action(
-      async (
-        name: string,
-        options: { config: Record<string, string | null>; partitions?: number; replicationFactor?: number },
-        command: Command,
-      ) => {
-        const { config, partitions: numPartitions, replicationFactor } = options
-        const nothing = numPartitions === undefined && replicationFactor === undefined
-        if (Object.keys(config).length === 0 && nothing)
-          command.error('error: nothing to change; give --config, --partitions or --replication-factor')
+    .action(async (name: string, options: AlterOptions, command: Command) => {
+      const { partitions: numPartitions, replicationFactor } = options
+      const config = { ...options.reset, ...options.config }
+      const nothing = numPartitions === undefined && replicationFactor === undefined
+      if (Object.keys(config).length === 0 && nothing)
+        command.error(
+          'error: nothing to change; give --config, --reset, --partitions or --replication-factor',
+        )
 
-        await inSession(command, async ({ client, print }) => {
-          let view: TopicView | null = null
-          let notes: readonly string[] = []
-          if (Object.keys(config).length > 0)
-            view = await client.call(routes.updateTopic, { params: { name }, body: { config } })
-          if (replicationFactor !== undefined) {
-            const body = { replicationFactor }
-            const resized = await client.call(routes.updateTopic, { params: { name }, body })
-            notes = resized.notes ?? []
-            view = resized
-          }
-          if (numPartitions !== undefined) {
-            view = await client.call(routes.createPartitions, { params: { name }, body: { numPartitions } })
-          }
+      await inSession(command, async session => {
+        const { client, print } = session
+        if (options.yes !== true) await refuseShorterRetention(session, { topic: name, config })
+        let view: TopicView | null = null
+        let notes: readonly string[] = []
+        if (Object.keys(config).length > 0)
+          view = await client.call(routes.updateTopic, { params: { name }, body: { config } })
+        if (replicationFactor !== undefined) {
+          const body = { replicationFactor }
+          const resized = await client.call(routes.updateTopic, { params: { name }, body })
+          notes = resized.notes ?? []
+          view = resized
+        }
+        if (numPartitions !== undefined) {
+          view = await client.call(routes.createPartitions, { params: { name }, body: { numPartitions } })
+        }
 
-          print(notes.length === 0 ? view : { ...view, notes }, () =>
-            [describeText(view!), ...notes].join('\n\n'),
-          )
-        })
-      },
-    )
-}
-
-function remove(group: Command): void {
-  clusterOptions(group.command('delete <name>'))
-    .description('delete a topic')
-    .option('--force', 'also delete an internal topic: its offsets, transactions or schemas are LOST')
-    .addHelpText('after', '\nExample:\n  dmq topic delete orders')
-    .action(async (name: string, { force }: { force?: boolean }, command: Command) => {
-      await inSession(command, async ({ client, print }) => {
-        await client.call(routes.deleteTopic, { params: { name }, query: { force } })
-        print({ deleted: name }, () => `topic ${name} deleted`)
+        print(notes.length === 0 ? view : { ...view, notes }, () =>
+          [describeText(view!), ...notes].join('\n\n'),
+        )
       })
     })
 }
@@ -286,15 +271,6 @@ function tierCells(log: LogView | null): (string | number | null)[] {
 function configLine(config: Readonly<Record<string, string>>): string {
   const entries = Object.entries(config).map(([key, value]) => `${key}=${value}`)
   return entries.length === 0 ? '-' : entries.join(' ')
-}
-
-export function configEntry(
-  text: string,
-  before: Record<string, string | null>,
-): Record<string, string | null> {
-  const match = /^([^=]+)=(.*)$/.exec(text)
-  if (match === null) throw new InvalidArgumentError('key=value is expected.')
-  return { ...before, [match[1]!.trim()]: match[2] === '' ? null : match[2]! }
 }
 
 export function assignments(text: string): number[][] {

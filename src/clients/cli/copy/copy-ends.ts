@@ -81,7 +81,7 @@ export class Ends {
   }
 
   async #backupTarget(to: string): Promise<Target> {
-    const { keep, keepWhileAtSource, dryRun } = this.#flags
+    const { keep, deleteWhileAtSource, dryRun } = this.#flags
     const store = await this.#storeAt(to)
     this.stores.to = store
     const open = (tell: Tell): Promise<Target> =>
@@ -90,7 +90,7 @@ export class Ends {
           now: Date.now,
           tell,
           keepMs: keep,
-          keepsWhileAtSource: keepWhileAtSource,
+          deletesWhileAtSource: deleteWhileAtSource,
           isDryRun: dryRun,
           // A bucket gets a new file for each partition and round.
           inlineFilesMax: isBucket(to) ? 0 : undefined,

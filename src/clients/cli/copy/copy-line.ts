@@ -18,6 +18,10 @@ export function isBackup(end: string): boolean {
   return isBucket(end) || !ADDRESS.test(end)
 }
 
+export function isRestore({ from, to }: CopyFlags): boolean {
+  return isBackup(from) && to !== undefined && !isBackup(to)
+}
+
 /** Null: `from` is no list of Kafka ports. */
 export function brokersIn(from: string): { readonly host: string; readonly port: number }[] | null {
   const urls = from.split(',').map(text => URL.parse(`kafka://${text.trim().replace(/^kafka:\/\//i, '')}`))
@@ -36,6 +40,9 @@ export function mistakeIn(flags: CopyFlags): string | null {
   if (new Set(flags.rename.map(([, name]) => name)).size < flags.rename.length)
     return '--rename gives two topics the same name'
   if (flags.keepWhileAtSource && flags.keep === undefined) return '--keep-while-at-source needs --keep'
+  if (flags.deleteWhileAtSource && flags.keep === undefined) return '--delete-while-at-source needs --keep'
+  if (flags.withDeleted && !isRestore(flags))
+    return '--with-deleted is for a restore. A backup keeps what was deleted'
   const configFault = givenConfigFault(Object.fromEntries(flags.config))
   if (configFault !== null) return `--config: ${configFault}`
   return mistakeInBuckets(flags) ?? mistakeInSource(flags) ?? mistakeInTarget(flags) ?? mistakeInUsers(flags)
@@ -55,8 +62,9 @@ function mistakeInBuckets({ from, to = '', s3Endpoint }: CopyFlags): string | nu
     : `--s3-endpoint is ${s3Endpoint}; expected a URL such as https://host:9000`
 }
 
-function mistakeInUsers({ from, to, usersFrom, withUsers }: CopyFlags): string | null {
-  if (withUsers && !(isBackup(from) && to !== undefined && !isBackup(to)))
+function mistakeInUsers(flags: CopyFlags): string | null {
+  const { from, to, usersFrom, withUsers } = flags
+  if (withUsers && !isRestore(flags))
     return '--with-users restores the users of a backup into a cluster. A backup gets them by --users-from'
   if (usersFrom === undefined) return null
   if (isBackup(from) || to === undefined || !isBackup(to))

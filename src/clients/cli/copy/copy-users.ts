@@ -1,8 +1,9 @@
-// `dmq copy --users-from` and `--with-users`: users, roles and ACLs go into a backup, and out of it.
+// Users, roles and ACLs go into a backup, and out of it.
 
 import { isDeepStrictEqual } from 'node:util'
 import { counted } from '../../../shared/base/counted.ts'
-import { FatalError } from '../../../shared/base/errors.ts'
+import { DmqError, ERRORS, FatalError } from '../../../shared/base/errors.ts'
+import { namesLoopback } from '../../../shared/base/loopback.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { HttpClient } from '../../../shared/io/http-client.ts'
 import { nodeClock } from '../../../shared/io/node-clock.ts'
@@ -13,8 +14,9 @@ import { USERS_AT_ONCE, type UserBackup } from '../../../shared/protocol/rest/us
 import { aclKey, aclText } from '../../../shared/security/acl.ts'
 import { hostFault } from '../../../shared/security/acl-host.ts'
 import { revocationKey } from '../../../shared/security/revocation.ts'
+import type { Source } from '../../copy/ends.ts'
 import type { BackupStore } from '../../copy/folder/backup-store.ts'
-import { readUsers, refuseOtherCluster, writeUsers } from '../../copy/folder/saved-users.ts'
+import { readUsers, refuseOtherCluster, type SavedUsers, writeUsers } from '../../copy/folder/saved-users.ts'
 import { listed } from '../../copy/listed.ts'
 import { Patience, type Timing } from '../../copy/patience.ts'
 import { clusterClient } from '../cluster-client.ts'
@@ -22,20 +24,57 @@ import type { CopyFlags } from '../commands/copy.ts'
 import { credentialsFor } from '../login/credentials.ts'
 import { savedLoginFor } from '../login/login-file.ts'
 import type { Ends } from './copy-ends.ts'
-import { nodesIn } from './copy-line.ts'
+import { isBackup, isRestore, nodesIn } from './copy-line.ts'
 
 /** Copies users when the records are copied. Resolves with a line for the result. */
 export type UserCopy = () => Promise<string>
 
-/** Null: the command line asks for no users. */
+/** Null: no users are copied. Throws {@link FatalError} if a restore would let in whom its source did not. */
 export async function userCopyOf(
+  source: Source,
   { from, to }: Ends['stores'],
   flags: CopyFlags,
   tell: (note: string) => void,
 ): Promise<UserCopy | null> {
   if (flags.usersFrom !== undefined)
     return backupOfUsers(flags.usersFrom, to!, flags, { clock: nodeClock, timeoutMs: flags.timeout })
-  return flags.withUsers ? restoreOfUsers(from!, flags.to!, flags, tell) : null
+  if (!isRestore(flags)) return null
+
+  const isWanted = flags.withUsers ?? (!flags.withoutUsers && flags.topic.length === 0)
+  const saved = isWanted ? await readUsers(from!) : null
+  if (saved === null && flags.withUsers)
+    throw new FatalError(
+      `${from!.locate('')} has no users: it was made without --users-from. Leave out --with-users`,
+    )
+  if (saved?.isEnforced || (await source.backupFacts?.())?.isSecured) await refuseOpenTarget(flags)
+  return saved && restoreOfUsers(saved, flags.to!, flags, tell)
+}
+
+/** The records are saved by then, so a job that nobody has changed since an upgrade loses nothing. Throws {@link FatalError}. */
+export async function assertUsersAreDecided(source: Source, flags: CopyFlags): Promise<void> {
+  const isDecided = flags.usersFrom !== undefined || flags.withoutUsers || flags.topic.length > 0
+  if (isDecided || !source.isCluster || !isBackup(flags.to!)) return
+  const patience = new Patience({ clock: nodeClock, timeoutMs: flags.timeout })
+  if ((await patience.retry(async () => source.backupFacts?.()))?.isSecured)
+    throw new FatalError(
+      'this backup lacks the users and ACLs of its source, so no client could log in after a restore. Give --users-from with its metadata nodes, or --without-users',
+    )
+}
+
+async function refuseOpenTarget(flags: CopyFlags): Promise<void> {
+  const nodes = flags.to!
+  if (flags.insecure || nodesIn(nodes)!.every(url => namesLoopback(new URL(url).hostname))) return
+  // Only a cluster that enforces its ACLs keeps its users from whom it lets in.
+  const users = await clientOf(nodes, flags).call(routes.backUpUsers).catch(nullIfForbidden)
+  if (users?.isEnforced === false)
+    throw new FatalError(
+      'the source of this backup required logins and enforced its ACLs, and the target does not, so others could read what is restored. Secure it first (docs/operating/securing.md), or give --insecure',
+    )
+}
+
+function nullIfForbidden(error: unknown): null {
+  if (error instanceof DmqError && ERRORS[error.code]?.status === 403) return null
+  throw error
 }
 
 function clientOf(nodes: string, flags: CopyFlags): RestClient {
@@ -71,20 +110,19 @@ async function backupOfUsers(
   }
 }
 
-/** Reads the backup's users and asks the target at once, so that nothing is restored if they cannot be. */
+/** Asks the target at once, so that nothing is restored if the users cannot be. */
 async function restoreOfUsers(
-  store: BackupStore,
+  saved: SavedUsers,
   nodes: string,
   flags: CopyFlags,
   tell: (note: string) => void,
 ): Promise<UserCopy> {
-  const saved = await readUsers(store)
-  if (saved === null)
-    throw new FatalError(
-      `${store.locate('')} has no users: it was made without --users-from. Leave out --with-users`,
-    )
   const client = clientOf(nodes, flags)
-  const before = await client.call(routes.backUpUsers)
+  const before = await client.call(routes.backUpUsers).catch(nullIfForbidden)
+  if (before === null)
+    throw new FatalError(
+      'the backup has users and ACLs, which only an administrator restores. Log in as one, or give --without-users',
+    )
   if (saved.isEnforced && !before.isEnforced)
     tell(
       'the source required logins and enforced its ACLs, and the target does not. dmq security shows its mode',

@@ -8,13 +8,14 @@ import { stopThenGiveUp } from '../../../shared/io/repeated-signals.ts'
 import { Copy } from '../../copy/copy.ts'
 import type { Source, Target } from '../../copy/ends.ts'
 import type { FolderSource } from '../../copy/folder/folder-source.ts'
+import { WithoutDeleted } from '../../copy/folder/without-deleted.ts'
 import { assertNone, runCopy } from '../../copy/run.ts'
 import type { CopyFlags } from '../commands/copy.ts'
 import { printJson, printText } from '../output.ts'
 import { table } from '../table.ts'
 import { Ends } from './copy-ends.ts'
-import { isBucket } from './copy-line.ts'
-import { type UserCopy, userCopyOf } from './copy-users.ts'
+import { isBucket, isRestore } from './copy-line.ts'
+import { assertUsersAreDecided, type UserCopy, userCopyOf } from './copy-users.ts'
 import { ProgressLine, progressOf, serveMetrics } from './progress.ts'
 
 const LOG_MS = 10_000
@@ -31,10 +32,16 @@ export async function runCommand(flags: CopyFlags): Promise<void> {
   const ends = new Ends(flags, tell)
   try {
     if (flags.to === undefined) return await verify(await ends.backup(), flags)
-    const copy = copyOf(await ends.source(), await ends.target(flags.to), flags, tell)
-    const copyUsers = await userCopyOf(ends.stores, flags, tell)
+    const whole = await ends.source()
+    const source =
+      isRestore(flags) && !flags.withDeleted
+        ? await WithoutDeleted.of(whole, flags.topic, { until: flags.until, tell })
+        : whole
+    const copy = copyOf(source, await ends.target(flags.to), flags, tell)
+    const copyUsers = await userCopyOf(whole, ends.stores, flags, tell)
     shown.line = new ProgressLine(copy)
     await run(copy, copyUsers, flags, shown.line)
+    await assertUsersAreDecided(whole, flags)
   } finally {
     shown.line?.end()
     await ends.close()

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { FatalError, lineOf } from '../../../shared/base/errors.ts'
 import { LOCAL_KEY_FILE } from '../../../shared/io/cluster-key-file.ts'
 import { nodeDisk, removeFile } from '../../../shared/io/node-disk.ts'
-import { readTextFile, withHome } from '../../../shared/io/text-file.ts'
+import { requireTextFile, withHome } from '../../../shared/io/text-file.ts'
 
 /** File in which `dmq up --secure` leaves the login of its administrator. */
 export const LOCAL_LOGIN_FILE = '.dmq/login.json'
@@ -51,7 +51,7 @@ function hostOf(url: string): string | undefined {
 
 export function readLogin(path: string): SavedLogin | null {
   if (!existsSync(path)) return null
-  const content = readTextFile(path)
+  const content = requireTextFile(path)
   try {
     const login = JSON.parse(content) as SavedLogin
     const { bootstrap, user, caFile = '', token = '', password = '' } = login

@@ -1,15 +1,16 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
-import { text } from 'node:stream/consumers'
-import { FatalError } from '../../../shared/base/errors.ts'
+import { buffer } from 'node:stream/consumers'
+import { decodeText } from '../../../shared/base/decode-text.ts'
+import { FatalError, messageOf } from '../../../shared/base/errors.ts'
 import { printable } from '../../../shared/base/printable.ts'
-import { readTextFile } from '../../../shared/io/text-file.ts'
+import { requireTextFile } from '../../../shared/io/text-file.ts'
 
 /** Reads a password from a file, from a pipe, or unseen from the terminal. It is never an argument: other users of the machine see those. */
 export async function readPassword(file: string | undefined, prompt: string, isNew = false): Promise<string> {
   if (file !== undefined || !process.stdin.isTTY) {
-    const content = file === undefined ? await text(process.stdin) : readTextFile(file)
-    const [line] = content.replace(/^\ufeff/, '').split(/\r?\n/)
+    const content = file === undefined ? await pipedText() : requireTextFile(file)
+    const [line] = content.split(/\r\n?|\n/)
     if (line) return line
     throw new FatalError(
       `the first line of ${file ?? 'the standard input'} is empty; the password is expected there`,
@@ -20,6 +21,14 @@ export async function readPassword(file: string | undefined, prompt: string, isN
   if (isNew && (await typed('Once more')) !== password)
     throw new FatalError('the two passwords differ; nothing was changed')
   return password
+}
+
+async function pipedText(): Promise<string> {
+  try {
+    return decodeText(await buffer(process.stdin))
+  } catch (error) {
+    throw new FatalError(`the standard input cannot be read: ${messageOf(error)}`)
+  }
 }
 
 async function typed(prompt: string): Promise<string> {

@@ -1,6 +1,6 @@
 // The options that choose jobs.
 
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { keyInRequest } from '../../queue-library/key-in-request.ts'
 
@@ -9,11 +9,22 @@ export const STATE_WORDS = 'delayed: scheduled and retrying; active: running; fa
 /** `jobs`: what the options choose from. */
 export function filterOptions(command: Command, jobs: 'jobs' | 'dead jobs'): Command {
   return command
-    .option('--name, --job-name <name>', `only ${jobs} with this name`)
+    .option('--name, --job-name <name>', `only ${jobs} with this name`, notEmpty)
     .option('--key <key>', 'only jobs with this key')
-    .option('--search <text>', `only ${jobs} with this text in their id, name, key, value, headers or reason`)
-    .option('--reason <text>', `only ${jobs} with this text in the reason of their last failure`)
-    .option('--where <condition>', `only ${jobs} whose value matches, such as 'customer = "c-7"'`)
+    .option(
+      '--search <text>',
+      `only ${jobs} with this text in their id, name, key, value, headers or reason`,
+      notEmpty,
+    )
+    .option('--reason <text>', `only ${jobs} with this text in the reason of their last failure`, notEmpty)
+    .option('--where <condition>', `only ${jobs} whose value matches, such as 'customer = "c-7"'`, notEmpty)
+}
+
+/** A shell makes an empty text of a variable that is not set, and that would match every job. */
+function notEmpty(text: string): string {
+  if (text === '')
+    throw new InvalidArgumentError('It is empty. If it is not to select, leave the option out.')
+  return text
 }
 
 /** Undefined: it takes all. */

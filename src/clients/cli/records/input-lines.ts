@@ -1,3 +1,4 @@
+import { encodingOf, textDecoder } from '../../../shared/base/decode-text.ts'
 import { LineSplitter } from '../../../shared/base/line-splitter.ts'
 import { WRITE_BYTES_MAX } from '../../../shared/protocol/rest/record-writes.ts'
 
@@ -56,4 +57,21 @@ async function before<T>(
     clearTimeout(timer)
     stop.removeEventListener('abort', giveUp)
   }
+}
+
+/** Passes an input on as it is, or as UTF-8 if its byte order mark says UTF-16. */
+export async function* withoutUtf16(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let start: Buffer | null = Buffer.alloc(0)
+  let decode: ReturnType<typeof textDecoder> | null = null
+  for await (let chunk of input) {
+    if (start !== null) {
+      chunk = Buffer.concat([start, chunk])
+      // A mark may come in two pieces.
+      start = chunk.length === 1 && chunk[0]! >= 0xfe ? chunk : null
+      if (start !== null) continue
+      if (encodingOf(chunk) !== 'utf-8') decode = textDecoder(encodingOf(chunk))
+    }
+    yield decode === null ? chunk : Buffer.from(decode(chunk))
+  }
+  yield start ?? Buffer.from(decode?.() ?? '')
 }

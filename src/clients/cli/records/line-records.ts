@@ -1,4 +1,4 @@
-import { isUtf16Line, SAVE_AS_UTF8, withoutBom } from '../../../shared/base/encodings.ts'
+import { HAS_ZERO_BYTES, withoutBom } from '../../../shared/base/decode-text.ts'
 import { isJson } from '../../../shared/base/json-text.ts'
 import { timeLike } from '../../../shared/base/time-text.ts'
 import { contentOf, parseRecordLine } from '../../../shared/protocol/rest/record-line.ts'
@@ -34,8 +34,7 @@ export function plainLines(
     ...(partition === undefined ? {} : { partition }),
   }
   return (given, isFirst) => {
-    if (!keepBytes && isUtf16Line(given, isFirst))
-      return `it is UTF-16; ${SAVE_AS_UTF8}. --keep-bytes writes the bytes as they are`
+    if (!keepBytes && given.includes(0)) return `${HAS_ZERO_BYTES}. --keep-bytes writes the bytes as they are`
     const line = keepBytes ? given : withoutCr(isFirst ? withoutBom(given) : given)
     const at = separator === null ? -1 : line.indexOf(separator)
     if (at < 0 && separator !== null && key === undefined)
@@ -59,16 +58,14 @@ function withoutCr(line: Buffer): Buffer {
 
 /** Reads lines of JSON. A key or a partition of the flags replaces that of the line, and their headers are added. */
 export function jsonLines({ key, header, partition }: LineForm, doubt: Doubt): LineReader {
-  return (line, isFirst) => {
-    const record = parseRecordLine(line, isFirst)
+  return line => {
+    const record = parseRecordLine(line)
     if (record === null || typeof record === 'string') return record
     if (
       record.offset === undefined &&
       (timeLike(record.timestamp ?? 0)?.time ?? record.timestamp) !== record.timestamp
     )
-      doubt(
-        'a timestamp looks like no milliseconds since 1970. It is written as it is, and retention may delete its record at once',
-      )
+      doubt('a timestamp looks like no milliseconds since 1970. It is written as it is')
     // Beside an offset, a partition would not count.
     const { offset: _, ...unplaced } = record
     return {
@@ -86,8 +83,10 @@ export function jobLines(read: LineReader): LineReader {
     if (record === null || typeof record === 'string') return record
     const { value } = record
     if (typeof value === 'string' && value.trim() === '') return null
-    return typeof value === 'string' && isJson(value)
-      ? record
-      : 'it is not valid JSON. Each line is one job, and jq -c writes JSON so. With --text, any line is a job'
+    if (typeof value !== 'string' || !isJson(value))
+      return 'it is not valid JSON. Each line is one job, and jq -c writes JSON so. With --text, any line is a job'
+    return value.trimStart().startsWith('[')
+      ? `it is a JSON array. jq -c '.[]' makes a job of each element, and --text sends the array as one job`
+      : record
   }
 }

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { FatalError, messageOf } from '../../../shared/base/errors.ts'
-import { readTextFile } from '../../../shared/io/text-file.ts'
+import { FatalError } from '../../../shared/base/errors.ts'
+import { requireTextFile } from '../../../shared/io/text-file.ts'
 import {
   type Reference,
   SCHEMA_TYPES,
@@ -25,15 +25,8 @@ export function fileOptions(command: Command): Command {
 }
 
 export function readSchemaFile(path: string, { type, reference }: FileOptions): SchemaBody {
-  let schema: string
-  try {
-    schema = readTextFile(path)
-  } catch (error) {
-    throw new FatalError(`${path} cannot be read: ${messageOf(error)}`)
-  }
+  const schema = requireTextFile(path)
   if (schema.trim() === '') throw new FatalError(`${path} is empty; expected a schema`)
-  if (schema.includes('\ufffd'))
-    throw new FatalError(`${path} has bytes that are not UTF-8; save it as UTF-8`)
   return { schema, schemaType: type?.toUpperCase() ?? typeOf(path, schema), references: [...reference] }
 }
 

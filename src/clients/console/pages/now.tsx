@@ -23,7 +23,7 @@ const CHANGES_SHOWN = 10
 /** A client learns of the other brokers from the first that answers. */
 const BOOTSTRAP_SHOWN = 3
 /** Only the time line shows these. */
-const ROUTINE = ['AllocateProducerIdsCommand', 'ChangeTokensCommand']
+const ROUTINE = ['AllocateProducerIdsCommand', 'ChangeTokensCommand', 'NoteDeletionCommand']
 
 /** The first page: whether everything is served; if not, what, since when, why, and what to do. */
 export function NowPage(): VNode | null {

@@ -10,11 +10,11 @@ import type { Located } from './file-pages.ts'
 export type KeepRules = {
   /** Files whose records are all older are deleted. Left out: none ever is. */
   readonly keepMs?: number | undefined
-  /** True: no file is deleted while the source has one of its offsets. */
-  readonly keepsWhileAtSource?: boolean | undefined
+  /** True: a file is deleted even while the source has one of its offsets. */
+  readonly deletesWhileAtSource?: boolean | undefined
 }
 
-const ADVICE = '--keep-while-at-source spares them'
+const ADVICE = 'Without --delete-while-at-source they stay'
 
 /** Returns the time before which files of a topic expire, or null. An old file of a compacted topic may have the only value of a key. */
 export function expiryTime(config: Config, { keepMs }: KeepRules, now: number): number | null {
@@ -35,7 +35,7 @@ export async function expiredFiles(
   {
     before,
     sourceStart,
-    keepsWhileAtSource,
+    deletesWhileAtSource,
   }: KeepRules & { readonly before: number; readonly sourceStart: number },
   most: number,
 ): Promise<Expired | null> {
@@ -46,7 +46,7 @@ export async function expiredFiles(
     const stays =
       file.base === saved.files.at(-1)!.base ||
       (file.newest ?? file.madeAt) >= before ||
-      (keepsWhileAtSource && end > sourceStart)
+      (!deletesWhileAtSource && end > sourceStart)
     if (stays || bases.length >= most) return bases.length === 0 ? null : { next, bases, bytes, sourceStart }
     bases.push(file.base)
     bytes += file.bytes

@@ -1,4 +1,5 @@
 import { FatalError } from '../../../shared/base/errors.ts'
+import type { BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import {
   nameOf,
@@ -105,6 +106,10 @@ export class FolderSource implements Source {
 
   async settings(): Promise<readonly string[]> {
     return this.#manifest.settings
+  }
+
+  async backupFacts(): Promise<BackupFacts | null> {
+    return this.#manifest.facts ?? null
   }
 
   async read(wanted: readonly Wanted[], bytesMax: number): Promise<Read[]> {

@@ -1,6 +1,7 @@
 import { FatalError, messageOf } from '../../../shared/base/errors.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import { type LastRecord, recordDigest, SPAN_MAX } from '../../../shared/protocol/kafka/copied-batches.ts'
 import {
   BATCH_LENGTH_END,
@@ -49,6 +50,7 @@ import {
   type SavedTopic,
 } from './manifest.ts'
 import { assertNotMixedUp, folderOf, logName, PartitionFolders } from './partition-folders.ts'
+import { savedDeletions } from './saved-deletions.ts'
 import { ScheduleCompaction } from './schedule-compaction.ts'
 
 export type FolderOptions = KeepRules &
@@ -80,6 +82,7 @@ export class FolderTarget implements Target {
   readonly #groups: Map<string, CopiedGroup>
   readonly #shareGroups: Map<string, CopiedShareGroup>
   #settings: readonly string[]
+  #facts: BackupFacts | undefined
   #hasNewGroups = false
   /** The files that were appended to since the last sync. */
   readonly #unsynced = new Set<string>()
@@ -119,6 +122,7 @@ export class FolderTarget implements Target {
     this.#groups = new Map(manifest.groups.map(group => [group.groupId, group]))
     this.#shareGroups = new Map(manifest.shareGroups?.map(group => [group.groupId, group]))
     this.#settings = manifest.settings
+    this.#facts = manifest.facts
     this.#folders = new PartitionFolders(partitionsOf(manifest))
     this.#noteSynced()
     const { now, tell, pageFiles, keepMs, fileBytes } = options
@@ -313,7 +317,7 @@ export class FolderTarget implements Target {
 
   /** Its state in other partitions stays. A consumer group that had its id does not: no cluster could take both. */
   async setShareGroup({ groupId, config, topics, partitions }: CopiedShareGroup): Promise<ShareGroupSet> {
-    const before = this.#shareGroups.get(groupId)
+    const before = this.#forgetDeletedQueue(groupId) ? undefined : this.#shareGroups.get(groupId)
     const all = new Map([...(before?.partitions ?? []), ...partitions].map(one => [nameOf(one), one]))
     this.#shareGroups.set(groupId, {
       groupId,
@@ -325,11 +329,20 @@ export class FolderTarget implements Target {
     return { outcome: 'set', notes: [] }
   }
 
+  /** True: a queue of this name had been deleted, so its state says nothing of the new one. */
+  #forgetDeletedQueue(name: string): boolean {
+    const facts = this.#facts
+    const deletions = facts?.deletions.filter(one => !('queue' in one && one.queue === name)) ?? []
+    if (facts === undefined || deletions.length === facts.deletions.length) return false
+    this.#facts = { ...facts, deletions }
+    return true
+  }
+
   async groups(): Promise<CopiedGroup[]> {
     return [...this.#groups.values()]
   }
 
-  async commit({ settings, whole = [] }: Commit): Promise<void> {
+  async commit({ settings, facts, whole = [] }: Commit): Promise<void> {
     await this.#sync().catch(error => {
       if (!(error instanceof Later)) throw error
     })
@@ -339,6 +352,13 @@ export class FolderTarget implements Target {
 
     for (const topic of whole) this.#noteWhole(topic)
     this.#settings = settings ?? this.#settings
+    if (facts !== undefined) {
+      const content = { topics: [...this.#topics.values()], queues: this.#shareGroups }
+      this.#facts = {
+        ...facts,
+        deletions: savedDeletions(this.#facts?.deletions ?? [], facts.deletions, content),
+      }
+    }
     let hasMore = await this.#expire(whole)
     await this.#writeManifest()
     if (this.#hasNewGroups)
@@ -389,6 +409,7 @@ export class FolderTarget implements Target {
         topics: [...this.#topics.values()],
         groups: [...this.#groups.values()],
         settings: this.#settings,
+        ...(this.#facts && { facts: this.#facts }),
         ...(this.#shareGroups.size > 0 && { shareGroups: [...this.#shareGroups.values()] }),
       })
       .finally(() => this.#noteSynced())
@@ -428,7 +449,7 @@ export class FolderTarget implements Target {
       one => deletionText(one, 'would delete'),
     )
     const before = expiryTime(topic.config, this.#options, this.#options.now())
-    const hasOld = before !== null && oldest !== null && oldest < before && !this.#options.keepsWhileAtSource
+    const hasOld = before !== null && oldest !== null && oldest < before && this.#options.deletesWhileAtSource
     return hasOld ? [...lines, oldRecordsText(topic.name, oldest)] : lines
   }
 

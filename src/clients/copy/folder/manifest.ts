@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { FatalError } from '../../../shared/base/errors.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
+import type { BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import type { CopiedGroup } from '../../../shared/protocol/rest/copy-schemas.ts'
 import type { Config, CopiedShareGroup } from '../ends.ts'
 import type { BackupStore } from './backup-store.ts'
@@ -90,6 +91,8 @@ export type Manifest = {
   readonly settings: readonly string[]
   /** Left out: there are none. Earlier releases pass over them, and their next backup drops them. */
   readonly shareGroups?: readonly CopiedShareGroup[]
+  /** Left out: the source has never told them. Releases up to 0.8 pass over them, and their next backup drops them. */
+  readonly facts?: BackupFacts
   /** From format 2 on: the lists of rounds that count, by their numbers. `to` is that of the next. */
   readonly rounds?: { readonly from: number; readonly to: number }
 }

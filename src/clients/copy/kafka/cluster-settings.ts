@@ -5,6 +5,7 @@ import { MIN_INSYNC } from '../../../shared/metadata/min-isr.ts'
 import { describeAcls } from '../../../shared/protocol/kafka/apis/acls.ts'
 import { describeClientQuotas } from '../../../shared/protocol/kafka/apis/client-quotas.ts'
 import { describeConfigs, RESOURCE, SOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
+import { BACKUP_FACTS, type BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import {
   type Acl,
@@ -98,4 +99,12 @@ export function configCommands(
       some.map(({ name, value }) => `${name}=${value}`),
     ),
   )
+}
+
+/** Null: the source is no DMQ that tells them, or its user may not read the configs of the cluster. */
+export async function readBackupFacts(client: KafkaClient): Promise<BackupFacts | null> {
+  const resources = [{ resourceType: RESOURCE.broker, resourceName: '', configurationKeys: [BACKUP_FACTS] }]
+  const [result] = (await client.ask(client.anyBrokerId, describeConfigs, 4, { resources })).results
+  const value = result?.configs.find(({ name }) => name === BACKUP_FACTS)?.value
+  return value ? JSON.parse(value) : null
 }

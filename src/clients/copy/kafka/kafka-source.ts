@@ -5,6 +5,7 @@ import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { describeConfigs, RESOURCE, SOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
 import { fetch, type fetched, plainFetch, READ_COMMITTED } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { EARLIEST, LATEST, listOffsets } from '../../../shared/protocol/kafka/apis/list-offsets.ts'
+import type { BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import { errorNameOf, KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { wholeBatches } from '../../../shared/protocol/kafka/fetched-batches.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
@@ -20,7 +21,7 @@ import {
 } from '../ends.ts'
 import { Later } from '../patience.ts'
 import type { KafkaClient, Metadata } from './client.ts'
-import { clusterSettings } from './cluster-settings.ts'
+import { clusterSettings, readBackupFacts } from './cluster-settings.ts'
 import { readGroups } from './source-groups.ts'
 
 /** Configs that are copied even if the source's brokers give them: by its own defaults a target could delete what the source keeps. */
@@ -212,6 +213,10 @@ export class KafkaSource implements Source {
 
   settings(): Promise<string[]> {
     return clusterSettings(this.#client)
+  }
+
+  backupFacts(): Promise<BackupFacts | null> {
+    return readBackupFacts(this.#client)
   }
 
   async read(wanted: readonly Wanted[], bytesMax: number, loan?: Loan): Promise<Read[]> {

@@ -17,6 +17,9 @@ export function readLoginSettings(file: string, password?: string): LoginSetting
   const first = (...names: string[]): string | undefined => names.map(name => given.get(name)).find(Boolean)
   const fault = (text: string): FatalError => new FatalError(`${file}: ${text}`)
   if (given.size === 0) throw fault('it has no setting; expected lines such as security.protocol=SASL_SSL')
+  const unused = [...given.keys()].find(name => /^(sasl|ssl)\./.test(name))
+  if (unused !== undefined && !first('security.protocol'))
+    throw fault(`it has ${unused}, which does nothing without a line such as security.protocol=SASL_SSL`)
   const protocol = first('security.protocol')?.toUpperCase() ?? 'PLAINTEXT'
   if (!/^(SASL_)?(SSL|PLAINTEXT)$/.test(protocol))
     throw fault(`security.protocol is ${protocol}; expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL`)
@@ -58,8 +61,10 @@ function propertiesIn(text: string): Map<string, string> {
   const found = new Map<string, string>()
   const lines = text.split(/\r\n?|\n/)
   for (let i = 0; i < lines.length; i++) {
-    let [, name, value = ''] = /^\s*([\w.]+)(?:\s*[=:]|\s)\s*(.*?)\s*$/.exec(lines[i]!) ?? []
-    if (name === undefined) continue
+    let [, key, value = ''] = /^\s*([\w.]+)(?:\s*[=:]|\s)\s*(.*?)\s*$/.exec(lines[i]!) ?? []
+    if (key === undefined) continue
+    // As environment variables spell them, too.
+    const name = key.toLowerCase().replaceAll('_', '.')
     if (OF_JAVA.test(name)) {
       while (/(?<!\\)(\\\\)*\\$/.test(value)) value = value.slice(0, -1) + (lines[++i]?.trim() ?? '')
       value = value.replaceAll(/\\(?:u([\da-f]{4})|(.))/gi, (_, code?: string, one = '') =>

@@ -1,6 +1,7 @@
 import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
+import { DELETIONS_ARE_RECORDED, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import type { FlowsTouched } from '../../../shared/protocol/rest/bulk-schemas.ts'
@@ -10,11 +11,12 @@ import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopicOrCluster, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { visibleRelatives } from '../../../shared/rest/rights/visible.ts'
-import { onTopic } from '../../../shared/security/acl.ts'
+import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import { askAll } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { unkeyedWriteOf } from '../write.ts'
 import { stopRepeatsOf } from './own-repeats.ts'
+import { sparedTopics } from './spared-topics.ts'
 import { askAbout, queueOf } from './views.ts'
 
 /** The group goes last. So a request that has failed halfway still finds the queue when it is repeated. */
@@ -32,7 +34,9 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
 
   const { image } = context.metadata
   const all = topicsOf(queue).filter(topic => image.topic(topic) !== undefined)
-  const deletedTopics = call.query.keepTopics === true ? [] : await ownTopics(context, name, all)
+  const own = call.query.keepTopics === true ? [] : await ownTopics(context, name, all)
+  const spared = await sparedTopics(context, queue, own)
+  const deletedTopics = own.filter(topic => !spared.some(one => one.topic === topic))
   const keptTopics = all.filter(topic => !deletedTopics.includes(topic))
   const waiting = keptTopics.filter(topic => image.topic(topic)?.config[RETENTION_WAITS_FOR] === name)
   const access = context.security.accessOf(call.caller)
@@ -43,6 +47,9 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
   const answer = {
     deletedTopics,
     keptTopics: keptTopics.filter(one => access.sees(onTopic('DESCRIBE', one))),
+    spared: spared
+      .filter(({ topic }) => access.sees(onTopic('DESCRIBE', topic)))
+      .map(one => ({ ...one, groups: one.groups.filter(group => access.sees(onGroup('DESCRIBE', group))) })),
   }
   if (call.query.validateOnly === true) {
     const flows = queue.settings?.direct ? await flowsThrough(context, name) : undefined
@@ -59,13 +66,15 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
   for (const topic of deletedTopics) {
     // Told first: a deletion that times out may still happen, and a repeat would not find the topic.
     call.alsoChanges?.([{ resourceType: 'TOPIC', resourceName: topic }])
-    await topics.delete(topic, false, write)
+    await topics.delete(topic, topic === schedule?.topic, write)
   }
   for (const topic of waiting) await topics.updateConfig(topic, { [RETENTION_WAITS_FOR]: null }, write)
   const keys = Object.keys(ownConfigOf(context.metadata.image.cluster, { kind: 'group', name }) ?? {})
   const config = Object.fromEntries(keys.map(key => [key, null]))
   if (keys.length > 0)
     await proposer.submit(write, () => ({ type: 'ChangeOwnConfigCommand', kind: 'group', name, config }))
+  if (supports(context.metadata.image.cluster, DELETIONS_ARE_RECORDED))
+    await proposer.submit(write, () => ({ type: 'NoteDeletionCommand', queue: name }))
   await askAbout(context, name, requestOf(routes.deleteCoordinatedQueue, { params: { groupId: name } }))
   return answer
 })

@@ -1,6 +1,7 @@
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
+import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import {
   BULLMQ_QUEUES_ARE_MARKED,
@@ -34,7 +35,6 @@ import type { LimitsBody } from '../../../shared/protocol/rest/queue-limit-schem
 import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
-import { configTexts } from '../config-texts.ts'
 import { configOf } from '../topics/update-topic.ts'
 
 /** The topic's config `dmq.retention.wait.for` takes no longer name. */

@@ -64,12 +64,13 @@ function withTiers(cluster: ClusterRow, more: Partial<ClusterTiers>): Change {
   return { kind: 'clusterSet', cluster: { ...cluster, tiers: { ...(cluster.tiers ?? NO_TIERS), ...more } } }
 }
 
-/** Returns the marker by which the objects of a deleted topic are deleted. */
-export function onTopicDeleted(image: Image, topic: Topic, deletedAt: number): Change[] {
-  if (!isTiered(topic.config) && image.tiers.ofTopic(topic.id).length === 0) return []
+/** Returns the row of the cluster with the marker by which the objects of a deleted topic are deleted, if it has any. */
+export function onTopicDeleted(image: Image, topic: Topic, deletedAt: number): ClusterRow {
+  if (!isTiered(topic.config) && image.tiers.ofTopic(topic.id).length === 0) return image.cluster
   const leaderEpoch = image.partitionsOf(topic).reduce((most, one) => Math.max(most, one.leaderEpoch), 0)
   const marker = { topicId: topic.id, partitions: topic.rows.length, leaderEpoch, deletedAt }
-  return [withTiers(image.cluster, { deleted: [...(image.cluster.tiers?.deleted ?? []), marker] })]
+  const tiers = image.cluster.tiers ?? NO_TIERS
+  return { ...image.cluster, tiers: { ...tiers, deleted: [...(tiers.deleted ?? []), marker] } }
 }
 
 /** Empties the rows. The next number is used up too, since an upload may be under way: so every object is an orphan now. */

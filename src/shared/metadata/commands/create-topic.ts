@@ -51,7 +51,7 @@ export function decide(image: Image, command: CreateTopicCommand, { time }: Mome
   const topic = { name, id, config: checked.config, replicationFactor, createdAt: time, modifiedAt: time }
   const unfit =
     scheduleTopicFault(name, assignments.length, checked.config) ??
-    tierConfigFault(name, {}, image.configOf({ ...topic, rows: [] }))
+    tierConfigFault(name, {}, image.configOf(topic))
   if (unfit !== null) return reject('INVALID_CONFIG', unfit)
 
   const partitions = assignments.map((replicas, partition) =>

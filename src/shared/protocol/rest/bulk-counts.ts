@@ -15,9 +15,12 @@ const RETRIED: readonly Phase[] = ['scheduled', 'retrying', 'dead']
 /** Returns the phases whose jobs an action takes for a word of a filter. */
 export function phasesToChange(action: BulkAction, state: StateFilter): readonly Phase[] {
   if (action === 'purge' && state === 'available') return ['available', 'blocked']
-  return action === 'retry'
-    ? RETRIED.filter(phase => PHASES_OF[state].some(one => one === phase))
-    : PHASES_OF[state]
+  if (action !== 'retry') return PHASES_OF[state]
+  // A scheduled job has not failed, and may be due next month. It is taken only if it is asked for.
+  const takesScheduled = state === 'scheduled' || state === 'delayed'
+  return RETRIED.filter(
+    phase => PHASES_OF[state].some(one => one === phase) && (takesScheduled || phase !== 'scheduled'),
+  )
 }
 
 /** A purge without a state means the unfinished jobs. */

@@ -4,8 +4,9 @@ import Type, { type Static } from 'typebox'
 import { QUEUE_RANGES } from '../../base/queue-ranges.ts'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { FlowsTouched } from './bulk-schemas.ts'
-import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
+import { ConfigValue, closed, described, Id, MapOf, Nullable, Version } from './fields.ts'
 import { flag, oneOf, positive, whole } from './job-fields.ts'
+import { QueueParams } from './job-schemas.ts'
 import { NameQuery } from './named-path.ts'
 import { limits } from './queue-limit-schemas.ts'
 import { TRACKED_LIMITS } from './tracked-limits.ts'
@@ -128,6 +129,13 @@ export const OpenQueueBody = Type.Object({
 export type OpenQueueBody = Static<typeof OpenQueueBody>
 export const OpenedQueue = Type.Object({ isNew: Type.Boolean(), version: Version })
 
+const Database = described(Id, 'the `connection.db` of the program')
+export const ClaimDatabaseBody = Type.Object({ db: Database }, closed)
+export const RecordDatabaseBody = Type.Object({ name: QueueParams.properties.groupId, db: Database }, closed)
+export const ClaimedDatabase = Type.Object({
+  db: Type.Optional(described(Id, 'that of the queue. Left out: it has none')),
+})
+
 export const DeleteQueueQuery = Type.Object(
   {
     ...NameQuery.properties,
@@ -136,8 +144,17 @@ export const DeleteQueueQuery = Type.Object(
   },
   closed,
 )
+const SparedTopic = Type.Object({
+  topic: Type.String({ description: 'its name' }),
+  isOlder: Type.Boolean({ description: 'it was there before the queue' }),
+  groups: Type.Array(Type.String(), { description: 'the consumer groups that read it' }),
+})
+export type SparedTopic = Static<typeof SparedTopic>
 export const DeletedQueue = Type.Object({
   deletedTopics: Type.Array(Type.String(), { description: 'the topics that are deleted with the queue' }),
   keptTopics: Type.Array(Type.String(), { description: 'its topics that are not deleted' }),
+  spared: Type.Optional(
+    Type.Array(SparedTopic, { description: 'those of them that stay because others may need them' }),
+  ),
   flows: Type.Optional(FlowsTouched),
 })

@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { sleep } from '../../../shared/io/clock.ts'
 import { COMPACTION_KEEPS_PRODUCERS, supports } from '../../../shared/metadata/features.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
-import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { compactionLagMsOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import type { CompactionRules } from '../../records/compaction/compaction-rules.ts'
@@ -245,7 +245,7 @@ export class Compactor {
       ...(isDeleting(config) ? { joinedMsMax: log.limits.segmentMs } : {}),
       before: lastStableOffset,
       olderThan: lagMs === 0 ? Number.POSITIVE_INFINITY : now - lagMs,
-      overdueBefore: now - configNumber(config, 'max.compaction.lag.ms'),
+      overdueBefore: now - compactionLagMsOf(config),
       deletedBefore: now - configNumber(config, 'delete.retention.ms'),
       dirtyRatio: this.#isUrgent(config) ? 0 : configNumber(config, 'min.cleanable.dirty.ratio'),
       keepsProducers,

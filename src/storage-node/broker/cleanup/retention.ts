@@ -1,18 +1,18 @@
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
+import { RETENTION_CONFIGS, retentionCountsArrival } from '../../../shared/metadata/retention-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
+import type { Kept } from '../../records/kept.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
-import type { Kept } from '../tiers/expiry.ts'
 import type { TieredPartition } from '../tiers/tiered-partition.ts'
 import { isDeleting } from './cleanup-policy.ts'
 
 /** Time from a change of the metadata to the next look. */
 const SOON_MS = 500
 const ASKED_AT_ONCE = 16
-const RULES = ['retention.ms', 'retention.bytes', 'cleanup.policy', RETENTION_WAITS_FOR]
 
 export type RetentionParts = {
   readonly clusterView: ClusterView
@@ -83,7 +83,7 @@ export class Retention {
       const topic = image.topicById(held.topicId)
       if (topic === undefined) continue
       const config = image.configOf(topic, held.replica.brokerId)
-      const rules = RULES.map(name => config[name]).join()
+      const rules = RETENTION_CONFIGS.map(name => config[name]).join()
       this.#rules.set(topic.id, rules)
       const hasChanged = before.has(topic.id)
         ? before.get(topic.id) !== rules
@@ -145,8 +145,7 @@ export class Retention {
   /** Returns the offset from which on records are kept. Records that are not committed are always kept. */
   #keptFrom(held: HeldPartition, config: Topic['config']): number {
     if (!isDeleting(config)) return held.start
-    const { since, bytesMax } = this.#keptBy(config)
-    return Math.min(held.highWatermark, held.log.truncator.retentionStart(since, bytesMax))
+    return Math.min(held.highWatermark, held.log.truncator.retentionStart(this.#keptBy(config)))
   }
 
   #keptBy(config: Topic['config']): Kept {
@@ -156,6 +155,6 @@ export class Retention {
     const now = clock.epoch() - clusterView.clockAheadMs
     const since = retentionMs < 0 ? Number.NEGATIVE_INFINITY : now - retentionMs
     const bytesMax = retentionBytes < 0 ? Number.POSITIVE_INFINITY : retentionBytes
-    return { since, bytesMax }
+    return { since, bytesMax, countsArrival: retentionCountsArrival(clusterView.image.cluster, config) }
   }
 }

@@ -118,7 +118,7 @@ export class PeerRecords {
   }
 
   /** Resolves with the log start offset of another replica; null: it does not answer. */
-  async startOf(brokerId: number, held: HeldPartition): Promise<number | null> {
+  async startOf(brokerId: number, held: Pick<HeldPartition, 'topicId' | 'id'>): Promise<number | null> {
     // No log has this offset, so the answer names its start.
     const refusal = await this.#read(brokerId, held, -1).catch((error: unknown) => error)
     return refusal instanceof NotAtPeer ? refusal.to : null
@@ -127,7 +127,7 @@ export class PeerRecords {
   /** Reads sound batches that follow each other, from the one with this offset on: at least one. */
   async #read(
     brokerId: number,
-    { topicId, id }: HeldPartition,
+    { topicId, id }: Pick<HeldPartition, 'topicId' | 'id'>,
     offset: number,
     { currentLeaderEpoch = -1, isolationLevel = 0 } = {},
   ): Promise<{ batches: Buffer[]; aborted: (typeof fetched)['abortedTransactions']; deleteHorizon: number }> {

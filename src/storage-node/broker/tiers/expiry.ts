@@ -1,4 +1,5 @@
 import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
+import type { Kept } from '../../records/kept.ts'
 import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import type { ListEntry } from '../../tiers/footer.ts'
 import { rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
@@ -7,9 +8,6 @@ import type { TierStore } from '../../tiers/tier-store.ts'
 import { DamagedObject } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import { contradicts } from './adoption.ts'
-
-/** What a retention keeps: records from this time on, in epoch milliseconds, and this many bytes. */
-export type Kept = { readonly since: number; readonly bytesMax: number }
 
 /** An upload is remembered for each such share of the local retention. */
 const MARKS = 8
@@ -39,7 +37,7 @@ export class Expiry {
     const wanted = Math.min(
       row.end,
       log.durableEnd,
-      Math.max(byUpload, byDamage, log.truncator.retentionStart(since, bytesMax)),
+      Math.max(byUpload, byDamage, log.truncator.retentionStart({ since, bytesMax })),
     )
     // Only whole files free the disk.
     return wanted >= log.flushedEnd ? wanted : (log.segments.holding(wanted)?.base ?? log.start)
@@ -68,10 +66,11 @@ export class Expiry {
   }
 
   /** Returns where the log should begin. Each offset counts once. If the whole tier has expired, that needs no request. */
-  async logStartFor(row: TierRow, { since, bytesMax }: Kept): Promise<number> {
+  async logStartFor(row: TierRow, kept: Kept): Promise<number> {
+    const { since, bytesMax } = kept
     const held = this.#held
     const waiting = held.bytesFrom(row.end)
-    const behindTier = (): number => Math.max(row.end, held.log.truncator.retentionStart(since, bytesMax))
+    const behindTier = (): number => Math.max(row.end, held.log.truncator.retentionStart(kept))
     if (row.end <= held.start || row.latest < since || waiting >= bytesMax) return behindTier()
 
     let bytes = row.bytes + waiting

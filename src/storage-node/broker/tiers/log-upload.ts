@@ -1,6 +1,6 @@
 // What an upload takes from the local log.
 
-import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
+import { baseOffsetOf, lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { packProducers } from '../../records/producers/packed-producers.ts'
 import { Producers } from '../../records/producers/producers.ts'
 import type { TieredEnd } from '../../records/tiered-end.ts'
@@ -21,13 +21,15 @@ export type UploadSource = {
   readonly store: TierStore
   /** Reads fail once it returns false. */
   readonly isCurrent: () => boolean
+  /** True: the retention of the records counts from their arrival at the earliest. */
+  readonly countsArrival?: boolean
   /** Returns the offset up to which the log is read. Left out: the last stable offset. */
   readonly stableEnd?: () => number
 }
 
 /** Runs `work` with an empty upload that begins at `from`. */
 export function withUpload<T>(
-  { held, store, isCurrent, stableEnd = () => held.lastStableOffset }: UploadSource,
+  { held, store, isCurrent, countsArrival, stableEnd = () => held.lastStableOffset }: UploadSource,
   from: number,
   work: (upload: SegmentUpload) => Promise<T>,
 ): Promise<T> {
@@ -38,7 +40,8 @@ export function withUpload<T>(
     const batches = found.kind === 'records' ? found.batches.filter(batch => baseOffsetOf(batch) < to) : []
     if (found.kind !== 'records' || batches.length === 0 || !isCurrent())
       throw new UnavailableRecords(`the log has changed at offset ${offset} during the upload`)
-    return { batches, aborted: found.aborted }
+    const arrivedAt = countsArrival ? held.log.arrivalOf(lastOffsetOf(batches.at(-1)!)) : undefined
+    return { batches, aborted: found.aborted, arrivedAt }
   }
   const sums = store.beginSums()
   return work(new SegmentUpload(from, read, sums)).finally(() => sums.close())

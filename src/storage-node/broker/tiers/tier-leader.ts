@@ -1,6 +1,7 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { commandLine } from '../../../shared/base/command-line.ts'
 import type { TierCommit } from '../../../shared/metadata/commands/commit-tier.ts'
+import { retentionCountsArrival } from '../../../shared/metadata/retention-config.ts'
 import { NO_TIERS, type OffsetRange, type TierRow } from '../../../shared/metadata/tier.ts'
 import type { Footer } from '../../tiers/footer.ts'
 import { clusterFolderIn, folderOf, keyOf } from '../../tiers/keys.ts'
@@ -83,8 +84,11 @@ export class TierLeader {
   }
 
   #withUpload(from: number, work: (upload: SegmentUpload) => Promise<void>): Promise<void> {
+    const { image } = this.#parts.clusterView
+    const config = image.configOf(image.topicById(this.#held.topicId) ?? { config: {} })
+    const countsArrival = retentionCountsArrival(image.cluster, config)
     return withUpload(
-      { held: this.#held, store: this.#parts.store, isCurrent: () => this.#isCurrent },
+      { held: this.#held, store: this.#parts.store, countsArrival, isCurrent: () => this.#isCurrent },
       from,
       work,
     )

@@ -10,11 +10,13 @@ import type { WrittenGroup } from './stored-groups.ts'
  * had no member for long, and those of topics that its members do not read. A late commit keeps an offset too.
  *
  * @param before Epoch milliseconds: what is older has expired.
+ * @param isInLog True keeps an old offset: without it the group would skip records, or read them again.
  */
 export function expiryOf(
   { group, written }: KeptGroup,
   topics: ClusterTopics,
   { now, before }: { readonly now: number; readonly before: number },
+  isInLog: (offset: TopicPartition & CommittedOffset) => boolean,
 ): (offset: TopicPartition & CommittedOffset) => boolean {
   const isEmpty = group.state === 'Empty'
   const { version } = topics
@@ -22,9 +24,12 @@ export function expiryOf(
   // A pattern has not been held against all names yet.
   const read = topics.version === version ? found : null
   const emptySince = isEmpty ? lastChangeOf(written) : 0
-  return ({ topic, time, expiresAt }) => {
+  return offset => {
+    const { topic, time, expiresAt } = offset
     if (read === null || read.has(topic)) return false
-    return expiresAt === undefined ? Math.max(time, emptySince) < before : expiresAt <= now
+    return expiresAt === undefined
+      ? Math.max(time, emptySince) < before && !isInLog(offset)
+      : expiresAt <= now
   }
 }
 

@@ -85,6 +85,9 @@ export class GroupCoordinator extends Shards<GroupShard> {
         hasShareGroups: () => supports(broker.clusterView.image.cluster, TOPICS_ARE_QUEUES),
         isCurrent: offset => isCurrent(broker.clusterView.image, offset),
         sessionMsOf: (kind, id) => groupTimingOf(broker.clusterView.image.cluster, kind, id).sessionMs,
+        isInLog: offset =>
+          broker.clusterView.image.cluster.config?.['offsets.retention.minutes'] === undefined &&
+          offset.offset >= broker.logStarts.of(offset),
         retentionMs: () =>
           MINUTE_MS * clusterNumber(broker.clusterView.image.cluster.config, 'offsets.retention.minutes'),
       })

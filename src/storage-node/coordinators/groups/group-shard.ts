@@ -55,6 +55,8 @@ export type GroupShardParts = Pick<ShareGroupsParts, 'shareEvents' | 'hasShareGr
   readonly isCurrent: (offset: TopicPartition & CommittedOffset) => boolean
   /** Kafka's `offsets.retention.minutes`, in milliseconds. Offsets that nobody needed for this long are forgotten. */
   readonly retentionMs: () => number
+  /** True if an offset outlasts that time, because its partition still has it. */
+  readonly isInLog: (offset: TopicPartition & CommittedOffset) => boolean
   /** The session of a group's members. Those that an earlier coordinator has stored have it to find this one. */
   readonly sessionMsOf: (kind: 'consumer' | 'share', id: string) => number
 }
@@ -370,8 +372,8 @@ export class GroupShard implements Shard {
   /** Forgets old offsets, and the group itself when it is as old and nothing is left of it. */
   #expire(kept: KeptGroup, now: number, before: number): void {
     const { id, group, written } = kept
-    const { isCurrent, topics } = this.#parts
-    const isExpired = expiryOf(kept, topics, { now, before })
+    const { isCurrent, isInLog, topics } = this.#parts
+    const isExpired = expiryOf(kept, topics, { now, before }, isInLog)
     const all = [...written.offsets]
     // An open transaction is about to renew its offsets, and would lose them with the old ones.
     const gone = all.filter(each => (isExpired(each) || !isCurrent(each)) && !this.#pending.isOpen(id, each))

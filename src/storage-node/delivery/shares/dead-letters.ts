@@ -123,7 +123,7 @@ export class LetterBatch<Key> {
   /** Returns false if the batch is full. `record`: a text says why there is none; undefined: the group copies none. */
   add(key: Key, death: Death, record: KeyAndValue | string | undefined): boolean {
     const own = Object.entries(death).map(([name, value]) => header(name as keyof Death, value))
-    const letter = letterOf(own, record, this.#bytesMax - RECORD_OVERHEAD)
+    const letter = letterOf(own, record, death, this.#bytesMax - RECORD_OVERHEAD)
     this.#bytes += contentBytes(letter) + RECORD_OVERHEAD
     if (this.letters.size > 0 && this.#bytes > Math.min(this.#bytesMax, BATCH_BYTES)) return false
     this.letters.set(key, letter)
@@ -181,7 +181,12 @@ function deathOf(
   }
 }
 
-function letterOf(own: Header[], record: KeyAndValue | string | undefined, bytesMax: number): KeyAndValue {
+function letterOf(
+  own: Header[],
+  record: KeyAndValue | string | undefined,
+  { topic, partition, offset }: Death,
+  bytesMax: number,
+): KeyAndValue {
   const bare = (why: string): KeyAndValue => ({
     key: null,
     value: null,
@@ -194,7 +199,7 @@ function letterOf(own: Header[], record: KeyAndValue | string | undefined, bytes
   const headers = [...original.filter(one => !isLetterHeader(one)), ...own]
   const whole = { key, value, headers }
   if (contentBytes(whole) <= bytesMax) return whole
-  const why = `with its value of ${value?.length ?? 0} bytes the dead letter would exceed max.message.bytes`
+  const why = `with its value of ${value?.length ?? 0} bytes the dead letter would exceed max.message.bytes. Until retention takes it, the value is in ${topic}-${partition} at offset ${offset}`
   const withoutValue = { key, value: null, headers: [...headers, header('omitted', why)] }
   return contentBytes(withoutValue) <= bytesMax
     ? withoutValue

@@ -5,11 +5,13 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUP_CONFIG, GROUP_HEARTBEAT } from '../../../shared/metadata/own-config.ts'
 import { settledReplicas } from '../../../shared/metadata/reassignment.ts'
 import {
+  CONFIG_TYPE,
   type DescribedConfig,
   describeConfigs,
   RESOURCE,
   SOURCE,
 } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
+import { BACKUP_FACTS, type BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import { configOfValues, configsOf, typeOf } from '../../../shared/protocol/kafka/described-configs.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { handler, type KafkaContext } from '../handler.ts'
@@ -30,13 +32,13 @@ type Found = Outcome & { readonly configs: readonly DescribedConfig[] }
 export const handleDescribeConfigs = handler(
   describeConfigs,
   { each: 'resources', need: resource => onResource('DESCRIBE_CONFIGS', resource), answeredIn: 'results' },
-  (context, { resources, ...wishes }) => {
+  (context, { resources, ...wishes }, { version }) => {
     refuseRepeats(resources.map(each => `${each.resourceType} ${each.resourceName}`))
 
     return {
       throttleTimeMs: 0,
       results: resources.map(wanted => {
-        const { errorCode, errorMessage, configs } = found(context, wanted)
+        const { errorCode, errorMessage, configs } = found(context, wanted, version)
         const { resourceType, resourceName, configurationKeys } = wanted
         const asked = configs.filter(
           ({ name }) => !configurationKeys?.length || configurationKeys.includes(name),
@@ -57,7 +59,11 @@ export const handleDescribeConfigs = handler(
   },
 )
 
-function found(context: KafkaContext, { resourceType, resourceName }: Wanted): Found {
+function found(
+  context: KafkaContext,
+  { resourceType, resourceName, configurationKeys }: Wanted,
+  version: number,
+): Found {
   const { image, brokerId } = context.broker.clusterView
   switch (resourceType) {
     case RESOURCE.topic: {
@@ -67,6 +73,9 @@ function found(context: KafkaContext, { resourceType, resourceName }: Wanted): F
       return failed(missingTopicCode(resourceName), `there is no topic ${resourceName}`)
     }
     case RESOURCE.broker:
+      // Earlier versions have no room for so long a value.
+      if (resourceName === '' && version >= 4 && configurationKeys?.join() === BACKUP_FACTS)
+        return { ...DONE, configs: [backupFacts(context)] }
       if (resourceName === '') return { ...DONE, configs: configsOfAll(image) }
       if (resourceName === `${brokerId}`) return { ...DONE, configs: brokerConfigs(context) }
       return failed(
@@ -105,6 +114,15 @@ function groupConfigs({ broker, groups }: KafkaContext, groupId: string): Descri
       usual,
     ])
   })
+}
+
+function backupFacts({ broker, security: { mode } }: KafkaContext): DescribedConfig {
+  const facts: BackupFacts = {
+    isSecured: mode.login === 'required' && mode.rights === 'enforced',
+    deletions: broker.clusterView.image.cluster.deletions ?? [],
+  }
+  const value = { name: BACKUP_FACTS, value: JSON.stringify(facts), source: SOURCE.cluster }
+  return configOfValues(BACKUP_FACTS, CONFIG_TYPE.string, [value])
 }
 
 function failed(errorCode: number, errorMessage: string): Found {

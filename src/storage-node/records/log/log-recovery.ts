@@ -24,7 +24,7 @@ export class LogRecovery {
   /** Takes a batch from the journal. Returns how many bytes are to be flushed. */
   takeBatch(batch: Buffer): number {
     if (!this.#takeHeader(batch)) return 0
-    this.#log.tail.add(batch, OLD_PART)
+    this.#log.tail.add(batch, OLD_PART, this.#log.now())
     return batch.length
   }
 

@@ -1,4 +1,5 @@
 import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
+import type { Kept } from '../kept.ts'
 import type { AbortedIndex } from '../producers/aborted-index.ts'
 import { Producers } from '../producers/producers.ts'
 import type { Aborted } from '../producers/transactions.ts'
@@ -138,15 +139,15 @@ export class LogTruncator {
   }
 
   /**
-   * Returns where the log should begin if records older than `since` are deleted, and everything over `bytesMax`. Whole segments are deleted, the
+   * Returns where the log should begin if all else is deleted. Whole segments are deleted, the
    * oldest first. A gap stays as long as the records behind it: it may be as young as they are.
    */
-  retentionStart(since: number, bytesMax: number): number {
+  retentionStart(kept: Kept): number {
     const log = this.#log
     // Batches that are in no segment yet are deleted one by one.
     const from =
-      log.segments.retentionStart({ since, bytesMax: bytesMax - log.tail.bytes }) ??
-      log.tail.firstSince(since, log.now())
+      log.segments.retentionStart({ ...kept, bytesMax: kept.bytesMax - log.tail.bytes }) ??
+      log.tail.firstRecent(kept, log.now())
     return log.gaps.before(from ?? log.end)
   }
 }

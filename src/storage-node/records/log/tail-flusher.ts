@@ -65,11 +65,12 @@ export class TailFlusher {
     // Batches whose records are all deleted need no segment any more.
     const deleted = batches.filter(batch => lastOffsetOf(batch) < this.#log.start).length
     if (deleted > 0) return this.#wasFlushed(deleted)
+    if (batches.length === 0) return 0
     let bytes = 0
-    if (batches.length > 0)
-      await this.#appender.append(batches, { ...this.#log.limits, segmentBytes }, () => {
-        bytes = this.#wasFlushed(batches.length)
-      })
+    const arrivedAt = this.#log.tail.arrivalOf(lastOffsetOf(batches.at(-1)!))!
+    await this.#appender.append(batches, arrivedAt, { ...this.#log.limits, segmentBytes }, () => {
+      bytes = this.#wasFlushed(batches.length)
+    })
     return bytes
   }
 

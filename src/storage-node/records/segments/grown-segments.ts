@@ -2,7 +2,7 @@ import type { Segment, SegmentState } from './segment.ts'
 import type { PackedRow } from './segment-index.ts'
 
 /** The state of a segment in the journal. `end`: the offset after its last record. */
-export type GrownSegment = Pick<SegmentState, 'base' | 'bytes' | 'cut' | 'first' | 'latest'> & {
+export type GrownSegment = Pick<SegmentState, 'base' | 'bytes' | 'cut' | 'first' | 'latest' | 'arrivedAt'> & {
   readonly end: number
   /** The new rows of its index, and where that ends. Left out: the index is not complete. */
   readonly rows?: readonly number[]
@@ -43,7 +43,7 @@ export class GrownSegments {
   /** Returns their states, oldest first, and forgets them. */
   take(): GrownSegment[] {
     const all = Array.from(this.#grown, ([segment, { from, end }]): GrownSegment => {
-      const { base, bytes, cut, first, latest, index } = segment
+      const { base, bytes, cut, first, latest, arrivedAt, index } = segment
       const hasIndex = index.isExact && index.bytes === bytes
       return {
         base,
@@ -51,6 +51,7 @@ export class GrownSegments {
         end,
         ...(cut === undefined ? {} : { cut }),
         ...(Number.isFinite(latest) ? { first, latest } : {}),
+        ...(arrivedAt === undefined ? {} : { arrivedAt }),
         ...(hasIndex ? { rows: index.rowsFrom(from), indexEnd: index.packedEnd } : {}),
       }
     })
@@ -60,11 +61,15 @@ export class GrownSegments {
 }
 
 /** Brings a segment to the state that the journal tells. */
-export function growTo(segment: Segment, { bytes, cut, latest, rows, indexEnd }: GrownSegment): void {
+export function growTo(
+  segment: Segment,
+  { bytes, cut, latest, arrivedAt, rows, indexEnd }: GrownSegment,
+): void {
   // An index with a hole in the middle would never be mended. One that ends early is.
   if (rows !== undefined && cut === undefined && segment.index.bytes === segment.bytes)
     segment.index.extend(rows, indexEnd!)
   segment.bytes = bytes
   if (latest !== undefined) segment.latest = latest
+  if (arrivedAt !== undefined) segment.arrivedAt = arrivedAt
   if (cut !== undefined) segment.cut = cut
 }

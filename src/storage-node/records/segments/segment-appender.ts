@@ -35,10 +35,15 @@ export class SegmentAppender {
    * Appends whole batches, which must follow the last ones. They are durable after {@link OpenFiles.sync}. Begins a
    * new segment if the last one would exceed its limits. `done` is called at the moment when they are part of the state.
    */
-  async append(batches: readonly Buffer[], limits: SegmentLimits, done: () => void): Promise<void> {
+  async append(
+    batches: readonly Buffer[],
+    arrivedAt: number,
+    limits: SegmentLimits,
+    done: () => void,
+  ): Promise<void> {
     const { disk, files, folder, now } = this.#parts
     const last = this.#list.all.at(-1)
-    const goesOn = last !== undefined && this.#takes(last, batches, limits)
+    const goesOn = last !== undefined && this.#takes(last, batches, arrivedAt, limits)
     const segment = goesOn ? last : segmentFor(folder, batches[0]!, now())
     const isSmall = bytesOf(batches) < batches.length * JOINED_BYTES_MAX
 
@@ -51,19 +56,26 @@ export class SegmentAppender {
       if (!goesOn || !isAbsent(error)) throw error
       // Somebody has removed the file. Its readers find the damage.
       this.#list.close()
-      return await this.append(batches, limits, done)
+      return await this.append(batches, arrivedAt, limits, done)
     } finally {
       this.#list.growing = null
     }
 
     this.#list.grows(segment, lastOffsetOf(batches.at(-1)!) + 1, !goesOn)
-    extend(segment, batches, this.#parts)
+    extend(segment, batches, arrivedAt, this.#parts)
     done()
   }
 
-  #takes(last: Segment, batches: readonly Buffer[], { segmentBytes, segmentMs }: SegmentLimits): boolean {
+  #takes(
+    last: Segment,
+    batches: readonly Buffer[],
+    arrivedAt: number,
+    { segmentBytes, segmentMs }: SegmentLimits,
+  ): boolean {
     if (last.cut !== undefined || this.#list.isClosed(last) || last.bytes + bytesOf(batches) > segmentBytes)
       return false
+    // Records whose timestamps stand still would keep a segment open, and its first ones from their retention.
+    if (arrivedAt - (last.openedAt ?? last.arrivedAt ?? arrivedAt) > segmentMs) return false
     const now = this.#parts.now()
     return !batches.some(batch => timeOr(batch, now) - last.first > segmentMs)
   }

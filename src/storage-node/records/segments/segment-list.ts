@@ -1,5 +1,6 @@
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import type { Gap } from '../gaps.ts'
+import { isRecent, type Kept } from '../kept.ts'
 import type { GrownSegment } from './grown-segments.ts'
 import { GrownSegments, growTo } from './grown-segments.ts'
 import { type Segment, type SegmentState, segmentFrom, stateOf } from './segment.ts'
@@ -86,11 +87,11 @@ export class SegmentList {
   }
 
   /** Returns the first offset of the oldest segment that stays; null: none does. */
-  retentionStart({ since, bytesMax }: { readonly since: number; readonly bytesMax: number }): number | null {
+  retentionStart(kept: Kept): number | null {
     let { bytes } = this
     for (const segment of this.#segments) {
       bytes -= segment.bytes
-      if (segment.latest >= since && bytes < bytesMax) return segment.base
+      if (isRecent(kept, segment.latest, segment.arrivedAt) && bytes < kept.bytesMax) return segment.base
     }
     return null
   }

@@ -1,10 +1,12 @@
 import type { FolderParts } from './log-folder.ts'
 import { removeSegments } from './log-folder.ts'
-import { extend, type Segment, segmentFor } from './segment.ts'
+import { extend, newestArrival, type Segment, segmentFor } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
 import type { ReaderParts } from './segment-reader.ts'
 
 type ReplacerParts = FolderParts & Pick<ReaderParts, 'now' | 'intervalBytes' | 'changed'>
+
+type Origin = { readonly round: number; readonly arrivedAt: number | undefined }
 
 /** Keeps the state of a log in step with its segments: no reader and no checkpoint may see one without the other. */
 export type Swap = {
@@ -39,13 +41,15 @@ export class SegmentReplacer {
     const haveChanged = this.#list.watch()
     const round = ++this.#round
     const fresh: Segment[] = []
+    // A rewrite must not let retention begin again.
+    const arrivedAt = old.length === 0 ? this.#parts.now() : newestArrival(old)
 
     try {
       // The folder may be missing: the log has no segment yet, or the disk has lost it.
       await this.#parts.disk.makeFolder(this.#parts.folder)
       for await (const batch of batches) {
         if (haveChanged()) break
-        await this.#write(batch, fresh, round, segmentBytesMax)
+        await this.#write(batch, fresh, { round, arrivedAt }, segmentBytesMax)
       }
 
       await this.#parts.files.sync(fresh.map(({ path }) => path))
@@ -74,14 +78,19 @@ export class SegmentReplacer {
     }
   }
 
-  async #write(batch: Buffer, fresh: Segment[], round: number, segmentBytesMax: number): Promise<void> {
+  async #write(
+    batch: Buffer,
+    fresh: Segment[],
+    { round, arrivedAt }: Origin,
+    segmentBytesMax: number,
+  ): Promise<void> {
     const { files, folder, now } = this.#parts
     const last = fresh.at(-1)
     const isFull = last === undefined || last.bytes + batch.length > segmentBytesMax
     const segment = isFull ? segmentFor(folder, batch, now(), round) : last
     if (isFull) fresh.push(segment)
     await files.write(segment.path, batch, segment.bytes)
-    extend(segment, [batch], this.#parts)
+    extend(segment, [batch], arrivedAt, this.#parts)
   }
 
   /** Files that the next checkpoint does not name any more. {@link removeReplaced} deletes them when it is written. */

@@ -17,6 +17,8 @@ export type SegmentState = {
   /** Largest timestamp of the first batch, and of all batches. Left out by releases that deleted nothing. */
   readonly first?: number
   readonly latest?: number
+  /** When its newest batch came to this node, in epoch milliseconds. Left out by releases up to 0.8. */
+  readonly arrivedAt?: number
   /** Left out: it is made when it is first needed. */
   readonly index?: IndexState
   readonly isDamaged?: true
@@ -29,6 +31,9 @@ export type Segment = {
   readonly path: string
   readonly first: number
   latest: number
+  arrivedAt?: number
+  /** When its first batch came, or the newest one before this process started. */
+  openedAt?: number
   bytes: number
   cut?: number
   readonly round?: number
@@ -59,10 +64,11 @@ export function segmentFor(folder: string, batch: Buffer, now: number, round?: n
   return segmentFrom(folder, round === undefined ? state : { ...state, round })
 }
 
-/** Notes that these batches were written to the end of the segment. */
+/** Notes that these batches were written to the end of the segment. `arrivedAt`: {@link SegmentState.arrivedAt}. */
 export function extend(
   segment: Segment,
   batches: readonly Buffer[],
+  arrivedAt: number | undefined,
   parts: Pick<ReaderParts, 'now' | 'intervalBytes'>,
 ): void {
   const now = parts.now()
@@ -72,6 +78,10 @@ export function extend(
     if (isIndexed) index.add(batch, parts.intervalBytes)
     segment.bytes += batch.length
     segment.latest = Math.max(segment.latest, timeOr(batch, now))
+  }
+  if (arrivedAt !== undefined) {
+    segment.openedAt ??= segment.arrivedAt ?? arrivedAt
+    segment.arrivedAt = arrivedAt
   }
   segment.trusted.add(before, segment.bytes, now)
 }
@@ -88,6 +98,7 @@ export function stateOf({
   round,
   first,
   latest,
+  arrivedAt,
   index,
   isDamaged,
   checkedAt,
@@ -97,6 +108,7 @@ export function stateOf({
     bytes,
     ...(round === undefined ? {} : { round }),
     ...(Number.isFinite(latest) ? { first, latest } : {}),
+    ...(arrivedAt === undefined ? {} : { arrivedAt }),
     ...(cut === undefined ? {} : { cut }),
     ...(index.isExact && index.bytes > 0 ? { index: index.state } : {}),
     ...(isDamaged === true ? { isDamaged } : {}),
@@ -121,4 +133,10 @@ export function isOwnName(name: string): boolean {
 /** Returns the path of the index beside a segment. */
 export function indexPath(path: string): string {
   return path.replace(/\.log$/, '.index')
+}
+
+/** Returns the latest {@link SegmentState.arrivedAt}; undefined: none of them knows it. */
+export function newestArrival(segments: readonly Segment[]): number | undefined {
+  const times = segments.flatMap(({ arrivedAt }) => arrivedAt ?? [])
+  return times.length === 0 ? undefined : times.reduce((a, b) => Math.max(a, b))
 }

@@ -1,11 +1,16 @@
 /** Changes of queues that the controller makes. The library may know only storage nodes, so these pass them on in its name. */
 
 import { DmqError, ERRORS, type ErrorCode } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { Answer } from '../../../shared/http/answer.ts'
+import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
+import { QUEUES_KNOW_THEIR_DATABASE, supports } from '../../../shared/metadata/features.ts'
+import { bullmqDbIn, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { onTopic } from '../../../shared/security/acl.ts'
 import type { Changed, ChangeRequest, PassedOnRoute } from '../../node/client-changes.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 
@@ -20,6 +25,26 @@ export const handleCreateQueue = storageEndpoint(
     return new Answer(created.isNew ? 201 : 200, created)
   },
 )
+
+/** Applications need not be allowed to change their queues, so this node asks in its own name. */
+export const handleClaimDatabase = storageEndpoint(routes.claimDatabase, async (context, call) => {
+  const { node, security } = context
+  const name = groupIn(call)
+  const access = security.accessOf(call.caller)
+  const topics = [name, scheduleNameOf(name)]
+  if (!topics.some(topic => access.sees(onTopic('READ', topic)) || access.sees(onTopic('WRITE', topic))))
+    return {}
+  const { cluster } = node.image
+  const db = bullmqDbIn(ownConfigOf(cluster, { kind: 'group', name }))
+  if (db !== null) return { db }
+  if (!supports(cluster, QUEUES_KNOW_THEIR_DATABASE) || !shareRulesOf(cluster, name).tracksAll) return {}
+  const recorded = await node.controller.recordDatabase(name, call.body.db)
+  if (recorded !== null) return recorded
+  throw new DmqError(
+    'COORDINATOR_NOT_AVAILABLE',
+    `no controller has recorded the database of ${name}; try again`,
+  )
+})
 
 function pausing(
   atStorage: typeof routes.pauseQueueAtStorage | typeof routes.resumeQueueAtStorage,

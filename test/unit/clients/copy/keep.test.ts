@@ -13,19 +13,19 @@ async function oldBackup() {
   return { source, disk }
 }
 
-test('--keep: reports what it deletes, and warns of the offsets that the source still keeps', async () => {
+test('--delete-while-at-source: reports what it deletes, and warns of the offsets that the source still keeps', async () => {
   const { source, disk } = await oldBackup()
   assert.match(
-    (await backUp(source, disk, KEEP)).notes.join(),
+    (await backUp(source, disk, { ...KEEP, deletesWhileAtSource: true })).notes.join(),
     /^t-0: --keep deletes the offsets 0 to 1 from the backup \(2 files, .*still keeps the offsets 1 to 1/,
   )
   assert.equal((await saved(disk)).start, 2)
 })
 
-test('--keep-while-at-source: deletes only what the source has deleted', async () => {
+test('--keep: deletes only what the source has deleted', async () => {
   const { source, disk } = await oldBackup()
   assert.match(
-    (await backUp(source, disk, { ...KEEP, keepsWhileAtSource: true })).notes.join(),
+    (await backUp(source, disk, KEEP)).notes.join(),
     /^t-0: --keep deletes the offsets 0 to 0 from the backup \(1 file, \d+ \w+\)$/,
   )
   assert.deepEqual((await saved(disk)).records, ['1:b', '2:c'])
@@ -33,7 +33,7 @@ test('--keep-while-at-source: deletes only what the source has deleted', async (
 
 test('--keep --dry-run: shows the deletions, also those of a first backup, and makes none', async () => {
   const { source, disk } = await oldBackup()
-  const dryRun = { ...KEEP, mode: { kind: 'dryRun' } } as const
+  const dryRun = { ...KEEP, deletesWhileAtSource: true, mode: { kind: 'dryRun' } } as const
   assert.match((await backUp(source, disk, dryRun)).notes.join(), /would delete the offsets 0 to 1/)
   assert.equal((await saved(disk)).start, 0)
 

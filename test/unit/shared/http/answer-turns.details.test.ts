@@ -30,7 +30,7 @@ app.get('/short', () => 'here')
 await app.listen({ port: 0, host: '127.0.0.1' })
 const { port } = app.server.address() as AddressInfo
 
-const LONG = 'GET /long HTTP/1.1\r\nHost: here\r\n'
+const LONG = 'GET /long HTTP/1.1\r\nHost: localhost\r\n'
 
 test('no more answers are made than the client reads, and in the end it has them all, in order', async () => {
   made = 0

@@ -92,9 +92,17 @@ function oldNameOf(pid: number) {
 
 test('a holder that took the lock of the system has ended if that is free, whoever has its pid', () => {
   const living = nameOfProcess(process.ppid)
-  assertFree(leftBy(living))
+  assertFree(leftBy({ ...living, startedAt: '1' }))
   // As macOS and Windows write it.
   assertFree(leftBy({ ...living, bootId: 'unknown', startedAt: 'unknown' }))
+})
+
+test('a holder that certainly runs keeps its folder, although somebody has deleted the file with the lock', t => {
+  if (process.platform !== 'linux') return t.skip('only Linux tells when a process started')
+  assert.throws(
+    () => LockFile.acquire(nodeDisk, leftBy(nameOfProcess(process.ppid))),
+    new RegExp(`in use by process ${process.ppid} on`),
+  )
 })
 
 test('a holder of 0.1 has ended if the boot or the start time differs, also if another user has its pid', t => {

@@ -25,6 +25,7 @@ const ALWAYS_CHANGES: readonly CommandType[] = [
   'SetSecurityModeCommand',
   'CommitTierCommand',
   'AllocateProducerIdsCommand',
+  'NoteDeletionCommand',
   'CreatePartitionsCommand',
   'CreateTopicCommand',
   'DeleteTopicCommand',

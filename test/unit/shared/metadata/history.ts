@@ -196,6 +196,8 @@ export class History {
 
     if (this.#chance.happens(0.6))
       return { type: 'ThrottleMovesCommand', time, ...this.#chance.pick(MOVE_LIMITS) }
+    if (this.#chance.happens(0.25))
+      return { type: 'NoteDeletionCommand', time, queue: `queue-${this.#count % 3}` }
     return this.#chance.happens(0.5)
       ? this.#allocateProducerIds(image)
       : { type: 'RebalanceCommand', time, wanted: this.#chance.happens(0.5) }

@@ -144,7 +144,10 @@ test('a log that has lost its only batch, and never had a file, is repaired', as
 for (const count of [1, COUNT])
   test(`retention does not delete a gap at the start before the records behind it (log of ${count})`, async () => {
     await using replicas = await new Replicas(count).lose(0, [2])
-    assert.equal(replicas.held(1).log.truncator.retentionStart(0, Number.POSITIVE_INFINITY), 0)
+    assert.equal(
+      replicas.held(1).log.truncator.retentionStart({ since: 0, bytesMax: Number.POSITIVE_INFINITY }),
+      0,
+    )
   })
 
 test('a gap that is filled but still marked, as after a crash, is cleared without another replica', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
+import { Remnants } from '../../../../src/storage-node/broker/cleanup/remnants.ts'
 import { Retention } from '../../../../src/storage-node/broker/cleanup/retention.ts'
 import { batchOf } from '../records/batches.ts'
 import { appendTo, Brokers, until } from './brokers.ts'
@@ -103,4 +104,76 @@ test('a change of the metadata has only those topics looked at whose retention h
     all.map(({ start }) => start),
     [0, 1],
   )
+})
+
+const DAY_MS = 24 * 3_600_000
+/** The time at which the logs of {@link Brokers} get their records. */
+const ARRIVAL = 1_000_000
+const later = (ms: number) => ({ ...nodeClock, epoch: () => ARRIVAL + 7 * DAY_MS + ms })
+
+test('an old event stays for the whole retention after its arrival: in memory, in a segment, and after a restart', async () => {
+  await using brokers = new Brokers()
+  brokers.machine.accept({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': 22 } })
+  brokers.createTopic('t', 1, { 'retention.ms': `${7 * DAY_MS}` }, [1])
+  await brokers.start(1)
+  appendTo(brokers.held(1), batchOf({ timestamp: 1 }))
+  const keptAfter = async (ms: number) => {
+    const held = brokers.held(1)
+    await until(
+      () => 'it is committed',
+      () => held.highWatermark === 1,
+    )
+    const { clusterView } = brokers.broker(1)
+    const retention = new Retention({
+      everyMs: 30_000,
+      isCopying: () => true,
+      unfinishedFrom: async () => () => 0,
+      startOf: async () => null,
+      clusterView,
+      clock: later(ms),
+      held: () => [held],
+    })
+    retention.stop()
+    await retention.runDueWork()
+    return held.end - held.start
+  }
+  assert.equal(await keptAfter(0), 1)
+  await brokers.start(1)
+  assert.equal(brokers.held(1).log.segments.all.length, 1)
+  assert.deepEqual([await keptAfter(0), await keptAfter(1)], [1, 0])
+})
+
+test('deleted records leave the disk after a day, although their segment has records that stay', async () => {
+  await using brokers = new Brokers()
+  brokers.createTopic('t', 1, { 'retention.ms': '-1' }, [1])
+  await brokers.start(1)
+  for (let i = 0; i < 10; i++) appendTo(brokers.held(1), batchOf({ timestamp: 1 }))
+  await until(
+    () => 'they are committed',
+    () => brokers.held(1).highWatermark === 10,
+  )
+  await brokers.start(1)
+  const held = brokers.held(1)
+  const { bytes, arrivedAt } = held.log.segments.all[0]!
+  await held.deleteBefore(6)
+
+  let now = 0
+  const remnants = new Remnants({
+    clock: { ...nodeClock, monotonic: () => now },
+    held: () => [held],
+    rewrites: brokers.records(1).rewrites,
+    hasSpace: () => true,
+  })
+  remnants.stop()
+  const segmentsAt = async (ms: number) => {
+    now = ms
+    await remnants.runDueWork()
+    return held.log.segments.all.map(one => [one.base, one.bytes, one.arrivedAt])
+  }
+  for (const ms of [0, DAY_MS - 1]) assert.deepEqual(await segmentsAt(ms), [[0, bytes, arrivedAt]])
+  assert.deepEqual(await segmentsAt(DAY_MS), [[6, (bytes / 10) * 4, arrivedAt]])
+
+  await brokers.start(1)
+  const again = brokers.held(1)
+  assert.deepEqual([again.start, again.end, again.log.segments.all[0]!.base], [6, 10, 6])
 })

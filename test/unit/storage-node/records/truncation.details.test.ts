@@ -208,8 +208,12 @@ test('what is in no segment yet grows old as well, and comes to none', async () 
   log.append(batchOf({ timestamp: 10 }), 1)
   log.append(batchOf({ timestamp: 20 }), 1)
   await durable(log)
-  assert.equal(log.truncator.retentionStart(20, Number.POSITIVE_INFINITY), 1, 'batch by batch')
-  assert.equal(log.truncator.retentionStart(21, Number.POSITIVE_INFINITY), 2)
+  assert.equal(
+    log.truncator.retentionStart({ since: 20, bytesMax: Number.POSITIVE_INFINITY }),
+    1,
+    'batch by batch',
+  )
+  assert.equal(log.truncator.retentionStart({ since: 21, bytesMax: Number.POSITIVE_INFINITY }), 2)
   await records.deleteBefore(log, 2)
   log.append(batchOf({ timestamp: 30 }), 1)
   await durable(log)
@@ -234,10 +238,10 @@ test('whole segments go when they are too old, or too many', async () => {
   }
   const bases = log.segments.state.map(({ base }) => base)
   assert.deepEqual(bases, [0, 3, 6, 9], 'none has records over more than 25 ms')
-  assert.equal(log.truncator.retentionStart(0, Number.POSITIVE_INFINITY), 0)
-  assert.equal(log.truncator.retentionStart(45, Number.POSITIVE_INFINITY), 3)
-  assert.equal(log.truncator.retentionStart(1_000, Number.POSITIVE_INFINITY), 12)
-  assert.equal(log.truncator.retentionStart(0, 2_500), 9, 'at least so many bytes stay')
+  assert.equal(log.truncator.retentionStart({ since: 0, bytesMax: Number.POSITIVE_INFINITY }), 0)
+  assert.equal(log.truncator.retentionStart({ since: 45, bytesMax: Number.POSITIVE_INFINITY }), 3)
+  assert.equal(log.truncator.retentionStart({ since: 1_000, bytesMax: Number.POSITIVE_INFINITY }), 12)
+  assert.equal(log.truncator.retentionStart({ since: 0, bytesMax: 2_500 }), 9, 'at least so many bytes stay')
   const [, , , last] = log.segments.state
   assert.deepEqual([log.bytesFrom(0), log.bytesFrom(9), log.bytesFrom(12)], [log.bytes, last!.bytes, 0])
   assert.equal(log.bytesFrom(10), Math.round((2 / 3) * last!.bytes), 'of a segment its share')

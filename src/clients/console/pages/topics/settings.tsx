@@ -1,6 +1,9 @@
 import type { VNode } from 'preact'
 import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
+import { kafkaForm } from '../../../../shared/metadata/config-texts.ts'
+import { RETENTION_CONFIGS, shorteningOf } from '../../../../shared/metadata/retention-config.ts'
+import { checkTopicConfig } from '../../../../shared/metadata/topic-config.ts'
 import type { TopicFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
 import type { RightsView, TopicConfigs } from '../../../../shared/protocol/rest/overview-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
@@ -103,6 +106,7 @@ function EditConfig({
   const first = source === 'topic' ? old : ''
   const [fields, bind] = useFields({ value: first })
   const value = fields.value.trim()
+  const mayDelete = value !== first && mayKeepLess(name, old, value)
   const run = () =>
     write(routes.updateTopic, {
       params: { name: topic },
@@ -112,7 +116,12 @@ function EditConfig({
     <Dialog title={`${name} of ${topic}`} close={close}>
       <ActionForm
         verb="Save"
-        command={commandLine('topic alter', [topic], { '--config': `${name}=${value}` })}
+        command={commandLine(
+          'topic alter',
+          [topic],
+          value === '' ? { '--reset': name } : { '--config': `${name}=${value}` },
+        )}
+        {...(mayDelete && { confirm: topic })}
         isReady={value !== first}
         run={run}
       >
@@ -121,8 +130,18 @@ function EditConfig({
         <p>
           <Change from={printable(old)} to={value || otherwise} />
         </p>
+        {mayDelete && <p>Records that the new value does not keep are deleted at once.</p>}
       </ActionForm>
     </Dialog>
+  )
+}
+
+/** An empty value stands for a default that this page does not know. */
+function mayKeepLess(name: string, old: string, value: string): boolean {
+  if (!RETENTION_CONFIGS.includes(name)) return false
+  const checked = checkTopicConfig(name, kafkaForm(name, value) ?? value)
+  return (
+    value === '' || ('value' in checked && shorteningOf({ [name]: old }, { [name]: checked.value }) !== null)
   )
 }
 

@@ -15,7 +15,7 @@ import {
   Redriven,
 } from '../letter-schemas.ts'
 import { NameQuery } from '../named-path.ts'
-import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, textIn } from '../needs.ts'
+import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, STORAGE_NODES, textIn } from '../needs.ts'
 import {
   ChangedJob,
   FindJobQuery,
@@ -30,12 +30,15 @@ import {
 import { CoordinatedPurgeBody, PurgeBody } from '../purge-schemas.ts'
 import { LimitsBody } from '../queue-limit-schemas.ts'
 import {
+  ClaimDatabaseBody,
+  ClaimedDatabase,
   CreatedQueue,
   CreateQueueBody,
   DeletedQueue,
   DeleteQueueQuery,
   OpenedQueue,
   OpenQueueBody,
+  RecordDatabaseBody,
 } from '../queue-schemas.ts'
 import { QueueList, QueueView } from '../queue-view-schemas.ts'
 import { metadataRoute, passedOn, relayed, storageRoute } from '../route.ts'
@@ -61,6 +64,37 @@ export const createQueue = metadataRoute({
   },
 })
 export const createQueueAtStorage = passedOn(createQueue)
+
+export const claimDatabase = storageRoute({
+  name: 'claimDatabase',
+  method: 'PUT',
+  path: '/queues/:groupId/database',
+  needs: 'login',
+  nameInQuery: 'groupId',
+  isIdempotent: true,
+  schema: {
+    summary:
+      'Tells a queue of BullMQ the `connection.db` of a program. It keeps the first one that a sender or a worker tells.',
+    params: QueueParams,
+    querystring: NameQuery,
+    body: ClaimDatabaseBody,
+    response: { 200: ClaimedDatabase },
+  },
+})
+
+export const recordDatabase = metadataRoute({
+  name: 'recordDatabase',
+  method: 'POST',
+  path: '/queue-databases',
+  needs: STORAGE_NODES,
+  isIdempotent: true,
+  schema: {
+    summary: 'A storage node gives a queue of BullMQ the `connection.db` of a program, unless it has one.',
+    querystring: WriteQuery,
+    body: RecordDatabaseBody,
+    response: { 200: ClaimedDatabase },
+  },
+})
 
 export const openQueue = storageRoute({
   name: 'openQueue',
@@ -379,7 +413,7 @@ export const deleteQueue = metadataRoute({
   }),
   nameInQuery: 'groupId',
   schema: {
-    summary: 'Deletes a queue, with the topics that are named after it and that no other queue uses.',
+    summary: 'Deletes a queue, with the topics that it has made and that nobody else reads.',
     params: QueueParams,
     querystring: DeleteQueueQuery,
     response: { 200: DeletedQueue },

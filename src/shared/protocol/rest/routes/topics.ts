@@ -1,6 +1,7 @@
 import { Type } from 'typebox'
 import { SCHEDULE_TARGET } from '../../../metadata/topic-config.ts'
 import { onCluster, onTopic } from '../../../security/acl.ts'
+import { DeletedRangesBody } from '../deletion-schemas.ts'
 import { IsrStatusBatchAnswer, IsrStatusBatchBody } from '../isr-schemas.ts'
 import { CopyList, TopicLogs } from '../log-schemas.ts'
 import {
@@ -240,5 +241,21 @@ export const updateTopic = metadataRoute({
     body: UpdateTopicBody,
     querystring: WriteQuery,
     response: { 200: UpdatedTopicSchema },
+  },
+})
+
+export const noteDeletedRecords = metadataRoute({
+  name: 'noteDeletedRecords',
+  method: 'POST',
+  path: '/topics/:name/deleted-records',
+  needs: topicOrClusterRight('DELETE'),
+  mayBePassedOn: true,
+  schema: {
+    summary:
+      'A leader tells which records it has deleted on request, so that a restore leaves them out. It deletes nothing.',
+    params: TopicParams,
+    querystring: WriteQuery,
+    body: DeletedRangesBody,
+    response: { 204: { type: 'null', description: 'recorded' } },
   },
 })

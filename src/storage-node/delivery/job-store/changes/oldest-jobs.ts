@@ -66,7 +66,7 @@ async function forOldest(
       if (
         status === undefined ||
         stateOf(status) !== state ||
-        (!isFinished(status) && status.addedAt > before)
+        (!isFinished(status) && (status.startedAt ?? status.addedAt) > before)
       )
         return
       if (filter.isInBackoff === !isInBackoff(status, transaction.now) || !act(transaction, status)) return

@@ -24,6 +24,8 @@ export class Coordinator {
   readonly deletedTopics = new Set<string>()
   readonly rebalances: Rebalance[] = []
   /** What the configs say, for members that a new leader finds. */
+  /** Where all logs begin. */
+  logStart = Number.POSITIVE_INFINITY
   sessionMs = 45_000
   shard: GroupShard
 
@@ -68,6 +70,7 @@ export class Coordinator {
       topics,
       sessionMsOf: () => this.sessionMs,
       retentionMs: () => RETENTION_MS,
+      isInLog: ({ offset }) => offset >= this.logStart,
     })
   }
 

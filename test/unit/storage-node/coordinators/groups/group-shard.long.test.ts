@@ -133,6 +133,18 @@ test('offsets of topics that no member reads are forgotten after a week, and the
   assert.deepEqual(topicsAfter(8), ['read'])
 })
 
+test('an old offset stays while it lies within its log, and goes with its group once retention has passed it', async () => {
+  const one = await Coordinator.start()
+  await one.shard.commit('idle', NOBODY, [{ ...committed(5, 0), time: one.clock.epoch() }])
+  one.clock.aheadMs = 400 * DAY_MS
+  const leftWith = (logStart: number) => {
+    one.logStart = logStart
+    one.shard.sweep(one.clock.epoch())
+    return [...(one.shard.group('idle')?.written.offsets ?? [])].map(({ offset }) => offset)
+  }
+  assert.deepEqual([leftWith(0), leftWith(5), leftWith(6)], [[5], [5], []])
+})
+
 test('what a consumer without a group commits is forgotten a week later, each partition by itself', async () => {
   const one = await Coordinator.start()
   const time = one.clock.epoch()

@@ -1,9 +1,9 @@
-import { DmqError } from '../../shared/base/errors.ts'
-import { amountIn, measureOf, unitsText } from '../../shared/base/units.ts'
-import { CLUSTER_CONFIG } from '../../shared/metadata/cluster-config.ts'
-import { INT64_MAX } from '../../shared/metadata/config-rule.ts'
-import { GROUP_CONFIG } from '../../shared/metadata/own-config.ts'
-import { TOPIC_CONFIG } from '../../shared/metadata/topic-config.ts'
+import { DmqError } from '../base/errors.ts'
+import { amountIn, measureOf, unitsText } from '../base/units.ts'
+import { CLUSTER_CONFIG } from './cluster-config.ts'
+import { INT64_MAX } from './config-rule.ts'
+import { GROUP_CONFIG } from './own-config.ts'
+import { TOPIC_CONFIG } from './topic-config.ts'
 
 type Given = Readonly<Record<string, string | number | boolean | null>>
 
@@ -13,7 +13,7 @@ const RULES = new Map(Object.entries({ ...CLUSTER_CONFIG, ...GROUP_CONFIG, ...TO
 export function configTexts(config: Given): Record<string, string | null> {
   const texts = Object.entries(config).map(([name, value]) => [
     name,
-    value === null ? null : kafkaForm(name, textOf(value)),
+    value === null ? null : (kafkaForm(name, textOf(value)) ?? refuseUnit(name, `${value}`)),
   ])
   return Object.fromEntries(texts) as Record<string, string | null>
 }
@@ -23,8 +23,8 @@ function textOf(value: string | number | boolean): string {
   return value === 2 ** 63 ? `${INT64_MAX}` : String(value)
 }
 
-/** Turns what people type into what Kafka takes: `7d` into milliseconds, `[Compact, delete]` into `compact,delete`. Other text stays. */
-function kafkaForm(name: string, text: string): string {
+/** Turns what people type into what Kafka takes: `7d` into milliseconds, `[Compact, delete]` into `compact,delete`. Other text stays. Null: its unit is wrong. */
+export function kafkaForm(name: string, text: string): string | null {
   const rule = RULES.get(name)
   if (rule?.type === 'choice') {
     const parts = text
@@ -40,9 +40,12 @@ function kafkaForm(name: string, text: string): string {
   const measure = measureOf(name)
   if (rule?.type !== 'integer' || measure === null || !/^\s*\d.*[a-z_]/i.test(text)) return text
   const amount = amountIn(text, measure)
-  if (amount !== null) return `${amount}`
+  return amount === null ? null : `${amount}`
+}
+
+function refuseUnit(name: string, text: string): never {
   throw new DmqError(
     'INVALID_CONFIG',
-    `${name} is ${JSON.stringify(text)}; expected an integer: ${unitsText(measure)}`,
+    `${name} is ${JSON.stringify(text)}; expected an integer: ${unitsText(measureOf(name)!)}`,
   )
 }
