@@ -268,7 +268,7 @@ const BULK: Steps = {
         // A program may have the id of its customer in a variable that is not set.
         const isKeyUnset = key !== undefined && world.room === null && chance.happens(0.08)
         const options: PurgeOptions = {
-          state,
+          ...(state !== undefined && { state }),
           ...(key !== undefined && { key: isKeyUnset ? undefined : key }),
         }
         const mayFailWith = [

@@ -52,7 +52,8 @@ export const LOOKS: Steps = {
     weight: ({ room }) => room === null && 4,
     run: listing(async ({ scene }, state, key) => {
       const names: string[] = []
-      for await (const { value } of scene.queue('main').jobs({ state, key })) names.push(value!.job)
+      for await (const { value } of scene.queue('main').jobs({ state, ...(key !== undefined && { key }) }))
+        names.push(value!.job)
       return names
     }),
   },

@@ -52,19 +52,26 @@ test('lines are written while the input stays open, and a signal says how far it
 })
 
 test('plain lines keep their bytes, less the marks of Windows; a flag keeps those too', async () => {
-  const input = latin1('\xef\xbb\xbfk1:first\r\nk\xe4:M\xfcller\nk3:\xff\xfe\0\n\nlast')
+  const input = latin1('\xef\xbb\xbfk1:first\r\nk\xe4:M\xfcller\nk3:\xff\xfe\n\nlast')
   await Promise.all(['plain', 'kept'].map(topic => cluster.createTopic(topic)))
   const { err } = await run(input, 'produce', 'plain', '--key-separator', ':')
   assert.equal(err, 'dmq: a line has no ":": such lines are written whole, without a key\n')
   const rest = [
     ['k\xe4', 'M\xfcller'],
-    ['k3', '\xff\xfe\0'],
+    ['k3', '\xff\xfe'],
     [null, ''],
     [null, 'last'],
   ]
   assert.deepEqual(await stored('plain'), [['k1', 'first'], ...rest])
-  await run(input, 'produce', 'kept', '--key-separator', ':', '--keep-bytes')
-  assert.deepEqual(await stored('kept'), [['\xef\xbb\xbfk1', 'first\r'], ...rest])
+  await run(
+    Buffer.concat([input, latin1('\nk4:\0')]),
+    'produce',
+    'kept',
+    '--key-separator',
+    ':',
+    '--keep-bytes',
+  )
+  assert.deepEqual(await stored('kept'), [['\xef\xbb\xbfk1', 'first\r'], ...rest, ['k4', '\0']])
 })
 
 test('writing stops at a bad line, and names it and its field', async () => {

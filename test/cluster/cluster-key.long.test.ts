@@ -28,7 +28,7 @@ test('a storage node with another cluster key never takes part, and says why', a
   const [logLine, ...more] = wrong.logged('key.other')
   assert.match(
     JSON.stringify(logLine),
-    /from CLUSTER_KEY or --cluster-key.*is not that of the controller.*same cluster key file/,
+    /from CLUSTER_KEY\).*is not that of the controller.*same cluster key file/,
   )
   assert.deepEqual(more, [])
   assert.deepEqual(wrong.logged('broker.registered'), [])

@@ -80,7 +80,7 @@ test('a cluster is deleted and comes back from its backup, with its groups; also
   const restore = `--from ${folder} --to ${target.restUrl} --finish`
   assert.match(
     await refusedCopy(`${restore} --config retention.ms=1000`),
-    /would delete records at once.*--accept-retention/,
+    /would not keep all records.*--accept-retention/,
   )
   await copy(`${restore} -r 3`)
   await target.produce('orders', ...values('e'))
@@ -429,7 +429,7 @@ test('a silent source, a wrong password and a missing right each give one line; 
   const settings = readFileSync(join(home, 'secure', 'settings.sh'), 'utf8')
   assert.match(
     settings,
-    /^dmq acl add User:app --topic own --operation read$[\s\S]*^dmq quota set --user=app producer_byte_rate=5$/m,
+    /^dmq acl add User:app --topic own --operation read$[\s\S]*^dmq quota set producer_byte_rate=5 --user app$/m,
   )
 
   const pem = await cluster.certificates.addClient('app', 1)

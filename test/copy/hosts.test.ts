@@ -12,7 +12,9 @@ test('a copy gets no more replicas than its target has machines', async t => {
     ...one,
   }))
   const server = createServer((_, response) =>
-    response.setHeader('content-type', 'application/json').end(JSON.stringify({ brokers, topics: [], replicationFactor: 2 })),
+    response
+      .setHeader('content-type', 'application/json')
+      .end(JSON.stringify({ brokers, topics: [], replicationFactor: 2 })),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const target = targetAt(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)

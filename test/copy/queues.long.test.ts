@@ -200,11 +200,11 @@ describe('dmq copy of a queue', () => {
     schedule.end += 1
     schedule.add(['new'], { timestamp: timestamp + 25 * HOUR_MS })
     for (const _ of ['once', 'again'])
-      assert.match(await faultsAfter(25), /would come back.*: dmq topic delete late\./)
+      assert.match(await faultsAfter(25), /would come back.*: dmq topic delete late --yes\./)
     assert.deepEqual(await copyAnew(), ['waits', 'new'])
 
     schedule.start = schedule.end
-    assert.match(await faultsAfter(25), /has purged jobs.*: dmq topic delete late\./)
+    assert.match(await faultsAfter(25), /has purged jobs.*: dmq topic delete late --yes\./)
     assert.deepEqual(await copyAnew(), [])
   })
 

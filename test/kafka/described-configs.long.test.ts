@@ -74,8 +74,8 @@ describe('described configs', () => {
 
   test('a broker: describes a replication factor that a new topic can have, and the minimum that goes with it', async () => {
     assert.deepEqual(await ofBroker('default.replication.factor', MIN_INSYNC), ['3', '2'])
-    assert.ok((await cluster.write('POST', '/brokers/3/drain')).status < 300)
-    await until('the broker knows of the drain', async () => (await ofBroker(MIN_INSYNC))[0] === '1')
+    assert.ok((await cluster.write('POST', '/brokers/3/decommission')).status < 300)
+    await until('the broker knows that one leaves', async () => (await ofBroker(MIN_INSYNC))[0] === '1')
     assert.deepEqual(await ofBroker('default.replication.factor'), ['2'])
     await createTopic(cluster, 'usual', { numPartitions: 1, replicationFactor: 2 })
   })

@@ -103,6 +103,7 @@ test('a client in another network writes and reads', async t => {
   const [node] = cluster.storage
   node!.ownArgs = [
     ...['--listeners', `KAFKA://0.0.0.0:${port}`, '--advertised-listeners', `KAFKA://${HERE}:${port}`],
+    '--insecure',
   ]
   await cluster.startAll()
   await createTopic(cluster, 'orders')

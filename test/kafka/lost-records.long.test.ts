@@ -92,3 +92,9 @@ test('a group before the marker of its last transaction has no lag, and loses no
   await scene.expire('exact', 1_001)
   assert.deepEqual([await codesOf('exact'), (await described('exact')).lostOffsets], [['HEALTHY'], 0])
 })
+
+test('a group behind old events that have just arrived has their age as its lag, and is far from losing them', async () => {
+  await scene.group('replayed', 0, { days: 30, config: { 'dmq.retention.from': 'arrival' } })
+  const { lagMs, retentionUsed } = (await scene.cluster.read('/consumer-groups/replayed')).body
+  assert.deepEqual([Math.round(lagMs / 86_400_000), retentionUsed], [30, 0])
+})

@@ -29,7 +29,9 @@ export class RetentionScene {
     offset: number,
     { days = 1, config = {}, inTransaction = false } = {},
   ): Promise<void> {
-    await createTopic(this.cluster, name, { config: { 'retention.ms': `${10 * DAY_MS}`, ...config } })
+    await createTopic(this.cluster, name, {
+      config: { 'retention.ms': `${10 * DAY_MS}`, 'dmq.retention.from': 'timestamp', ...config },
+    })
     const timestamp = `${Date.now() - days * DAY_MS}`
     const messages = Array.from({ length: 1_000 }, (_, i) => ({ key: 'k', value: `${i}`, timestamp }))
     const producer = this.kafka.producer(inTransaction ? { transactionalId: name, idempotent: true } : {})
@@ -46,7 +48,7 @@ export class RetentionScene {
     await until(`${topic} ends at ${end}`, async () => (await this.#endsOf(topic)).high === `${end}`)
     await until(`retention has emptied ${topic}`, async () => {
       // Each change of the retention makes the broker look at once. A marker has the time of now, so the first look may spare it.
-      await this.cluster.dmq('topic', 'alter', topic, '--config', `retention.ms=${++this.#changes}`)
+      await this.cluster.dmq('topic', 'alter', topic, '--config', `retention.ms=${++this.#changes}`, '--yes')
       return (await this.#endsOf(topic)).low === `${end}`
     })
   }

@@ -107,7 +107,7 @@ if (holdsOn(['tracked'], 'a job of a direct queue is only in the schedule'))
     await until('it is in the topic', async () => (await jobsInTopic(queue)).length === 1)
     const deleted = await ask(
       'DELETE',
-      `${scene.cluster.restUrl}/api/v1/metadata/topics/${queue.name}.scheduled`,
+      `${scene.cluster.restUrl}/api/v1/metadata/topics/${queue.name}.scheduled?force=true`,
     )
     assert.ok(deleted.status < 300, JSON.stringify(deleted.body))
     await until('the node knows that', () =>

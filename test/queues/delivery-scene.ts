@@ -42,6 +42,16 @@ export class DeliveryScene extends QueueScene {
     await this.cluster.nodes.reached((await this.write('GET', '/configs')).version)
   }
 
+  /** Gives a queue's log another target, past the guard of the routes: releases before 0.9 had none. */
+  async retarget(topicName: string, target: string | null): Promise<void> {
+    const config = { 'dmq.schedule.target': target }
+    await this.known(
+      this.cluster.nodes.atController(({ controller }) =>
+        controller.duties.proposer.propose({ type: 'UpdateTopicConfigCommand', topicName, config }),
+      ),
+    )
+  }
+
   async records(topic: string, query = ''): Promise<RecordLine[]> {
     return until(`the records of ${topic}`, async () => {
       const text = await (

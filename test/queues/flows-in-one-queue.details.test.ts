@@ -109,8 +109,7 @@ describe('the short way of links and reports', () => {
     const queue = await directQueueIn(scene, 'mistyped')
     await queue.read({})
     const { store } = queue.tracked()
-    const config = { 'dmq.schedule.target': 'elsewhere' }
-    await scene.known(scene.write('PATCH', '/topics/mistyped.scheduled', { config }))
+    await scene.retarget('mistyped.scheduled', 'elsewhere')
     await until('its leader has the new target', async () => store.queue === 'elsewhere')
     assert.equal(await countDelivered(store, flowIn('elsewhere', {})), 0)
   })

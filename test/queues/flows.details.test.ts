@@ -80,10 +80,7 @@ describe('the messages of a flow', () => {
     const lost = intercept(t, () => UNKNOWN)
     await add(child('c'))
     const { flows } = upper.tracked()
-    const setTarget = (target: string) =>
-      scene.known(
-        scene.write('PATCH', `/topics/${above}.scheduled`, { config: { 'dmq.schedule.target': target } }),
-      )
+    const setTarget = (target: string) => scene.retarget(`${above}.scheduled`, target)
     await setTarget('elsewhere')
     lost.mock.restore()
     const reason = 'only elsewhere.scheduled runs the flows of elsewhere'
@@ -359,10 +356,7 @@ describe('the messages of a flow', () => {
     const { above, upper, lower, add, child, runChild } = await newFlow()
     await add(child('c'))
     await lower.until({ c: 'waiting' })
-    const setTarget = (target: string) =>
-      scene.known(
-        scene.write('PATCH', `/topics/${above}.scheduled`, { config: { 'dmq.schedule.target': target } }),
-      )
+    const setTarget = (target: string) => scene.retarget(`${above}.scheduled`, target)
     await setTarget('mistyped')
     const { nodes } = scene.cluster
     await scene.bounce(nodes.running[0]!.broker.clusterView.brokerId, [`${above}.scheduled`])

@@ -274,6 +274,7 @@ describe('operating queues over REST', () => {
     assert.deepEqual(await scene.write('DELETE', '/queues/ended?validateOnly=true'), {
       deletedTopics: ['dlq.ended'],
       keptTopics: ['ended.scheduled', 'ended'],
+      spared: [],
     })
     assert.deepEqual((await scene.write('DELETE', '/queues/guest')).deletedTopics, ['dlq.guest'])
     await scene.send('ended', ['a', 'b'])

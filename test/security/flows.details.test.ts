@@ -150,28 +150,30 @@ describe('rights on flows', () => {
   })
 
   test('only a user who manages all queues makes a topic that exists the schedule of its queue', async () => {
-    await scene.connect({ user: 'team', password }).createQueue('own-4')
+    const topic = {
+      topicName: 'own-4.scheduled',
+      numPartitions: 1,
+      config: { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' },
+    }
+    assert.equal((await ask('team', 'POST', 'metadata/topics', topic)).error, undefined)
     const setTarget = async (user: User, target: string | null) =>
       (
         await ask(user, 'PATCH', 'metadata/topics/own-4.scheduled', {
           config: { 'dmq.schedule.target': target },
         })
       ).error?.message
-    assert.deepEqual(
-      [await setTarget('team', 'own-4'), await setTarget('team', null)],
-      [undefined, undefined],
-    )
     const refusal = /forged flows.*ALTER on the cluster, or READ and WRITE on all topics/
     assert.match(await setTarget('team', ' own-4'), refusal)
     const topicConfig = { 'dmq.schedule.target': 'own-4' }
     const queue = { name: 'own-5', topic: 'own-4.scheduled', topicConfig }
     assert.match((await ask('team', 'POST', 'metadata/queues', queue)).error?.message, refusal)
     assert.equal(await setTarget('root', 'own-4'), undefined)
+    assert.equal(await setTarget('team', 'own-4'), undefined)
   })
 
   test('a queue that holds up flows is named only to those who may know of it', async () => {
     await as('root').send(0, { children: [{ queue: 'hidden', value: 0 }] })
-    await ask('root', 'DELETE', 'metadata/topics/hidden.scheduled')
+    await ask('root', 'DELETE', 'metadata/topics/hidden.scheduled?force=true')
     const unsent = async (user: User) =>
       (await ask(user, 'GET', 'metadata/queues/upper')).ofStatuses?.flows?.unsent
     await until('it holds them up', async () => (await unsent('root'))?.[0]?.queue === 'hidden')

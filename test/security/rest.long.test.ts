@@ -136,6 +136,7 @@ describe('logins and rights over REST', () => {
       'history',
       'figures/topics',
       'figures/groups',
+      'thin-topics',
     ]
     const forAll = [
       ...lists,
@@ -152,6 +153,7 @@ describe('logins and rights over REST', () => {
       'GET /openapi.json',
       'GET /storage/features',
       'POST /metadata/changes',
+      'PUT /storage/queues/1/database',
       'POST /metadata/security/login',
       'DELETE /metadata/security/login',
       'DELETE /metadata/security/cookie',

@@ -8,7 +8,11 @@ import { startInFolder } from './folder-scene.ts'
 const DAY_MS = 86_400_000
 
 test('a group whose records are only in the bucket is warned before retention deletes them', async t => {
-  await using cluster = await startInFolder({ ...EVICTING, 'retention.ms': `${10 * DAY_MS}` })
+  await using cluster = await startInFolder({
+    ...EVICTING,
+    'retention.ms': `${10 * DAY_MS}`,
+    'dmq.retention.from': 'timestamp',
+  })
   const producer = (await patientClient(cluster)).producer()
   await producer.connect()
   t.after(() => producer.disconnect())

@@ -447,7 +447,12 @@ export class HeldPartition implements LocalPartition, LogEnds {
   }
 
   evictedTimeOf(offset: number): number | null {
-    return offset < this.localStart ? (this.tier?.remote.latestAt(offset) ?? null) : null
+    const times = offset < this.localStart ? this.tier?.remote.timesAt(offset) : null
+    return times ? (times.maxTimestamp < 0 ? times.latest : times.maxTimestamp) : null
+  }
+
+  arrivalOf(offset: number): number | undefined {
+    return offset < this.localStart ? this.tier?.remote.timesAt(offset)?.latest : this.#log?.arrivalOf(offset)
   }
 
   noteMissedRead(from: number): void {

@@ -93,8 +93,10 @@ export type LocalPartition = {
   countRecords(from?: number): Promise<number | null>
   /** Returns the milliseconds for which this leader has had a record at least, whatever its timestamp says. */
   heldForMs(offset: number): number
-  /** Returns the time from which retention counts for a record that only the bucket has. Null: it is on the disk, or the bucket has yet to tell. */
+  /** Returns the newest timestamp near a record that only the bucket has. Null: it is on the disk, or the bucket has yet to tell. */
   evictedTimeOf(offset: number): number | null
+  /** Returns a time by which a record had arrived, in epoch milliseconds; undefined: that is not known. */
+  arrivalOf(offset: number): number | undefined
   /** Notes that a consumer was told that this offset is out of range. Only one before the log start offset is kept. */
   noteMissedRead(from: number): void
   readonly missedReads: MissedRead[]

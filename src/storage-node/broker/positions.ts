@@ -82,6 +82,12 @@ export function retentionAt(
   }
 }
 
+/** Returns the part of a record's age that lies before its arrival. A retention that counts from the arrival leaves that out. */
+export function ageOnArrival(held: LocalPartition, next: NextRecord, now: number): number {
+  const arrivedAt = held.arrivalOf(next.offset)
+  return arrivedAt === undefined ? 0 : Math.max(0, Math.round(ageOf(held, next, now) - (now - arrivedAt)))
+}
+
 /** Of records that only the bucket has, the size is estimated from their number. */
 function bytesInBothTiers(held: LocalPartition, from: number): number {
   const row = held.tierRow

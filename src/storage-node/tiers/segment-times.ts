@@ -1,4 +1,5 @@
 import type { Clock } from '../../shared/io/clock.ts'
+import type { OffsetRange } from '../../shared/metadata/tier.ts'
 import { UnreadableRecords } from '../records/unreadable-records.ts'
 import type { Span } from './footer.ts'
 import { type Listing, SegmentTree } from './segment-tree.ts'
@@ -8,11 +9,13 @@ const SEGMENTS_MAX = 64
 /** After a failure. Figures are asked for every second while somebody looks. */
 const PAUSE_MS = 15_000
 
+export type Times = Pick<Span, 'latest' | 'maxTimestamp'>
+
 /** Remembers the times by which the remote segments expire in which groups stand. Without them, no lag in the bucket would near the retention. */
 export class SegmentTimes {
   readonly #store: TierStore
   readonly #clock: Pick<Clock, 'monotonic'>
-  #known: Pick<Span, 'from' | 'to' | 'latest'>[] = []
+  #known: (OffsetRange & Times)[] = []
   readonly #sought = new Set<number>()
   #failedAt = Number.NEGATIVE_INFINITY
 
@@ -21,13 +24,13 @@ export class SegmentTimes {
     this.#clock = clock
   }
 
-  /** Returns {@link Span.latest} of the segment that has an offset. Null: it is not known yet, and is looked up for a later call. */
-  latestAt(listing: Listing, offset: number): number | null {
+  /** Returns the times of the segment that has an offset. Null: they are not known yet, and are looked up for a later call. */
+  at(listing: Listing, offset: number): Times | null {
     const segment = this.#holding(offset)
     // The next one too: a figure that drops whenever a slow group gets there would silence its alert.
     const wanted = segment?.to ?? offset
     if (this.#holding(wanted) === undefined && wanted < listing.end) void this.#lookUp(listing, wanted)
-    return segment?.latest ?? null
+    return segment ?? null
   }
 
   #holding(offset: number) {
@@ -41,8 +44,9 @@ export class SegmentTimes {
     try {
       const segment = await new SegmentTree(this.#store, listing).first(({ to }) => to > offset)
       if (segment === null) return
-      const others = this.#known.filter(({ to }) => to !== segment.to && to > listing.start)
-      const found = { from: Math.min(offset, segment.from), to: segment.to, latest: segment.latest }
+      const others = this.#known.filter(one => one.to !== segment.to && one.to > listing.start)
+      const { from, to, latest, maxTimestamp } = segment
+      const found = { from: Math.min(offset, from), to, latest, maxTimestamp }
       this.#known = [...others, found].slice(-SEGMENTS_MAX)
     } catch (error) {
       if (!(error instanceof UnreadableRecords)) throw error

@@ -107,7 +107,7 @@ function wrongBodies(): Case[] {
       'x',
       null,
     ]),
-    ...without('POST', topics, TOPIC),
+    ...without('POST', topics, { topicName: TOPIC.topicName, numPartitions: 1 }),
     ...vary('PATCH', `${topics}/kept`, {}, 'config', [
       1,
       [],

@@ -5,7 +5,7 @@ import { type Run, runDmq } from '../../../harness/cli.ts'
 import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
 import { hasFailed } from './calls.ts'
 import { JOB_NAME, REASON, RESULT } from './kinds.ts'
-import { becomes, type Cell, isGone, OTHER_WORDS, RETRIED, type Rows } from './table.ts'
+import { becomes, type Cell, isGone, OTHER_WORDS, RETRIED, RETRIED_BY_FILTER, type Rows } from './table.ts'
 
 function run({ restUrl, displayName }: Cell, command: string, ...args: string[]): Promise<Run> {
   const queue = command === 'queue list' ? [] : [displayName]
@@ -63,7 +63,7 @@ export const LOOKING_COMMANDS: Rows['looking'] = {
     assert.equal((await json(cell, 'job remove', '--state', phase)).changed, count)
     assert.equal(
       (await json(cell, 'job retry', '--search', 'intro', '--dry-run')).changed,
-      Number(RETRIED.includes(phase)),
+      Number(RETRIED_BY_FILTER.includes(phase)),
     )
     assert.equal((await json(cell, 'job list', '--by-reason')).count, Number(phase === 'dead'))
     await becomes(cell, cell.shown)
@@ -108,7 +108,7 @@ export const CHANGING_COMMANDS: Rows['changing'] = {
   },
 
   async 'job retry of all matches does the same'(cell) {
-    const isRetried = RETRIED.includes(cell.phase)
+    const isRetried = RETRIED_BY_FILTER.includes(cell.phase)
     assert.equal((await json(cell, 'job retry', '--search', 'intro')).changed, Number(isRetried))
     await becomes(cell, isRetried ? 'available' : cell.shown)
   },

@@ -40,6 +40,7 @@ export type Row = (cell: Cell) => Promise<void>
 export type Rows = { readonly looking: Record<string, Row>; readonly changing: Record<string, Row> }
 
 export const RETRIED: readonly JobPhase[] = ['scheduled', 'retrying', 'dead']
+export const RETRIED_BY_FILTER: readonly JobPhase[] = ['retrying', 'dead']
 
 /** BullMQ's words. */
 export const OTHER_WORDS: Partial<Record<JobPhase, 'delayed' | 'active' | 'failed'>> = {

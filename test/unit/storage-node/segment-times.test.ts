@@ -21,7 +21,7 @@ function scene() {
   }
   const times = new SegmentTimes({ footer } as any, { monotonic: () => world.now })
   const latestAt = async (offset: number) => {
-    const latest = times.latestAt({ start: 0, end: 30, last: last!.ref } as any, offset)
+    const latest = times.at({ start: 0, end: 30, last: last!.ref } as any, offset)?.latest ?? null
     await settled()
     return latest
   }

@@ -74,7 +74,12 @@ export class ScheduleCompaction {
 
   #expiredIn({ place, saved }: Placed, before: number): Promise<Expired | null> {
     const files = this.#pages.filesOf(place, saved, saved.start)
-    return expiredFiles(files, { before, sourceStart: 0 }, Number.POSITIVE_INFINITY)
+    // A compaction keeps every live job, so it need not wait for the source.
+    return expiredFiles(
+      files,
+      { before, sourceStart: 0, deletesWhileAtSource: true },
+      Number.POSITIVE_INFINITY,
+    )
   }
 
   async #rewrite(

@@ -9,14 +9,14 @@ export type Lag = {
 
 export const UNKNOWN_LAG: Lag = { lag: null, lagMs: null, retentionUsed: null }
 
-export type RetentionLimits = Pick<Position, 'retentionMs' | 'retentionBytesUsed'>
+export type RetentionLimits = Pick<Position, 'retentionMs' | 'uncountedMs' | 'retentionBytesUsed'>
 
 /** Returns the share of its retention that a record of this age has used up: by time or by size, whichever is larger. */
 export function retentionUsedBy(
   ageMs: number,
-  { retentionMs, retentionBytesUsed = 0 }: RetentionLimits,
+  { retentionMs, uncountedMs = 0, retentionBytesUsed = 0 }: RetentionLimits,
 ): number {
-  const byTime = retentionMs === undefined ? 0 : ageMs / Math.max(1, retentionMs)
+  const byTime = retentionMs === undefined ? 0 : (ageMs - uncountedMs) / Math.max(1, retentionMs)
   return Math.round(1_000 * Math.max(byTime, retentionBytesUsed)) / 1_000
 }
 

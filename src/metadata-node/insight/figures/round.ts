@@ -13,7 +13,10 @@ export type Position = CommittedAt & {
   readonly end: number
   readonly ageMs: number
   readonly lag?: number
-} & Pick<PositionsAnswer['positions'][number], 'next' | 'retentionMs' | 'retentionBytesUsed' | 'missedReads'>
+} & Pick<
+    PositionsAnswer['positions'][number],
+    'next' | 'retentionMs' | 'uncountedMs' | 'retentionBytesUsed' | 'missedReads'
+  >
 
 /** What the storage nodes are asked. Null, or a position that is left out: there was no answer. */
 export type StorageNodes = {

@@ -99,6 +99,9 @@ export const PositionsAnswer = Type.Object({
         Type.Integer({ description: 'the offset of the first of them; the end if there is none' }),
       ),
       retentionMs: Type.Optional(Type.Number({ description: 'the age at which that record may be deleted' })),
+      uncountedMs: Type.Optional(
+        Type.Number({ description: 'its age when it arrived, which that limit leaves out' }),
+      ),
       retentionBytesUsed: Type.Optional(
         Type.Number({ description: 'the bytes from that record on, as a share of retention.bytes' }),
       ),

@@ -104,7 +104,8 @@ export const ExplainPartitionParams = Type.Object({
 })
 export type ExplainPartitionParams = Static<typeof ExplainPartitionParams>
 
-const { topicName, numPartitions, replicationFactor, allowOffline, assignments, config } = CreateTopicBody.properties
+const { topicName, numPartitions, replicationFactor, allowOffline, assignments, config } =
+  CreateTopicBody.properties
 export const PlanBody = Type.Object(
   {
     action: Type.Unsafe<

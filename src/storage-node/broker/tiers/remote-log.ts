@@ -6,7 +6,7 @@ import { bytesOf, fitting, LargeBatch } from '../../records/segments/segment-fil
 import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import { batchesIn, type LoadedChunk, RemoteChunks, type RemoteParts } from '../../tiers/remote-chunks.ts'
 import { firstSince, largestTimestamp, type Searched } from '../../tiers/remote-search.ts'
-import { SegmentTimes } from '../../tiers/segment-times.ts'
+import { SegmentTimes, type Times } from '../../tiers/segment-times.ts'
 import { nullIfDamaged } from '../../tiers/segment-tree.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import {
@@ -80,11 +80,11 @@ export class RemoteLog {
     this.#times = null
   }
 
-  /** {@link SegmentTimes.latestAt} */
-  latestAt(offset: number): number | null {
+  /** {@link SegmentTimes.at} */
+  timesAt(offset: number): Times | null {
     if (this.#row === null) return null
     this.#times ??= new SegmentTimes(this.#parts.store, this.#parts.clock)
-    return this.#times.latestAt(this.#row, offset)
+    return this.#times.at(this.#row, offset)
   }
 
   /** Why readers cannot get evicted records; null: they can, or none has tried of late. */

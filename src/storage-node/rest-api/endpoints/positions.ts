@@ -1,7 +1,8 @@
 import { inParallel } from '../../../shared/base/in-parallel.ts'
+import { retentionCountsArrival } from '../../../shared/metadata/retention-config.ts'
 import type { Place } from '../../../shared/protocol/rest/group-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { ageOf, lagFrom, nextRecord, offsetAt, retentionAt } from '../../broker/positions.ts'
+import { ageOf, ageOnArrival, lagFrom, nextRecord, offsetAt, retentionAt } from '../../broker/positions.ts'
 import { ledHere, type StorageContext, storageEndpoint } from '../context.ts'
 
 type Wanted = {
@@ -38,16 +39,20 @@ async function positionOf(context: StorageContext, { topic, partition, offset, t
   // The topic may have been deleted during the reads.
   const known = image.topicById(held.topicId)
   if (known === undefined) return []
+  const config = image.configOf(known, brokerId)
+  const now = context.clock.epoch()
   return [
     {
       topic,
       partition,
       start,
       end,
-      ageMs: ageOf(held, next, context.clock.epoch()),
+      ageMs: ageOf(held, next, now),
       to: at,
       ...(offset === undefined ? {} : { offset, next: next?.offset ?? end, lag: await lagFrom(held, next) }),
-      ...(next === null ? {} : retentionAt(held, next.offset, image.configOf(known, brokerId))),
+      ...(next === null ? {} : retentionAt(held, next.offset, config)),
+      ...(next !== null &&
+        retentionCountsArrival(image.cluster, config) && { uncountedMs: ageOnArrival(held, next, now) }),
       ...(missedReads.length === 0 ? {} : { missedReads }),
       ...(waits ? { waitsForTransaction: true } : {}),
     },

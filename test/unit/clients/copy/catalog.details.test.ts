@@ -61,7 +61,12 @@ test('a damaged page has a spare, and the next backup writes it again; without b
 test('--keep deletes files of pages and of rounds, and the pages that are empty then', async () => {
   const { disk, source } = await backupOf(14)
   for (const start of [4, 12, 13]) {
-    const { notes } = await backUp(source, disk, { ...SMALL, keepMs: 1_000, now: () => 1_000 * (start + 1) })
+    const { notes } = await backUp(source, disk, {
+      ...SMALL,
+      keepMs: 1_000,
+      deletesWhileAtSource: true,
+      now: () => 1_000 * (start + 1),
+    })
     assert.match(notes.join(), new RegExp(`--keep deletes the offsets? .*${start - 1} from`))
     assert.deepEqual((await saved(disk)).records, range(start, 14))
     assert.equal(disk.list(`${FOLDER}/t-0`).length, 14 - start)
@@ -72,7 +77,13 @@ test('--keep deletes files of pages and of rounds, and the pages that are empty 
 test('--keep deletes all pages in the round in which newer files move into pages', async () => {
   const { disk, source } = await backupOf(10)
   for (const i of [10, 11, 12]) source.add([`v${i}`], { timestamp: 1_000 * i })
-  await backUp(source, disk, { ...SMALL, roundsMax: 0, keepMs: 1_000, now: () => 11_000 })
+  await backUp(source, disk, {
+    ...SMALL,
+    roundsMax: 0,
+    keepMs: 1_000,
+    deletesWhileAtSource: true,
+    now: () => 11_000,
+  })
   assert.deepEqual((await saved(disk)).records, range(10, 13))
 })
 

@@ -177,6 +177,7 @@ test('closed files never change; only a time to keep deletes old ones, and none 
       await backUp(source.add([`${day}`], { timestamp: day * DAY_MS }), disk, {
         now: () => day * DAY_MS,
         keepMs,
+        deletesWhileAtSource: true,
       })
       for (const name of disk.list(`${FOLDER}/t-0`)) {
         const { length } = disk.readFile(`${FOLDER}/t-0/${name}`)
