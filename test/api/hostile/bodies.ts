@@ -107,7 +107,7 @@ function wrongBodies(): Case[] {
       'x',
       null,
     ]),
-    ...without('POST', topics, { topicName: TOPIC.topicName, numPartitions: 1 }),
+    ...without('POST', topics, { topicName: TOPIC.topicName }),
     ...vary('PATCH', `${topics}/kept`, {}, 'config', [
       1,
       [],
