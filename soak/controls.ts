@@ -115,7 +115,7 @@ export class Controls {
 
   async #sendUntil(kind: Value['kind'], state: string): Promise<string> {
     const id = await this.#queue.send({ kind })
-    await until(`${id} is ${state}`, async () => (await this.#queue.job(id))?.state === state)
+    await until(`${id} is ${state}`, async () => (await this.#queue.job(id))?.phase === state)
     return id
   }
 
@@ -126,7 +126,7 @@ export class Controls {
   }
 
   async #removeOne(): Promise<void> {
-    const id = await this.#sendUntil('removed', 'waiting')
+    const id = await this.#sendUntil('removed', 'retrying')
     await surely(() => this.#queue.remove(id))
     this.#removed.add(id)
   }

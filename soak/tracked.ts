@@ -86,9 +86,8 @@ export class Tracked {
     )
     this.#following.abort()
     const stored = new Map<string, string>()
-    for (let skip = 0; skip < this.#results.size; skip += 1_000)
-      for (const { id, result } of await this.#queue.statuses({ state: 'completed', skip, limit: 1_000 }))
-        stored.set(id, JSON.stringify(result))
+    for await (const { id, result } of this.#queue.jobs({ state: 'completed' }))
+      stored.set(id!, JSON.stringify(result))
     for (const [id, result] of this.#results)
       if (stored.get(id) !== result || (this.#told.get(id) ?? result) !== result)
         this.violations.push(

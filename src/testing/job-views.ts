@@ -5,7 +5,7 @@ import { printable } from '../shared/base/printable.ts'
 import { isLetterHeader, LETTER_HEADERS } from '../shared/protocol/kafka/dead-letter.ts'
 import { SCHEDULE_HEADERS } from '../shared/protocol/kafka/scheduled-record.ts'
 import type { JobView, ShownRecord } from '../shared/protocol/rest/letter-schemas.ts'
-import { olderStateOf, phaseOf } from '../shared/protocol/rest/older-words.ts'
+import { phaseOf } from '../shared/protocol/rest/older-words.ts'
 import type { QueueView } from '../shared/protocol/rest/queue-view-schemas.ts'
 import { bytesOf } from '../shared/protocol/rest/record-line.ts'
 import type { Content } from '../shared/protocol/rest/record-schemas.ts'
@@ -35,17 +35,13 @@ function contentOf({ key, value, headers: all }: Texts, usualId: string): JobCon
   return { id, key, value: bodyIn(value ?? ''), headers }
 }
 
-function wordsFor(state: UnfinishedJob['state']): Pick<UnfinishedJob, 'phase' | 'state'> {
-  return { phase: phaseOf({ state }) as UnfinishedJob['phase'], state }
-}
-
 /** `whole`: its record, if the list has only the beginning. */
 export function unfinishedJobOf(job: JobView, whole: Texts | undefined): UnfinishedJob {
   const { partition, offset, state, deliveryCount, until, failure, record } = job
   const texts = whole ?? textsOf(record ?? { key: null, value: null, headers: [] })
   return {
     ...contentOf(texts, `${partition}-${offset}`),
-    ...wordsFor(state),
+    phase: phaseOf({ state }) as UnfinishedJob['phase'],
     attempts: deliveryCount,
     dueAt: state === 'waiting' ? until : null,
     reason: failure,
@@ -54,14 +50,14 @@ export function unfinishedJobOf(job: JobView, whole: Texts | undefined): Unfinis
 
 export function scheduledJobOf(job: ScheduleView['jobs'][number]): UnfinishedJob {
   const content = contentOf(textsOf(job), textOf(job.id) ?? '')
-  return { ...content, ...wordsFor('scheduled'), attempts: 0, dueAt: job.dueAt, reason: null }
+  return { ...content, phase: 'scheduled', attempts: 0, dueAt: job.dueAt, reason: null }
 }
 
 export function trackedJobOf(status: JobStatus, now: number): UnfinishedJob {
   const { phase, attempts, dueAt, reason } = foundJobOf(status, now)
   return {
     ...contentOf(textsOf(status.data!), status.id),
-    ...wordsFor(olderStateOf({ phase }) as UnfinishedJob['state']),
+    phase: phase as UnfinishedJob['phase'],
     attempts: attempts!,
     dueAt,
     reason,
@@ -84,7 +80,7 @@ export function whyUnfinished(
   all: readonly UnfinishedJob[],
   now: number,
 ): string {
-  const jobs = all.filter(({ state, dueAt }) => state !== 'scheduled' || dueAt! <= now)
+  const jobs = all.filter(({ phase, dueAt }) => phase !== 'scheduled' || dueAt! <= now)
   const causes = [
     !view.isComplete && 'A partition has no leader.',
     view.isPaused && 'The queue is paused.',
@@ -97,7 +93,7 @@ export function whyUnfinished(
       view.running === 0 &&
       'No worker takes them. Is one started?',
     view.running > 0 && 'A handler has not returned, or its worker is gone and its lock has not ended.',
-    jobs.some(({ state }) => state === 'waiting') &&
+    jobs.some(({ phase }) => phase === 'retrying') &&
       'cluster.advance(ms) ends a backoff, and cluster.idle() does not wait for one.',
     schedule?.fault,
     ...view.partitions.map(({ letterFault }) => letterFault),

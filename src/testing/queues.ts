@@ -109,7 +109,7 @@ export class Queues {
       if (view.lag > 0) return false
       // A tracked job waits for its retry in the schedule, and its status may be a moment behind a share consumer.
       const left = await this.#tracked(view)
-      return left.every(({ state }) => state === 'scheduled')
+      return left.every(({ phase }) => phase === 'scheduled')
     })
   }
 

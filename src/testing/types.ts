@@ -120,8 +120,6 @@ export type JobContent = {
 export type UnfinishedJob = JobContent & {
   /** `retrying`: in a backoff. `blocked`: behind an earlier job with its key. `dead`: its dead letter is being written. */
   readonly phase: 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked' | 'dead'
-  /** The phase in older words: `waiting` is retrying, and `dying` is dead. */
-  readonly state: 'scheduled' | 'available' | 'running' | 'waiting' | 'blocked' | 'dying'
   /** Deliveries so far. */
   readonly attempts: number
   /** Of a job that is scheduled or retrying: epoch milliseconds by the cluster's clock. */

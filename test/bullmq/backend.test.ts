@@ -9,6 +9,7 @@ import { after, afterEach, before, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import fc from '../../harness/fast-check.ts'
 import { ask } from '../../harness/http.ts'
+import { storedStatus } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import { bundleBullMq } from '../../scripts/bundle.ts'
 import { Fetcher } from '../../src/clients/bullmq-backend/fetcher.ts'
@@ -125,7 +126,7 @@ test('a queue appears at its first use; its jobs are jobs of DMQ, and time can b
   app.worker(name, async ({ data }: any) => `sent to ${data.to}`, { prefix: 'shop' })
   await scene.cluster.advance(HOUR_MS)
   assert.equal(await result, 'sent to ada')
-  const status = await library(queueNameOf(name, 'shop')).status(job.id)
+  const status = await storedStatus(library(queueNameOf(name, 'shop')), job.id)
   assert.deepEqual([status?.name, status?.value, status?.result], ['welcome', { to: 'ada' }, 'sent to ada'])
   // The clocks differ by an hour now.
   assert.equal(await (await queue.add('later', {}, { delay: 60_000 })).getState(), 'delayed')
@@ -258,11 +259,11 @@ test('a sender and a worker need no further permission for the options of their 
 test('a sender can neither cancel nor postpone the next job of a scheduler', async () => {
   const queue = app.queue('shared')
   const { id } = await queue.upsertJobScheduler('payroll', { pattern: '0 0 1 1 *' })
-  const before = await library('shared').status(id)
+  const before = await storedStatus(library('shared'), id)
   const sender = scene.connect({ user: 'web', password: 'secret' }).queue('shared')
   await sender.cancel(id)
   assert.equal(await sender.reschedule(id, { delayMs: HOUR_MS }), null)
-  assert.deepEqual(await library('shared').status(id), before)
+  assert.deepEqual(await storedStatus(library('shared'), id), before)
   await queue.removeJobScheduler('payroll')
 })
 

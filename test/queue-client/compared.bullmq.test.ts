@@ -68,7 +68,8 @@ async function ours({ attempts = 1, maxRunning, perHour }: Settings, kind: Kind)
         { concurrency, ...QUIETLY },
       )
     },
-    stateOf: async (id: string): Promise<string> => (await queue.job(id))?.state ?? 'done',
+    stateOf: async (id: string): Promise<string> =>
+      ((await queue.job(id))?.phase ?? 'done').replace('completed', 'done'),
     retry: (id: string) => queue.retry(id),
     remove: (id: string) => queue.remove(id),
     isLimited: async (): Promise<boolean> =>
@@ -110,7 +111,7 @@ async function theirs({ attempts = 1, maxRunning, perHour }: Settings): Promise<
     },
     async stateOf(id) {
       const job = await jobOf(id)
-      const delayed = job?.attemptsMade > 0 ? 'waiting' : 'scheduled'
+      const delayed = job?.attemptsMade > 0 ? 'retrying' : 'scheduled'
       const states: Record<string, string> = {
         waiting: 'available',
         active: 'running',
@@ -172,7 +173,7 @@ describe('unique jobs', () => {
         for (const value of [end, 'second']) await system.send(value, { id: 'a', unique })
         const runs = runAll(system)
         await until('a run', async () => runs.length > 0)
-        await isIn(system, 'a', { ok: 'done', reject: 'dead', fail: 'waiting' }[end])
+        await isIn(system, 'a', { ok: 'done', reject: 'dead', fail: 'retrying' }[end])
         await system.send('third', { id: 'a', unique })
         return lastJob(system, runs)
       },
@@ -202,7 +203,7 @@ describe('one job', () => {
       await isIn(system, 'a', 'available')
       const results = [await system.retry('a')]
       const runs = runAll(system)
-      await isIn(system, 'a', 'waiting')
+      await isIn(system, 'a', 'retrying')
       results.push(await system.retry('a'), await system.retry('b'))
       await until('three runs', async () => runs.length === 3)
       return [results, runs]
@@ -302,7 +303,7 @@ describe('limits', () => {
     assert.equal(await statesUnder(() => 'hold', 1, [...two, ...two])(await theirs({})), 1)
     for (const kind of KINDS)
       assert.equal(
-        await statesUnder(() => 'hold', 1, ['waiting', 'available', ...two])(await ours({}, kind)),
+        await statesUnder(() => 'hold', 1, ['retrying', 'available', ...two])(await ours({}, kind)),
         1,
       )
   })

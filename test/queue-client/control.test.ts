@@ -30,7 +30,7 @@ const metadata = (method: string, path: string, body?: object) =>
 const isIn = (queue: Queue<unknown>, which: WhichJob, state: string) =>
   until(`a job is ${state}`, async () => {
     const job = await queue.job(which)
-    return job?.state === state ? job : null
+    return job?.phase === state ? job : null
   })
 /** The partitions of a queue on a topic reach a limit one by one. */
 const isWhollyLimited = ({ limitedBy, partitions }: any, by: string): boolean =>
@@ -53,8 +53,12 @@ describe('one job', () => {
     assert.deepEqual(
       found.map(({ value, attempts, reason }) => [value, attempts, reason]),
       [
-        ['done', byKind({ direct: 1, plain: null, tracked: 1 }), null],
-        ['waiting', 1, 'busy'],
+        [
+          byKind({ direct: 'completed', plain: 'done', tracked: 'completed' }),
+          byKind({ direct: 1, plain: null, tracked: 1 }),
+          null,
+        ],
+        ['retrying', 1, 'busy'],
         ['dead', 1, 'no address'],
         ['running', 1, null],
       ],
@@ -67,7 +71,7 @@ describe('one job', () => {
 
     const long = 'x'.repeat(5_000)
     assert.equal((await queue.job(await queue.send(long)))!.value, long)
-    assert.equal((await queue.job(await queue.send(1, { delay: '1h' })))!.state, 'scheduled')
+    assert.equal((await queue.job(await queue.send(1, { delay: '1h' })))!.phase, 'scheduled')
     assert.deepEqual([await queue.job('none'), await queue.job({ partition: 1, offset: 99 })], [null, null])
     const { tracked, ...counts } = await queue.counts()
     assert.equal(tracked?.completed, byKind({ direct: 1, plain: undefined, tracked: 1 }))
@@ -75,7 +79,6 @@ describe('one job', () => {
       available: 1,
       running: 1,
       retrying: 1,
-      waiting: 1,
       blocked: 0,
       scheduled: 1,
       completed: byKind({ direct: 1, plain: 0, tracked: 1 }),
@@ -102,7 +105,7 @@ describe('one job', () => {
     await cluster.drained(queue.name, PATIENTLY)
     assert.deepEqual(runs, ['b 1', 'waits 2', 'later 1'])
     assert.deepEqual([await queue.retry(dead!), (await queue.counts()).dead], [false, 2])
-    assert.deepEqual(await Array.fromAsync(queue.deadJobs(), ({ value }) => value), ['c', 'a'])
+    assert.deepEqual(await Array.fromAsync(queue.jobs({ state: 'dead' }), ({ value }) => value), ['c', 'a'])
     assert.equal((await failureOf(queue.retry('none'))).code, 'UNKNOWN_JOB')
     assert.equal((await served(() => metadata('POST', `/queues/${queue.name}/redrive`, {}))).reopened, 2)
   })
@@ -181,7 +184,8 @@ describe('one job', () => {
     await worker.stop()
     const at = (method: string, path: string, body?: object) =>
       served(() => metadata(method, `/queues/${queue.name}/${path}`, body))
-    const numbers = (filter = {}) => Array.fromAsync(queue.deadJobs(filter), ({ value }) => value.n)
+    const numbers = (filter = {}) =>
+      Array.fromAsync(queue.jobs({ state: 'dead', ...filter }), ({ value }) => value.n)
 
     const first = await at('GET', 'letters?newestFirst=true&limit=2')
     const second = await at('GET', `letters?limit=2&before=${first.next}`)

@@ -5,6 +5,7 @@ import { createRequire } from 'node:module'
 import { after, afterEach, before, test } from 'node:test'
 import { runDmq } from '../../harness/cli.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
+import { storedStatus, storedStatuses } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { shareGroupHeartbeat } from '../../src/shared/protocol/kafka/apis/share-groups.ts'
@@ -37,7 +38,7 @@ test('each send through a bare queue is an add, in its order, and a cancel still
   for (const value of [6, 7])
     await fresh().send(value, { id: 'once', unique: '1h', onDuplicate: id => duplicates.push(id) })
   await fresh().send(8, { id: 'later', delayMs: HOUR_MS })
-  assert.deepEqual([duplicates, (await queue.status('later'))?.state], [['once'], 'delayed'])
+  assert.deepEqual([duplicates, (await storedStatus(queue, 'later'))?.state], [['once'], 'delayed'])
   await fresh().cancel('later')
 
   const values: number[] = []
@@ -86,7 +87,7 @@ test('dmq job send adds lines, delayed and unique jobs, and dmq produce writes t
   const later = await queue.job('later')
   assert.deepEqual([later?.phase, later?.key, later?.value], ['scheduled', 'k', 3])
   assert.deepEqual(
-    (await queue.statuses({ state: 'waiting' })).map(({ value }) => value),
+    (await storedStatuses(queue, { state: 'waiting' })).map(({ value }) => value),
     [1, 2, 4],
   )
   await dmq('5', 'produce', name)

@@ -68,7 +68,7 @@ test('jobs(): a node without the search serves the lists of its release, and oth
 
   assert.deepEqual(valuesOf(await older.jobs({ state: 'available' })), [3])
   assert.deepEqual((await older.jobs({ state: 'scheduled' }))[0]!.phase, 'scheduled')
-  assert.deepEqual(valuesOf(await Array.fromAsync(older.deadJobs({ reason: 'no' }))), [2, 1, 0])
+  assert.deepEqual(valuesOf(await Array.fromAsync(older.jobs({ state: 'dead', reason: 'no' }))), [2, 1, 0])
   const { next } = await older.jobs({ state: 'dead', limit: 2 })
   assert.deepEqual(valuesOf(await queue.jobs({ state: 'dead', after: next })), [0])
   assert.match((await failureOf(older.jobs({ state: 'all' }))).message, /needs nodes of a release after 0.6/)

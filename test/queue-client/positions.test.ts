@@ -49,7 +49,7 @@ for (const [kind, settings] of Object.entries(KINDS)) {
     }
     await scene.cluster.deadLetters(name, { atLeast: 1, ...PATIENTLY })
     await until('one runs', async () => last.size === 2 && (await queue.counts()).running === 1)
-    await until('the dead letter is known', async () => (await queue.job('fails'))?.state === 'dead')
+    await until('the dead letter is known', async () => (await queue.job('fails'))?.phase === 'dead')
     const listed = JSON.parse(await dmq('cron', 'list', name, '--json'))
     assert.deepEqual(Object.fromEntries(listed.map((one: any) => [one.name, one.lastOutcome])), {
       fails: 'dead',

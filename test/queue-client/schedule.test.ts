@@ -73,7 +73,7 @@ describe('unique jobs', () => {
   test('untilDone: an id is taken through backoffs and for days, and is free when its job is accepted, dead or removed', async () => {
     const queue = await newQueue({ backoff: 'fixed', backoffMs: HOUR_MS, attempts: 100 })
     const send = (value: string) => isStored(queue, value, { id: 'sync', unique: 'untilDone' })
-    const isIn = (state: string) => until(state, async () => (await queue.job('sync'))?.state === state)
+    const isIn = (state: string) => until(state, async () => (await queue.job('sync'))?.phase === state)
     await send('fails')
     await isIn('available')
     await cluster.advance(3 * DAY_MS)
@@ -82,7 +82,7 @@ describe('unique jobs', () => {
       ({ value }) => value === 'ok' || Promise.reject(value === 'dies' ? new Reject('no') : new Error('no')),
       QUIETLY,
     )
-    await isIn('waiting')
+    await isIn('retrying')
     assert.equal(await send('no'), false)
     await queue.remove('sync')
     assert.equal(await send('dies'), true)
@@ -318,7 +318,7 @@ describe('repeating jobs', () => {
     }
     await until('one is dead, and one runs', async () => {
       const { dead, running } = await queue.counts()
-      return dead === 1 && running === 1 && (await queue.jobs({ state: 'dead' }))[0]?.state === 'dead'
+      return dead === 1 && running === 1 && (await queue.jobs({ state: 'dead' }))[0]?.phase === 'dead'
     })
     const [{ lastRuns }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
     const query = new URLSearchParams(outcomesQueryOf(lastRuns) as never)

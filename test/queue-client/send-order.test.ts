@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
+import { storedStatus } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import type { Queue } from '../../src/clients/queue-library/index.ts'
 import { failureOf, HOUR_MS, Scene } from './scene.ts'
@@ -50,7 +51,10 @@ test('send order: a response tells that the queue is no longer direct, and later
   await queue.send(1)
   await scene.connect().createQueue(name, { direct: false })
   const ids = [await queue.send(2), await queue.send(3)]
-  assert.deepEqual(await Promise.all(ids.map(async id => (await queue.status(id)) !== null)), [true, false])
+  assert.deepEqual(await Promise.all(ids.map(async id => (await storedStatus(queue, id)) !== null)), [
+    true,
+    false,
+  ])
 })
 
 for (const direct of [true, false])

@@ -152,7 +152,7 @@ test('schedule: a job is replaced, moved and cancelled by its id, and arrives wi
   const cancelled = await queue.send('cancelled', { at: at.toISOString() })
   await queue.cancel(cancelled)
   assert.deepEqual(
-    (await cluster.jobs(queue.name)).map(({ id, value, state, dueAt }) => [id, value, state, dueAt]),
+    (await cluster.jobs(queue.name)).map(({ id, value, phase, dueAt }) => [id, value, phase, dueAt]),
     [['a', 'new', 'scheduled', at.getTime()]],
   )
 

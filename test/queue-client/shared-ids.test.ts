@@ -6,6 +6,7 @@ import { ask } from '../../harness/http.ts'
 import { produce } from '../../harness/kafka/apis.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { batch, produceRequest, record } from '../../harness/kafka/requests.ts'
+import { storedStatus } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
 import type { QueueOptions } from '../../src/testing/index.ts'
@@ -39,7 +40,10 @@ async function runAfter(queue: Queue<unknown>, hours: number): Promise<unknown[]
 
 async function kill(queue: Queue<unknown>): Promise<void> {
   await using _ = queue.work(() => Promise.reject(new Error('no')), QUIETLY)
-  await until('its dead letter', async () => (await Array.fromAsync(queue.deadJobs())).length === 1)
+  await until(
+    'its dead letter',
+    async () => (await Array.fromAsync(queue.jobs({ state: 'dead' }))).length === 1,
+  )
 }
 
 async function redrive({ name }: Queue<unknown>): Promise<void> {
@@ -167,7 +171,7 @@ for (const tracks of KIND === 'direct'
       await isStored(first, {})
       await runAfter(first, 0)
       await isStored(second, { delay: '1h' })
-      assert.equal((await first.job('a'))?.state, 'scheduled')
+      assert.equal((await first.job('a'))?.phase, 'scheduled')
     })
 
     test('a new leader knows the reservation', async () => {
@@ -216,7 +220,7 @@ if (holdsOn(['plain'], 'a job of a direct queue has its status from its send on'
       const tracked = await whileRunning(TIMED, async (plain, tracked) =>
         assert.deepEqual([await isStored(plain, TIMED), await isStored(tracked, TIMED)], [false, false]),
       )
-      assert.equal((await tracked.status('a'))?.state, 'completed')
+      assert.equal((await storedStatus(tracked, 'a'))?.state, 'completed')
       assert.equal(await isStored(tracked, TIMED), false)
     })
 
@@ -251,7 +255,7 @@ test("a batch of Kafka's Produce replaces a delayed tracked job, and its repeat 
 
   await isStored(tracked, { delay: '1h' }, 'first')
   await write()
-  assert.equal(await tracked.status('a'), null)
+  assert.equal(await storedStatus(tracked, 'a'), null)
   await isStored(tracked, { delay: '1h' }, 'third')
   await write()
   assert.deepEqual(await runAfter(tracked, 2), ['third'])

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
+import { storedStatus, storedStatuses } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import {
   type JobEvent,
@@ -30,7 +31,7 @@ const newQueue = async (options = {}) =>
   })
 const drained = (queue: Queue<unknown>) => scene.cluster.drained(queue.name, PATIENTLY)
 const inState = (queue: Queue<unknown>, id: string, state: string) =>
-  until(`${id} is ${state}`, async () => (await queue.status(id))?.state === state)
+  until(`${id} is ${state}`, async () => (await storedStatus(queue, id))?.state === state)
 
 async function runAll(queue: Queue<any>): Promise<unknown[]> {
   const ran: unknown[] = []
@@ -65,7 +66,7 @@ test('a tracked job has progress, a log, new data, its failures and a result; it
     seen,
     [1, 2].map(n => ['report', { page: n }, n, 'k', { from: 'web' }, id]),
   )
-  const { state, value, progress, attempts, failures, ...status } = (await queue.status(id))!
+  const { state, value, progress, attempts, failures, ...status } = (await storedStatus(queue, id))!
   assert.deepEqual(
     [state, value, progress, attempts, status.result, failures.length],
     ['completed', { page: 2 }, 100, 2, { pages: 2 }, 1],
@@ -78,7 +79,7 @@ test('a tracked job has progress, a log, new data, its failures and a result; it
     'added,waiting,active,progress,waiting,active,progress,completed,drained',
   )
   assert.deepEqual(await eventsUntil(await queue.events({ after: all[5]!.cursor }), 'drained'), all.slice(6))
-  assert.deepEqual([(await queue.job(id))?.state, (await queue.counts()).tracked?.completed], ['done', 1])
+  assert.deepEqual([(await queue.job(id))?.phase, (await queue.counts()).tracked?.completed], ['done', 1])
 })
 
 test('jobs run by priority, those without one first; an urgent job passes a backlog', async () => {
@@ -94,7 +95,7 @@ test('jobs run by priority, those without one first; an urgent job passes a back
   assert.equal((await queue.jobs({ state: 'available' })).length, priorities.length)
   const sorted = priorities.map((priority, i) => [priority, i]).sort((a, b) => a[0]! - b[0]!)
   assert.deepEqual(
-    (await queue.statuses({ state: 'prioritized' })).map(({ value }) => value),
+    (await storedStatuses(queue, { state: 'prioritized' })).map(({ value }) => value),
     sorted.slice(2),
   )
   assert.deepEqual(await runAll(queue), sorted)
@@ -111,7 +112,7 @@ if (holdsOn(['tracked'], 'a job of a direct queue is only in the schedule'))
     )
     assert.ok(deleted.status < 300, JSON.stringify(deleted.body))
     await until('the node knows that', () =>
-      queue.statuses({ state: 'waiting' }).then(
+      storedStatuses(queue, { state: 'waiting' }).then(
         () => false,
         () => true,
       ),
@@ -128,8 +129,8 @@ test('a job has its own attempts and backoff, and knows its last attempt; a cras
     throw new Error('no')
   }, QUIETLY)
   for (const attempts of [1, 2]) {
-    await until('it waits', async () => (await queue.status(id))?.attempts === attempts)
-    assert.equal((await scene.cluster.jobs(queue.name))[0]!.state, 'waiting')
+    await until('it waits', async () => (await storedStatus(queue, id))?.attempts === attempts)
+    assert.equal((await scene.cluster.jobs(queue.name))[0]!.phase, 'retrying')
     await scene.cluster.advance(2 * HOUR_MS)
   }
   assert.equal((await failureOf(queue.result(id))).code, 'JOB_FAILED')
@@ -146,7 +147,7 @@ test('a job has its own attempts and backoff, and knows its last attempt; a cras
   await scene.cluster.advance(2 * HOUR_MS, { endLocks: true })
   queue.work(() => 'done')
   assert.equal(await queue.result(once), 'done')
-  assert.equal((await queue.status(once))!.stalls, 1)
+  assert.equal((await storedStatus(queue, once))!.stalls, 1)
 })
 
 test('a queue that tracks gives a status to the jobs of any sender', async () => {
@@ -198,7 +199,7 @@ test('a failed job runs again after a retry or a redrive, and a removal ends a r
   await queue.remove(id)
   await aborted.promise
   await drained(queue)
-  assert.equal(await queue.status(id), null)
+  assert.equal(await storedStatus(queue, id), null)
 })
 
 test('a purge takes the unfinished tracked jobs of its state, and leaves the history', async () => {
@@ -217,13 +218,15 @@ test('a purge takes the unfinished tracked jobs of its state, and leaves the his
     ])
   const left = async () => {
     const ids = ['done', 'dead', 'backoff', 'later', 'now', 'ranked']
-    return (await Promise.all(ids.map(id => queue.status(id)))).flatMap(status => status?.id ?? []).join()
+    return (await Promise.all(ids.map(id => storedStatus(queue, id))))
+      .flatMap(status => status?.id ?? [])
+      .join()
   }
   await fill()
   for (const [state, expected] of [
     ['available', 'done,dead,backoff,later'],
     ['scheduled', 'done,dead,backoff'],
-    ['waiting', 'done,dead'],
+    ['retrying', 'done,dead'],
     ['dead', 'done'],
   ] as const) {
     await queue.purge({ state })
@@ -241,10 +244,10 @@ test('a purge takes the unfinished tracked jobs of its state, and leaves the his
 
 test('history is trimmed by count and age, but a result stays for a minute unless its job asks for less', async () => {
   const queue = await newQueue({ historyMax: 2, historyMs: HOUR_MS })
-  const kept = async () => (await queue.statuses({ state: 'completed' })).map(({ value }) => value)
+  const kept = async () => (await storedStatuses(queue, { state: 'completed' })).map(({ value }) => value)
   await queue.sendMany([1, 2, 3, 4].map(value => ({ value })))
   const gone = queue.result(await queue.send(5, { keepCompleted: { count: 0 }, delayMs: 10_000 }))
-  await queue.status('has asked by now')
+  await storedStatus(queue, 'has asked by now')
   queue.work(({ value }) => value)
   await drained(queue)
   assert.deepEqual(await kept(), [4, 3, 2, 1])

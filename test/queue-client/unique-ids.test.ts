@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
+import { storedStatus } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
 import { holdsOn, testOnce } from './kind.ts'
@@ -158,7 +159,7 @@ if (holdsOn(['direct', 'tracked'], 'only jobs with a status reserve their ids th
     test('it leaves the id of a job that was sent after the purge began', async () => {
       const queue = await newQueue()
       await duplicatesAmong(queue, ['early'])
-      const before = Math.ceil((await queue.status('early'))!.addedAt)
+      const before = Math.ceil((await storedStatus(queue, 'early'))!.addedAt)
       await scene.cluster.advance(60_000)
       await duplicatesAmong(queue, ['late'])
       await runAfter(queue, 0)

@@ -7,7 +7,7 @@ import { served } from '../queues/queue-scene.ts'
 import { KIND, KIND_SETTINGS, testOnce } from './kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
-const STATES = ['scheduled', 'available', 'running', 'waiting', 'blocked', 'dead'] as const
+const STATES = ['scheduled', 'available', 'running', 'retrying', 'blocked', 'dead'] as const
 
 let scene: Scene
 before(async () => {
@@ -30,18 +30,18 @@ const send = (queue: Queue<string>, ...values: string[]) => queue.sendMany(value
 /** Leaves one job in each state, whose value is that state. Resolves with a function that lets the running one end. */
 async function fill(queue: Queue<string>): Promise<() => void> {
   await queue.send('scheduled', { delay: '1h' })
-  await send(queue, 'dead', 'waiting')
+  await send(queue, 'dead', 'retrying')
   await queue.send('running', { key: 'k', id: 'taken', unique: '1h' })
   const ending = Promise.withResolvers<void>()
   const outcomes: Record<string, () => unknown> = {
     dead: () => Promise.reject(new Reject('no')),
-    waiting: () => Promise.reject(new Retry('busy', { delayMs: HOUR_MS })),
+    retrying: () => Promise.reject(new Retry('busy', { delayMs: HOUR_MS })),
     running: () => ending.promise,
   }
   const worker = queue.work(({ value }) => outcomes[value]!(), QUIETLY)
   await until('all three have begun', async () => {
-    const { dead, waiting, running } = await queue.counts()
-    return dead === 1 && waiting === 1 && running === 1 && (await queue.jobs({ state: 'dead' })).length === 1
+    const { dead, retrying, running } = await queue.counts()
+    return dead === 1 && retrying === 1 && running === 1 && (await queue.jobs({ state: 'dead' })).length === 1
   })
   void worker.pause()
   await send(queue, 'available')
@@ -50,15 +50,15 @@ async function fill(queue: Queue<string>): Promise<() => void> {
 
 async function statesIn(queue: Queue<string>): Promise<string[]> {
   const lists = await Promise.all(STATES.map(state => queue.jobs({ state })))
-  for (const { state, value } of lists.flat()) assert.equal(value, state)
-  return lists.flat().map(({ state }) => state)
+  for (const { phase, value } of lists.flat()) assert.equal(value, phase)
+  return lists.flat().map(({ phase }) => phase)
 }
 
 test('jobs are listed by state, and a purge of one state spares all others and the taken ids', async () => {
   const queue = await newQueue()
   const end = await fill(queue)
-  const left = ['scheduled', 'available', 'running', 'waiting', 'dead']
-  for (const state of ['available', 'scheduled', 'dead', 'waiting'] as const) {
+  const left = ['scheduled', 'available', 'running', 'retrying', 'dead']
+  for (const state of ['available', 'scheduled', 'dead', 'retrying'] as const) {
     assert.deepEqual(await statesIn(queue), left)
     assert.equal(await queue.purge({ state }), 1)
     left.splice(left.indexOf(state), 1)
@@ -163,7 +163,7 @@ test('manage lets a user look up, list, count, retry, remove and purge; send and
       assert.match((await failureOf(call())).code, /AUTHORIZATION_FAILED/)
   }
   const queue = as('manager').queue<string>('mails')
-  assert.deepEqual(await statesIn(queue), ['scheduled', 'available', 'running', 'waiting', 'dead'])
+  assert.deepEqual(await statesIn(queue), ['scheduled', 'available', 'running', 'retrying', 'dead'])
   assert.deepEqual([(await queue.job(dead!))!.value, (await queue.counts()).scheduled], ['dead', 1])
   assert.deepEqual(
     [await queue.retry(dead!), await queue.remove(scheduled!), await queue.purge()],

@@ -19,7 +19,7 @@ afterEach(() => scene.clear())
 after(() => scene?.[Symbol.asyncDispose]())
 
 const statesOf = async (queue: string) =>
-  (await cluster.jobs(queue)).map(({ value, state, attempts }) => `${value} ${state} ${attempts}`)
+  (await cluster.jobs(queue)).map(({ value, phase, attempts }) => `${value} ${phase} ${attempts}`)
 const lettersOf = async (queue: string) =>
   (await cluster.deadLetters(queue)).map(({ value, attempts, reason }) => [
     value,
@@ -131,7 +131,7 @@ test('work: Retry chooses its delay, and may leave the attempt uncounted', async
   queue.work(({ value: counts }) => Promise.reject(new Retry('rate limit', { delay: '2h', counts })))
   await cluster.idle(queue.name, PATIENTLY)
 
-  assert.deepEqual(await statesOf(queue.name), ['true waiting 1', 'false waiting 0'])
+  assert.deepEqual(await statesOf(queue.name), ['true retrying 1', 'false retrying 0'])
   for (const { dueAt } of await cluster.jobs(queue.name)) assert.ok(dueAt! >= began + 2 * HOUR_MS)
   assert.throws(() => new Retry('later', { delay: '2d' }), /a day at most/)
 })

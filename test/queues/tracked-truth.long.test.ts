@@ -10,6 +10,7 @@ import { copy } from '../../harness/copying.ts'
 import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { workShared } from '../../harness/kafka/share-worker.ts'
+import { storedStatus, storedStatuses } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
@@ -51,7 +52,7 @@ const inTopic = (queue: Queue<any>, count: number) =>
 const positionOf = async (it: Awaited<ReturnType<typeof start>>, id: string) =>
   (await callAt(it.trackedOf('mails'), 'read', { body: { ids: [id] } })).jobs[0]?.position
 const deadOf = async (queue: Queue<any>) =>
-  (await Array.fromAsync(queue.deadJobs())).map(({ id }) => id).sort()
+  (await Array.fromAsync(queue.jobs({ state: 'dead' }))).map(({ id }) => id).sort()
 
 /** Runs these jobs, each of which must have the result of this run. */
 async function runAll(queue: Queue<string>, ids: string[]): Promise<string[]> {
@@ -97,7 +98,7 @@ describe('a retry is the same job', () => {
       const end = { id: 'a', lock: begun.status.lock, outcome }
       await callAt(tracked, 'change', { body: { changes: [{ end }] } })
     }
-    const { state, failures } = (await queue.status('a'))!
+    const { state, failures } = (await storedStatus(queue, 'a'))!
     assert.deepEqual([tokens, state, failures.length], [[5, 6], 'failed', 2])
   })
 
@@ -212,7 +213,7 @@ describe('a job whose record is gone runs again', () => {
     const topicId = broker.clusterView.image.topic('mails')!.id
     await jobs.leaders.change('mails', 'remove', [{ topicId, partition: 0, offset: 0 }])
     await it.scene.arrived('mails', 2)
-    assert.equal((await queue.statuses({ state: 'prioritized' }))[0]!.id, 'a')
+    assert.equal((await storedStatuses(queue, { state: 'prioritized' }))[0]!.id, 'a')
   })
 
   test('after a purge that has dropped only its record, and the metric counts that', async () => {
@@ -251,7 +252,7 @@ describe('a job whose record is gone runs again', () => {
       'remove',
       [0, 1].map(offset => ({ topicId, partition: 0, offset })),
     )
-    assert.deepEqual([await runAll(queue, ['kept']), await queue.status('removed')], [['kept'], null])
+    assert.deepEqual([await runAll(queue, ['kept']), await storedStatus(queue, 'removed')], [['kept'], null])
   })
 
   test('after its queue was deleted, and created again at the end of its topic', async () => {
@@ -441,7 +442,7 @@ describe("an operator's command changes queue, status and dead letter alike", ()
     await it.scene.untilDead('mails', 2)
     await it.cluster.dmq('queue', 'redrive', 'mails')
     assert.deepEqual(
-      [(await queue.status('kept'))?.state, await queue.remove('removed'), await deadOf(queue)],
+      [(await storedStatus(queue, 'kept'))?.state, await queue.remove('removed'), await deadOf(queue)],
       ['waiting', true, []],
     )
     assert.deepEqual(await runAll(queue, ['kept']), ['kept'])
@@ -461,8 +462,8 @@ describe("an operator's command changes queue, status and dead letter alike", ()
       [
         reopened,
         repeated,
-        (await queue.status('retried'))?.state,
-        await queue.status('dropped'),
+        (await storedStatus(queue, 'retried'))?.state,
+        await storedStatus(queue, 'dropped'),
         await deadOf(queue),
       ],
       [0, 1, 'delayed', null, []],
@@ -501,7 +502,7 @@ describe("an operator's command changes queue, status and dead letter alike", ()
       return answer
     })
     const { isChanged } = await it.scene.atStorage('POST', '/queues/mails/remove', { id: 'a' })
-    assert.deepEqual([isChanged, await queue.status('a')], [true, null])
+    assert.deepEqual([isChanged, await storedStatus(queue, 'a')], [true, null])
   })
 
   test('a retry before the queue has heard of the failure leaves no dead letter', async () => {
@@ -633,7 +634,10 @@ test("another queue's backlog takes completed jobs, and no failed ones; the log 
   const { schedules } = it.cluster.nodes.running[0]!.jobs
   t.mock.getter(schedules, 'capacity', () => -schedules.jobsMax)
   assert.equal((await failureOf(imports.send('refused'))).code, 'SCHEDULE_FULL')
-  assert.deepEqual([(await payouts.status('failed'))?.state, await payouts.status('done')], ['failed', null])
+  assert.deepEqual(
+    [(await storedStatus(payouts, 'failed'))?.state, await storedStatus(payouts, 'done')],
+    ['failed', null],
+  )
   assert.match(
     await it.cluster.dmq('explain', 'group', 'payouts'),
     /payouts has lost history.*: it has dropped 0 failed jobs and 1 completed job early/,
@@ -654,5 +658,5 @@ test('an eviction ends at a job whose removal does not fit into a write, and doe
   // Without a limit, a loop that makes no progress would never let this test fail.
   let rounds = 0
   const dropped = await tracked.history.evict('completed', 1, () => Number(++rounds < 100))
-  assert.equal(dropped, (await queue.status(id)) === null ? 1 : 0)
+  assert.equal(dropped, (await storedStatus(queue, id)) === null ? 1 : 0)
 })

@@ -10,6 +10,7 @@ import { copy } from '../../harness/copying.ts'
 import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { workShared } from '../../harness/kafka/share-worker.ts'
+import { storedStatus, storedStatuses } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
@@ -22,7 +23,7 @@ import { QueueScene } from './queue-scene.ts'
 const connectTo = (cluster: InnerCluster) =>
   connect({ urls: cluster.storage.map(({ url }) => url), timeoutMs: PATIENTLY.withinMs })
 const idsIn = async (queue: Queue<unknown>, state: 'completed' | 'failed') =>
-  (await queue.statuses({ state })).map(({ id }) => id).reverse()
+  (await storedStatuses(queue, { state })).map(({ id }) => id).reverse()
 
 test('statuses, logs, results, priorities and the place of a reader of events survive each broker', async () => {
   await using scene = await Scene.start({ brokers: 3 })
@@ -169,7 +170,7 @@ for (const way of ['cluster', 'backup'])
     copied.work(({ value }) => void ran.push(value))
     await copied.result('late')
     assert.deepEqual(
-      [ran, (await copied.status('later'))?.state, await copied.status('gone')],
+      [ran, (await storedStatus(copied, 'later'))?.state, await storedStatus(copied, 'gone')],
       [['now', 'soon', 'late'], 'delayed', null],
     )
   })
@@ -197,15 +198,15 @@ test('senders add, workers tell of their own jobs, and only --manage reads resul
   await sender.send(1, { id: 'later', delay: '1h' })
   await sender.cancel('later')
   runner.work(job => job.progress('half').then(() => 'a secret'), { onError: assert.ifError })
-  assert.deepEqual([await manager.result(id), await manager.status('later')], ['a secret', null])
+  assert.deepEqual([await manager.result(id), await storedStatus(manager, 'later')], ['a secret', null])
 
   for (const queue of [sender, runner])
-    for (const call of [queue.status(id), queue.result(id), queue.events()].map(failureOf))
+    for (const call of [storedStatus(queue, id), queue.result(id), queue.events()].map(failureOf))
       assert.equal((await call).code, 'TOPIC_AUTHORIZATION_FAILED')
   assert.equal((await failureOf(runner.send(1))).code, 'TOPIC_AUTHORIZATION_FAILED')
-  for (const seen of [await operator.status(id), await operator.job(id)])
+  for (const seen of [await storedStatus(operator, id), await operator.job(id)])
     assert.doesNotMatch(JSON.stringify(seen), /private|invoice|half|secret/)
-  assert.equal((await operator.status(id))?.state, 'completed')
+  assert.equal((await storedStatus(operator, id))?.state, 'completed')
   const change = (one: object) =>
     ask(
       'POST',
@@ -270,5 +271,5 @@ test('a removed job does not run, also if its partition can remember no more rem
   const ran: string[] = []
   queue.work(({ value }) => void ran.push(value))
   await queue.result('kept')
-  assert.deepEqual([ran, await queue.status('removed')], [['kept'], null])
+  assert.deepEqual([ran, await storedStatus(queue, 'removed')], [['kept'], null])
 })

@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import { FlowProducer, Worker } from 'bullmq'
 import { Cluster } from '../../harness/cluster.ts'
 import { installed } from '../../harness/old-release.ts'
+import { storedStatus } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import * as backend from '../../src/clients/bullmq-backend/index.ts'
 import * as library from '../../src/clients/queue-library/index.ts'
@@ -112,7 +113,7 @@ async function actAsOperator(dmq: Connection, { Reject }: typeof library): Promi
     },
     { onError: () => {} },
   )
-  await until('the flow is dead', async () => (await payouts.status('dead'))?.state === 'failed')
+  await until('the flow is dead', async () => (await storedStatus(payouts, 'dead'))?.state === 'failed')
 }
 
 test('a rolling upgrade from 0.7 under load loses no job, keeps parents and keys in order, and revives only what has failed', {
@@ -171,7 +172,7 @@ test('a rolling upgrade from 0.7 under load loses no job, keeps parents and keys
   await cluster.dmq('queue', 'redrive', 'payouts', '--timeout', '2m')
   await until('the dead flow is completed', async () => (await phasesOf('payouts')).completed === 2)
   assert.deepEqual(
-    [ran, (await payouts.status('cancelled'))?.state, await payouts.status('removed')],
+    [ran, (await storedStatus(payouts, 'cancelled'))?.state, await storedStatus(payouts, 'removed')],
     [['child of dead', 'dead'], 'failed', null],
   )
 })

@@ -135,7 +135,7 @@ describe('rights on the list of all jobs, and on changes of many', () => {
   test('deadJobs: is refused without READ on the dead-letter queue', async () => {
     const deadIds = async (user: string): Promise<unknown[]> => {
       await using dmq = connect({ urls: [cluster.storage[0]!.url], user, password: 'pw' })
-      return (await Array.fromAsync(dmq.queue('mails').deadJobs())).map(({ id }) => id)
+      return (await Array.fromAsync(dmq.queue('mails').jobs({ state: 'dead' }))).map(({ id }) => id)
     }
     for (const user of ['worker', 'both', 'operator']) await assert.rejects(deadIds(user), /READ.*dlq.mails/)
     assert.deepEqual(await deadIds('reader'), ['letter/id'])

@@ -26,14 +26,14 @@ afterEach(async () => {
 })
 after(() => cluster?.stop())
 
-const states = async () => (await cluster.jobs('mails')).map(({ state, attempts }) => `${state} ${attempts}`)
+const states = async () => (await cluster.jobs('mails')).map(({ phase, attempts }) => `${phase} ${attempts}`)
 
 test('five attempts in an hour need no sleep, and end in a dead letter', async () => {
   const id = await mails.send({ to: 'ada' }, { key: 'ada', headers: { trace: 't-1' } })
   mails.work(({ attempt }) => assert.fail(`refused ${attempt}`), QUIETLY)
   for (const attempt of [1, 2, 3, 4]) {
     await cluster.idle('mails', PATIENTLY)
-    assert.deepEqual(await states(), [`waiting ${attempt}`])
+    assert.deepEqual(await states(), [`retrying ${attempt}`])
     await cluster.advance(15 * MINUTE_MS)
   }
   await cluster.drained('mails', PATIENTLY)

@@ -1,6 +1,8 @@
 // Tracked jobs whose records are only in the bucket. Their statuses have all that they need.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { storedStatus } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import { connect, Reject } from '../../src/clients/queue-library/index.ts'
 import { PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
@@ -53,7 +55,7 @@ test('a failed job is retried while the bucket is down, and leaves no dead lette
   cluster.bucket.isDown = true
 
   assert.equal(await queue.retry(id), true)
-  assert.deepEqual([(await queue.counts()).dead, (await queue.status(id))?.state], [0, 'waiting'])
+  assert.deepEqual([(await queue.counts()).dead, (await storedStatus(queue, id))?.state], [0, 'waiting'])
 })
 
 test('a schedule cannot be tiered, and the refusal says what can', async () => {

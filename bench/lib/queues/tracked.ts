@@ -24,7 +24,7 @@ export async function fillTracked({ queue }: DmqQueue, count: number, keys = 0):
 export async function lookUpCost({ queue }: DmqQueue, count: number): Promise<Figures> {
   const began = performance.now()
   for (let i = 0; i < LOOK_UPS; i++)
-    if ((await queue.status(`${Math.floor(Math.random() * count)}`)) === null)
+    if ((await queue.job(`${Math.floor(Math.random() * count)}`)) === null)
       throw new Error('a job has no status')
   return { 'look-ups/s': (1_000 * LOOK_UPS) / (performance.now() - began) }
 }
@@ -37,7 +37,7 @@ export async function loadTracked(dmq: DmqQueues, { queue }: DmqQueue): Promise<
   const before = others.map(residentMiB)
   const killedAt = performance.now()
   await leader.end('SIGKILL')
-  if ((await queue.status('0')) === null) throw new Error('the new leader lacks a job')
+  if ((await queue.job('0')) === null) throw new Error('the new leader lacks a job')
   // In a fair queue it has to sort the jobs by their keys first.
   await queue.counts()
   const figures = {

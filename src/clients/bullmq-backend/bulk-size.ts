@@ -22,8 +22,6 @@ export async function requireFit(all: readonly JobOfBulk[]): Promise<void> {
     if (!mayBeTooLarge(add)) continue
     const bytes = bytesOf(add)
     const bytesMax = await link.jobBytesMax(bytes)
-    // Below level 20 no queue tells its limit.
-    if (bytesMax === null) return
     if (bytes <= bytesMax) continue
     const what = `no job of the bulk is added, since the one ${which}`
     throw new QueueError('MESSAGE_TOO_LARGE', tooLargeFor(link.queue, what, bytes, bytesMax))

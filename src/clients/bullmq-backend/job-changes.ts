@@ -9,7 +9,6 @@ import { hasRunningDescendant } from './flows/dependencies.ts'
 import { delayMsOf, jobJsonOf, priorityOf } from './job-json.ts'
 import type { Link } from './link.ts'
 import { stateNamed } from './lookups.ts'
-import { ifKnown, requireFlows } from './older-nodes.ts'
 import { missingJob, notInState, ofScheduler } from './refusals.ts'
 
 /** What a retry by hand clears. A completed job keeps the reason of an earlier attempt. */
@@ -27,11 +26,10 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
 
   /** On Redis, jobs that are moved together wait among those without a priority, and a parent runs without its failed children. */
   async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
-    const asOnRedis = await ifKnown(link, { skipsPriority: true, leavesChildren: true })
     // Cancelled jobs stay, and BullMQ keeps no cursor. If they fill a whole page, each of its calls would meet only those.
     for (let from = 0; ; ) {
       const { ids, count, passed } = await link.change('manage', {
-        moveAll: { ...given, ...asOnRedis, from },
+        moveAll: { ...given, skipsPriority: true, leavesChildren: true, from },
       })
       if (count === 0 || ids!.length > 0) return count! > 0 ? 1 : 0
       from = passed!
@@ -48,7 +46,6 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
       }),
 
     async changePriority(id, priority, lifo) {
-      if (lifo) await requireFlows(link, 'lifo needs')
       await move('changePriority', { id, priority: priorityOf(priority), ...(lifo && { lifo }) })
     },
 
@@ -65,7 +62,7 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
         resets,
         fields: RETRIED[state],
         ...(opts.lifo && !opts.priority && !opts.delay && { lifo: true }),
-        ...(await ifKnown(link, { leavesChildren: true })),
+        leavesChildren: true,
       })
     },
 

@@ -13,7 +13,6 @@ import { textOf } from '../queue-library/errors.ts'
 import { throughOutages } from '../queue-library/tracked/tracked-calls.ts'
 import { jobJsonOf, priorityOf } from './job-json.ts'
 import { isPossibleId, type Link } from './link.ts'
-import { ifKnown } from './older-nodes.ts'
 import { clientList } from './presence.ts'
 import { announceWait } from './waits.ts'
 
@@ -34,8 +33,7 @@ export function rangeOf(start: number, end: number, length: number): readonly [f
 
 export function lookups(link: Link, clientName: string) {
   async function idsIn(state: AnyState, start: number, end: number, isReversed: boolean): Promise<string[]> {
-    // A node of 0.6 does not know the state of parents, and is asked for no page of it.
-    const isCounted = start < 0 || end < -1 || state === WAITING_CHILDREN
+    const isCounted = start < 0 || end < -1
     const length = isCounted ? countIn((await link.read({})).counts, state) : Number.MAX_SAFE_INTEGER
     const [first, last] = rangeOf(start, end, length)
     const ids: string[] = []
@@ -96,7 +94,7 @@ export function lookups(link: Link, clientName: string) {
     },
 
     async getMetrics(type, start = 0, end = -1) {
-      const { counts, metrics } = await link.read({ ...(await ifKnown(link, { metrics: type })) })
+      const { counts, metrics } = await link.read({ metrics: type })
       if (metrics === undefined) return [[`${counts[`${type}Total`]}`], [], 0]
       const { count, minuteAt, countBefore, points } = metrics
       const data = points.slice(...rangeOf(start, end, points.length))

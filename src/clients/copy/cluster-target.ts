@@ -306,8 +306,6 @@ export class ClusterTarget implements Target {
         this.#coordinators.set(groupId, node)
         return { outcome, ...more }
       } catch (error) {
-        // An earlier release has no such route.
-        if (error instanceof Refused && error.code === 'NOT_FOUND') return { outcome: 'unsupported' }
         if (!(error instanceof Later)) throw error
         why = error.message
       }

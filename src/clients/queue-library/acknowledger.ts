@@ -6,7 +6,6 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { unstoredResultReason } from '../../shared/protocol/rest/tracked-limits.ts'
 import { QueueError, textOf } from './errors.ts'
 import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
-import { withoutHold, withoutResultError } from './older-nodes.ts'
 import { isTooLarge, RequestSize } from './request-size.ts'
 import { verdictWithoutResult } from './tracked/reports.ts'
 import type { Verdict } from './verdicts.ts'
@@ -63,7 +62,7 @@ export class Acknowledger {
   }
 
   add(acknowledgement: Acknowledgement): void {
-    if (goesApart(acknowledgement)) this.#apart.add(acknowledgement)
+    if (holds(acknowledgement)) this.#apart.add(acknowledgement)
     this.#waiting.push(acknowledgement)
     this.unconfirmed += 1
   }
@@ -128,28 +127,6 @@ export class Acknowledger {
     }
   }
 
-  /** A cluster that is not upgraded yet refuses a whole request for one field. The outcomes go again without it, or all would run again. */
-  #dropNewerFields(taken: readonly Acknowledgement[], error: unknown): boolean {
-    const { code, message } = queueErrorOf(error)
-    if (code !== 'INVALID_REQUEST') return false
-    if (taken.some(({ verdict }) => 'resultError' in verdict)) {
-      this.#sendAgain(taken, withoutResultError)
-      return true
-    }
-    if (!taken.some(holds)) return false
-    const what = taken.some(({ verdict }) => 'holdsQueue' in verdict) ? 'queue' : 'key'
-    this.#parts.report(new QueueError(code, `the ${what} is not held, and only the job waits: ${message}`))
-    this.#sendAgain(taken, withoutHold)
-    return true
-  }
-
-  #sendAgain(taken: readonly Acknowledgement[], changed: (verdict: Verdict) => Verdict): void {
-    for (const one of taken) this.#apart.delete(one)
-    const again = taken.map(one => ({ ...one, verdict: changed(one.verdict) }))
-    for (const one of again) if (goesApart(one)) this.#apart.add(one)
-    this.putBack(again)
-  }
-
   async #send(taken: readonly Acknowledgement[]): Promise<void> {
     const { nodes, queue, signal, report } = this.#parts
     const request = requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body: bodyOf(taken) })
@@ -164,9 +141,8 @@ export class Acknowledger {
         } else if (isTooLarge(error) && 'result' in taken[0]!.verdict) {
           const [one] = taken as [Acknowledgement]
           report(new QueueError('RESULT_NOT_STORED', unstoredResultReason(textOf(error)), { cause: error }))
-          return this.#sendAgain(taken, () => verdictWithoutResult(one.isChild, error))
-        } else if (this.#dropNewerFields(taken, error)) return
-        else {
+          return this.putBack([{ ...one, verdict: verdictWithoutResult(one.isChild, error) }])
+        } else {
           const { code, message } = queueErrorOf(error)
           report(
             new QueueError(code, `${taken.length} jobs are not acknowledged, and may run again: ${message}`),
@@ -178,11 +154,7 @@ export class Acknowledger {
   }
 }
 
-/** The next job would slip past a hold that is still on its way. And an older node refuses a request for jobs that has a `resultError`. */
-function goesApart(one: Acknowledgement): boolean {
-  return holds(one) || 'resultError' in one.verdict
-}
-
+/** Such an outcome does not travel with a request for jobs: the next job would slip past a hold that is still on its way. */
 function holds({ verdict }: Acknowledgement): boolean {
   return verdict.type === 'release' && (verdict.holdsQueue === true || verdict.holdsKey === true)
 }

@@ -4,11 +4,10 @@ import { inspect } from 'node:util'
 import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
 import { KEY_LIMITS } from '../../shared/base/queue-ranges.ts'
 import { PHASES, STATE_FILTERS } from '../../shared/protocol/rest/job-phases.ts'
-import { TRACKED_LIMITS, TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
+import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import { invalid } from './errors.ts'
 import type {
   ConnectOptions,
-  DeadFilter,
   EventOptions,
   JobFilter,
   KeyFilter,
@@ -20,7 +19,6 @@ import type {
   RepeatOptions,
   RetryOptions,
   SendOptions,
-  StatusFilter,
   StopOptions,
   TlsOptions,
   WaitOptions,
@@ -81,13 +79,7 @@ function oneOf(...words: string[]): Rule {
   return { expected: `one of ${words.join(', ')}`, fits: value => words.includes(value as string) }
 }
 
-/** The older words are taken, and not suggested. */
-function oneOrOlder(words: readonly string[], ...older: string[]): Rule {
-  return { ...oneOf(...words, ...older), expected: oneOf(...words).expected }
-}
-
 const selector = (rule: Rule): Rule => ({ ...rule, selects: true })
-const DEAD_FILTER = { reason: selector(NAME), search: selector(NAME), where: selector(NAME) }
 
 const BACKOFF = oneOf('off', 'fixed', 'exponential')
 const KEEP: Rule = {
@@ -199,17 +191,18 @@ const SHAPES = {
     key: TEXT,
     headers: HEADERS,
   } satisfies Shape<RepeatOptions>,
-  deadJobs: DEAD_FILTER satisfies Shape<DeadFilter>,
   jobs: {
-    state: selector(oneOrOlder(STATE_FILTERS, 'waiting', 'dying')),
+    state: selector(oneOf(...STATE_FILTERS)),
     name: selector(NAME),
     key: selector(TEXT),
-    ...DEAD_FILTER,
+    reason: selector(NAME),
+    search: selector(NAME),
+    where: selector(NAME),
     after: { expected: 'the `next` of a page', fits: value => value === null || NAME.fits(value) },
     limit: whole(1, 1_000),
   } satisfies Shape<JobFilter>,
   purge: {
-    state: selector(oneOrOlder([...PHASES, 'delayed', 'active', 'failed'], 'waiting')),
+    state: selector(oneOf(...PHASES, 'delayed', 'active', 'failed')),
     key: selector(TEXT),
   } satisfies Shape<PurgeOptions>,
   keys: {
@@ -225,11 +218,6 @@ const SHAPES = {
     maxJobs: whole(0, KEY_LIMITS.maxJobs),
     resets: BOOLEAN,
   } satisfies Shape<KeySettings>,
-  statuses: {
-    state: selector(oneOf(...TRACKED_STATES)),
-    skip: COUNT,
-    limit: whole(1, TRACKED_LIMITS.page),
-  } satisfies Shape<StatusFilter>,
   result: { signal: SIGNAL } satisfies Shape<WaitOptions>,
   events: {
     after: {

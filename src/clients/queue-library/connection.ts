@@ -96,7 +96,7 @@ export class ClusterConnection implements Connection, Shared {
     const known = this.#tracked.get(queue)
     if (known !== undefined) return known
     const isUnfinished = async (id: string): Promise<boolean> =>
-      !['done', 'dead', undefined].includes((await this.queue(queue).job(id))?.state)
+      !['done', 'completed', 'dead', undefined].includes((await this.queue(queue).job(id))?.phase)
     const tracked = new StatusClient(new TrackedCalls(this.nodes, queue), isUnfinished)
     this.#tracked.set(queue, tracked)
     this.#senders.set(`tracked ${queue}`, tracked.calls.sender)

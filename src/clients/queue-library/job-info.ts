@@ -38,9 +38,8 @@ export async function askAboutJobs<R extends Route>(
   return (await shared.nodes.retry(ask => ask(request), answerMs)).body
 }
 
-/** A node of 0.6 tells no phase, and the name and time of a job only in its status. */
 export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
-  const { record, status, topic: _, before: __, ...facts } = job
+  const { record, status, topic: _, before: __, state: ___, ...facts } = job
   return {
     ...facts,
     phase: phaseOf(job),
@@ -57,7 +56,7 @@ export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
     ...(status?.isCancelled && { isCancelled: true }),
     failures: status?.failures ?? null,
     ...(status?.postponed && { postponed: status.postponed }),
-    ...(job.state === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
+    ...(phaseOf(job) === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
     ...(status?.parent && { parent: { queue: status.parent.queue, id: status.parent.id } }),
   }
 }

@@ -2,26 +2,21 @@ import { commandLine } from '../../shared/base/command-line.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
-import { askQueue, infoOf } from './job-info.ts'
+import { askQueue, infoOf, type NamedQueue } from './job-info.ts'
 import { keyInRequest } from './key-in-request.ts'
-import {
-  type FoundPage,
-  type ListedQueue,
-  needsOlderList,
-  olderPage,
-  type PageFilter,
-} from './older-lists.ts'
-import type { DeadFilter, JobFilter, JobInfo, JobList, JobPage } from './types.ts'
+import type { JobFilter, JobInfo, JobList, JobPage } from './types.ts'
 
 const LISTED = 100
 /** The pages of an iteration, after its first. */
 const PAGE = 500
 
+type PageFilter = JobFilter & { readonly limit: number }
+
 /** Lists the jobs of one queue. */
 export class JobLists<Value> {
-  readonly #queue: ListedQueue
+  readonly #queue: NamedQueue
 
-  constructor(queue: ListedQueue) {
+  constructor(queue: NamedQueue) {
     this.#queue = queue
   }
 
@@ -30,17 +25,7 @@ export class JobLists<Value> {
     return Object.assign(first, { [Symbol.asyncIterator]: () => this.#all(first, filter) })
   }
 
-  /** A job is left out until its dead letter is written. Unlike a list, it throws if the caller may not read the dead jobs. */
-  async *dead(given: DeadFilter): AsyncGenerator<JobInfo<Value>> {
-    const filter = { ...given, state: 'dead', needsContent: true } as const
-    for await (const job of this.#all(this.#page({ ...filter, limit: LISTED }), filter))
-      if (job.state === 'dead') yield job
-  }
-
-  async *#all(
-    first: Promise<JobPage<Value>>,
-    filter: JobFilter & Pick<PageFilter, 'needsContent'>,
-  ): AsyncGenerator<JobInfo<Value>> {
+  async *#all(first: Promise<JobPage<Value>>, filter: JobFilter): AsyncGenerator<JobInfo<Value>> {
     let page = await this.#whole({ ...filter, limit: filter.limit ?? LISTED }, first)
     yield* page
     while (page.next !== null && filter.limit === undefined) {
@@ -78,7 +63,7 @@ export class JobLists<Value> {
       const found = await this.#ask({ ...filter, after: next, limit: filter.limit - jobs.length })
       jobs.push(...found.jobs.map(infoOf<Value>))
       next = found.next
-      isComplete &&= found.isComplete ?? true
+      isComplete &&= found.isComplete
     } while (next !== null && jobs.length < filter.limit)
     // Not enumerable, so the page still equals a plain array of its jobs.
     return Object.defineProperties(jobs, {
@@ -87,21 +72,8 @@ export class JobLists<Value> {
     }) as JobPage<Value>
   }
 
-  async #ask(filter: PageFilter): Promise<FoundPage> {
-    if (needsOlderList(filter)) return olderPage(this.#queue, filter)
-    const { state = 'unfinished', name: jobName, key, after, ...rest } = filter
-    const query = {
-      ...rest,
-      ...keyInRequest(key),
-      state: state === 'waiting' ? 'retrying' : (state as Exclude<typeof state, 'dying' | 'waiting'>),
-      jobName,
-      after: after ?? undefined,
-    }
-    try {
-      return await askQueue(this.#queue, routes.searchJobsAtStorage, { query })
-    } catch (error) {
-      if ((error as QueueError).code === 'NOT_FOUND') return olderPage(this.#queue, filter)
-      throw error
-    }
+  #ask({ state = 'unfinished', name: jobName, key, after, ...rest }: PageFilter) {
+    const query = { ...rest, ...keyInRequest(key), state, jobName, after: after ?? undefined }
+    return askQueue(this.#queue, routes.searchJobsAtStorage, { query })
   }
 }

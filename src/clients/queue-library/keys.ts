@@ -7,7 +7,6 @@ import { QueueError } from './errors.ts'
 import { askQueue, type NamedQueue } from './job-info.ts'
 import { textIn } from './job-value.ts'
 import { keyInRequest } from './key-in-request.ts'
-import { keysNeedUpgrade } from './older-nodes.ts'
 import type { KeyFilter, KeyInfo, KeySettings } from './types.ts'
 
 function infoOf({ isShown: _, warning, key, ...view }: KeyView): KeyInfo {
@@ -17,7 +16,7 @@ function infoOf({ isShown: _, warning, key, ...view }: KeyView): KeyInfo {
 
 export async function listKeys(queue: NamedQueue, filter: KeyFilter): Promise<KeyInfo[]> {
   const query = checked('keys', filter)
-  const list = await askQueue(queue, routes.listKeysAtStorage, { query }).catch(keysNeedUpgrade)
+  const list = await askQueue(queue, routes.listKeysAtStorage, { query })
   if (list.unsearched === undefined) return list.keys.map(infoOf)
   throw new QueueError(
     'SEARCH_INCOMPLETE',
@@ -27,11 +26,11 @@ export async function listKeys(queue: NamedQueue, filter: KeyFilter): Promise<Ke
 
 export async function showKey(queue: NamedQueue, key: string): Promise<KeyInfo> {
   const query = keyInRequest(checkedKey(key))
-  const { keys } = await askQueue(queue, routes.listKeysAtStorage, { query }).catch(keysNeedUpgrade)
+  const { keys } = await askQueue(queue, routes.listKeysAtStorage, { query })
   return { ...infoOf(keys[0]!), key }
 }
 
 export async function setKey(queue: NamedQueue, key: string, settings: KeySettings): Promise<KeyInfo> {
   const body = { ...checked('setKey', settings), key: checkedKey(key) }
-  return infoOf(await askQueue(queue, routes.setKeyAtStorage, { body }).catch(keysNeedUpgrade))
+  return infoOf(await askQueue(queue, routes.setKeyAtStorage, { body }))
 }

@@ -1,10 +1,8 @@
 import { keyed } from '../../shared/protocol/rest/client/keyed-request.ts'
-import { sendSettings } from '../../shared/protocol/rest/client/newer-settings.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Nodes } from './nodes.ts'
-import { tooOld } from './older-nodes.ts'
 import type { Shared } from './queue.ts'
 
 /** The controller makes these changes, and waits for the storage nodes. */
@@ -17,12 +15,9 @@ export async function setPaused(shared: Shared, groupId: string, isPaused: boole
   await shared.nodes.retry(ask => ask(request), CHANGE_MS)
 }
 
-export function createQueue(nodes: Nodes, body: CreateQueueBody): Promise<CreatedQueue> {
+export async function createQueue(nodes: Nodes, body: CreateQueueBody): Promise<CreatedQueue> {
   // A broker may be fenced for a moment. A replication factor that the cluster cannot have is told at once.
   const passingCode = body.replicationFactor === undefined ? 'NOT_ENOUGH_BROKERS' : undefined
-  const send = async (body: CreateQueueBody): Promise<CreatedQueue> => {
-    const request = requestOf(routes.createQueueAtStorage, { body })
-    return (await nodes.retry(ask => ask(request), CHANGE_MS, undefined, passingCode)).body
-  }
-  return sendSettings(body, send, tooOld)
+  const request = requestOf(routes.createQueueAtStorage, { body })
+  return (await nodes.retry(ask => ask(request), CHANGE_MS, undefined, passingCode)).body
 }

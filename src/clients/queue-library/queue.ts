@@ -24,7 +24,6 @@ import type { StatusClient } from './tracked/status-client.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type {
   ChildList,
-  DeadFilter,
   EventOptions,
   FlowJob,
   Handler,
@@ -33,7 +32,6 @@ import type {
   JobFilter,
   JobInfo,
   JobList,
-  JobStatus,
   KeyFilter,
   KeyInfo,
   KeySettings,
@@ -44,7 +42,6 @@ import type {
   RepeatingJob,
   RepeatOptions,
   SendOptions,
-  StatusFilter,
   WaitOptions,
   When,
   WhichJob,
@@ -113,13 +110,11 @@ export class JobQueue<Value> implements Queue<Value> {
       ),
     }
     this.#repeats = new Repeats(shared, schedule, name, noSchedule)
-    this.#lists = new JobLists({ shared, name, schedule })
+    this.#lists = new JobLists({ shared, name })
   }
 
   async send(value: Value, options: SendOptions = {}): Promise<string> {
     const job = this.#checkedJob(value, options)
-    const asking = job.descendants && this.#calls.requireFlows()
-    if (asking) await asking
     await traceSend(this.name, [job], async ([traced]) => {
       const own = this.#calls.isDirect ? asTracked(traced!) : traced!
       const line = jobLine(own)
@@ -219,7 +214,6 @@ export class JobQueue<Value> implements Queue<Value> {
       const { value, ...own } = job
       return this.#checkedJob(value, own)
     })
-    if (jobs.some(({ descendants }) => descendants)) await this.#calls.requireFlows()
     return traceSend(this.name, jobs, traced => this.#writeAll(traced, signal))
   }
 
@@ -308,10 +302,6 @@ export class JobQueue<Value> implements Queue<Value> {
     return cancelFlow(this, id)
   }
 
-  deadJobs(filter: DeadFilter = {}): AsyncIterable<JobInfo<Value>> {
-    return this.#lists.dead(checked('deadJobs', filter))
-  }
-
   jobs(filter: JobFilter = {}): JobList<Value> {
     return this.#lists.list(filter)
   }
@@ -346,14 +336,6 @@ export class JobQueue<Value> implements Queue<Value> {
   get #tracked(): StatusClient {
     this.shared.requireOpen('send')
     return this.shared.tracked(this.name)
-  }
-
-  async status(id: string): Promise<JobStatus<Value> | null> {
-    return this.#tracked.status(id)
-  }
-
-  async statuses(filter: StatusFilter): Promise<JobStatus<Value>[]> {
-    return this.#tracked.statuses(filter)
   }
 
   async log(id: string): Promise<string[]> {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { atPresentVersion } from '../../shared/protocol/rest/client/move-job.ts'
-import { isOfQueue, ownerFieldOf, unknownRepeat } from '../../shared/protocol/rest/client/repeat-calls.ts'
+import { isOfQueue } from '../../shared/protocol/rest/client/repeat-calls.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../shared/protocol/rest/schedule-schemas.ts'
@@ -64,11 +64,9 @@ export class Repeats {
     checkedName('the name', name)
     // Only one that exists is refused for its version. The request after that may be a repeat, which finds none.
     return this.#call(async ask => {
-      const owner = await this.#ownerField(ask, name)
-      if (owner === null) return false
       return atPresentVersion(async version => {
         const { body } = await ask(
-          requestOf(routes.stopRepeat, { params: this.#params, body: { name, ...owner, version } }),
+          requestOf(routes.stopRepeat, { params: this.#params, body: { name, queue: this.#queue, version } }),
         )
         return body.wasRepeating || version > 0
       })
@@ -78,17 +76,15 @@ export class Repeats {
   async runNow(name: string): Promise<void> {
     const body = { name: checkedName('the name', name), requestId: randomUUID() }
     await this.#call(async ask => {
-      const owner = await this.#ownerField(ask, name)
-      if (owner === null) throw unknownRepeat(this.#queue, name)
       await atPresentVersion(version =>
-        ask(requestOf(routes.runRepeat, { params: this.#params, body: { ...body, ...owner, version } })),
+        ask(
+          requestOf(routes.runRepeat, {
+            params: this.#params,
+            body: { ...body, queue: this.#queue, version },
+          }),
+        ),
       )
     })
-  }
-
-  async #ownerField(ask: Ask, name: string): Promise<ReturnType<typeof ownerFieldOf>> {
-    const { body } = await ask(requestOf(routes.listRepeats, { params: this.#params, query: { name } }))
-    return ownerFieldOf(this.#queue, body)
   }
 
   async #call<T>(call: (ask: Ask) => Promise<T>): Promise<T> {

@@ -7,12 +7,13 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { askQueue, infoOf, type NamedQueue } from './job-info.ts'
-import { findFirst } from './older-nodes.ts'
 import type { FlowJob, JobCounts, JobInfo, TrackedCounts, WhichJob } from './types.ts'
 
 export async function findJob<Value>(queue: NamedQueue, which: WhichJob): Promise<JobInfo<Value> | null> {
   const query = positionOf(which)
-  const found = await findFirst(given => askQueue(queue, routes.findJobAtStorage, { query: given }), query)
+  const found = await askQueue(queue, routes.findJobAtStorage, {
+    query: 'id' in query ? { ...query, first: true } : query,
+  })
   if (found.jobs.length > 0) return infoOf(found.jobs[0]!)
   if (!found.mayHaveMissed) return null
   throw new QueueError(
@@ -47,14 +48,13 @@ export async function cancelFlow(queue: NamedQueue, id: string): Promise<boolean
 
 export async function countJobs(queue: NamedQueue): Promise<JobCounts> {
   const view = await askQueue(queue, routes.describeQueueAtStorage, {}, queue.shared.nodes.answerMs)
-  const { available, running, waiting, blocked, schedule, isComplete, isPaused } = view
+  const { available, running, blocked, schedule, isComplete, isPaused } = view
   const { retrying, completed, dead } = phaseCountsOf(view)
   const { unsent: _, nextDueAt: __, ...tracked } = view.tracked ?? {}
   return {
     available,
     running,
     retrying,
-    waiting,
     blocked,
     scheduled: schedule?.count ?? null,
     completed,

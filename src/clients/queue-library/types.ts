@@ -152,12 +152,6 @@ export interface Queue<Value> {
   events(options?: EventOptions): Promise<AsyncIterable<JobEvent>>
   /** Runs the handler for each job, until the worker is stopped. To return accepts the job; to throw has it tried again. */
   work(handler: Handler<Value>, options?: WorkOptions<Value>): Worker
-  /** @deprecated Use `jobs({ state: 'dead' })`. Yields the dead jobs, the newest first. */
-  deadJobs(filter?: DeadFilter): AsyncIterable<JobInfo<Value>>
-  /** @deprecated Use `job`. Resolves with the status of a tracked job. Null: there is none, or it is no longer kept. */
-  status(id: string): Promise<JobStatus<Value> | null>
-  /** @deprecated Use `jobs`. Lists the tracked jobs in a state: finished ones from the newest on, and others in the order in which they run. */
-  statuses(filter: StatusFilter): Promise<JobStatus<Value>[]>
 }
 
 /** One of the two. */
@@ -293,25 +287,12 @@ export type WhichJob =
 /** The state of a job. `retrying`: in a backoff. `blocked`: by its key, or by its children. Only a tracked job is `completed`. */
 export type JobPhase = 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked' | 'completed' | 'dead'
 
-/** The older words for a `JobPhase`. `waiting`: retrying. `dying`: its dead letter is being written. `done`: accepted, removed or purged. */
-export type JobState =
-  | 'scheduled'
-  | 'available'
-  | 'running'
-  | 'waiting'
-  | 'blocked'
-  | 'dying'
-  | 'dead'
-  | 'done'
-
 /** Times are epoch milliseconds. What does not apply to its state is null. */
 export type JobInfo<Value> = {
   readonly id: string | null
   readonly name: string | null
   /** `done`: it is not tracked, and was accepted, removed or purged. */
   readonly phase: JobPhase | 'done'
-  /** The phase in older words. */
-  readonly state: JobState
   /** Undefined: it is not JSON, is too large, or may not be read. `parse` is not applied. */
   readonly value: Value | undefined
   readonly key: string | null
@@ -341,7 +322,9 @@ export type JobInfo<Value> = {
   /** Only a job has it that has completed without its result: why that could not be stored. */
   readonly resultError?: string
   /** The last ten, the oldest first. */
-  readonly failures: JobStatus<Value>['failures'] | null
+  readonly failures:
+    | readonly { readonly at: number; readonly worker: string | null; readonly reason: string }[]
+    | null
   /** Only a blocked job has it. */
   readonly blockedBy?: 'key' | 'children'
   /** Only a child has it. */
@@ -350,17 +333,8 @@ export type JobInfo<Value> = {
 
 /** A job must match all that is given. */
 export type JobFilter = {
-  /** Default: `unfinished`, which is all but the completed and the dead jobs. `delayed`: scheduled and retrying. `active`: running. `failed`: dead. `waiting` and `dying` are the older words of `JobState`. */
-  readonly state?:
-    | JobPhase
-    | 'delayed'
-    | 'active'
-    | 'failed'
-    | 'unfinished'
-    | 'all'
-    | 'waiting'
-    | 'dying'
-    | undefined
+  /** Default: `unfinished`, which is all but the completed and the dead jobs. `delayed`: scheduled and retrying. `active`: running. `failed`: dead. */
+  readonly state?: JobPhase | 'delayed' | 'active' | 'failed' | 'unfinished' | 'all' | undefined
   /** A part of the id, name, key, value, a header or the reason. */
   readonly search?: string | undefined
   /** The whole name, as it was sent. */
@@ -391,7 +365,7 @@ export type JobList<Value> = Promise<JobPage<Value>> & AsyncIterable<JobInfo<Val
 export type PurgeOptions = {
   /** Only the jobs with this key. Undefined is refused, so that a missing id cannot purge the jobs of all keys. */
   readonly key?: string | undefined
-  /** `available` has the blocked jobs too. `delayed`: scheduled and retrying. `active`: running. `failed`: dead. `waiting` is an older word for `retrying`. */
+  /** `available` has the blocked jobs too. `delayed`: scheduled and retrying. `active`: running. `failed`: dead. */
   readonly state?:
     | 'available'
     | 'running'
@@ -403,17 +377,7 @@ export type PurgeOptions = {
     | 'delayed'
     | 'active'
     | 'failed'
-    | 'waiting'
     | undefined
-}
-
-export type DeadFilter = {
-  /** A part of the reason. */
-  readonly reason?: string | undefined
-  /** A part of the id, key, value, a header or the reason. */
-  readonly search?: string | undefined
-  /** Comparisons on the value, such as `customer = "c-7"`. */
-  readonly where?: string | undefined
 }
 
 /** Null: that count is not known now, or the user may not see it. */
@@ -422,8 +386,6 @@ export type JobCounts = {
   readonly running: number
   /** In a backoff. */
   readonly retrying: number
-  /** @deprecated Use `retrying`, which is the same. */
-  readonly waiting: number
   /** By their keys, or by their children. */
   readonly blocked: number
   readonly scheduled: number | null
@@ -495,49 +457,6 @@ export type TrackedCounts = Readonly<Record<TrackedState | 'completedTotal' | 'f
   readonly limitedUntil: number | null
   /** Left out: no job waits for its children. */
   readonly waitingChildren?: number
-}
-
-/** Times are epoch milliseconds. */
-export type JobStatus<Value> = {
-  readonly id: string
-  readonly name: string | null
-  readonly state: TrackedState
-  /** `parse` is not applied. */
-  readonly value: Value
-  readonly key: string | null
-  /** 0: it has none. */
-  readonly priority: number
-  readonly addedAt: number
-  readonly dueAt: number | null
-  /** Of its last attempt. */
-  readonly startedAt: number | null
-  readonly finishedAt: number | null
-  /** Those that have ended, and count. */
-  readonly attempts: number
-  /** Null: those of its queue. */
-  readonly attemptsMax: number | null
-  /** How often a worker has got it. */
-  readonly starts: number
-  /** How often its lock has expired. */
-  readonly stalls: number
-  readonly worker: string | null
-  readonly progress: unknown
-  readonly result: unknown
-  /** The last ten, the oldest first. */
-  readonly failures: readonly {
-    readonly at: number
-    readonly worker: string | null
-    readonly reason: string
-  }[]
-  readonly logLines: number
-}
-
-export type StatusFilter = {
-  readonly state: TrackedState
-  /** The number of jobs to skip. Default: 0. */
-  readonly skip?: number | undefined
-  /** Up to 1,000. Default: 100. */
-  readonly limit?: number | undefined
 }
 
 export type WaitOptions = {

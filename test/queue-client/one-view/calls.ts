@@ -7,8 +7,6 @@ import { failureOf } from '../scene.ts'
 import { DELAY_MS, JOB_NAME, PROGRESS, REASON, RESULT } from './kinds.ts'
 import { becomes, type Cell, isGone, OTHER_WORDS, RETRIED, type Rows, VALUE } from './table.ts'
 
-const OLDER_STATES: Record<string, string> = { retrying: 'waiting', completed: 'done' }
-
 export function hasFailed({ phase }: Cell): boolean {
   return phase === 'retrying' || phase === 'dead'
 }
@@ -22,8 +20,8 @@ export const LOOKING_CALLS: Rows['looking'] = {
     const { queue, id, kind, phase, shown } = cell
     const job = (await queue.job(id))!
     assert.deepEqual(
-      [job.id, job.phase, job.state, job.value, job.reason],
-      [id, shown, OLDER_STATES[phase] ?? phase, VALUE, hasFailed(cell) ? REASON : null],
+      [job.id, job.phase, job.value, job.reason],
+      [id, shown, VALUE, hasFailed(cell) ? REASON : null],
     )
     const hasRun = hasFailed(cell) || phase === 'running' || phase === 'completed'
     const remembered = [
@@ -44,7 +42,6 @@ export const LOOKING_CALLS: Rows['looking'] = {
     assert.deepEqual(await queue.jobs({ state: phase }), count === 0 ? [] : [await queue.job(id)])
     for (const state of ['delayed', 'active', 'failed'] as const)
       assert.equal(await timesListed(cell, { state }), Number(OTHER_WORDS[phase] === state), state)
-    assert.equal(await timesListed(cell, { state: 'waiting' }), Number(phase === 'retrying'))
     assert.equal(await timesListed(cell, {}), Number(phase !== 'completed' && phase !== 'dead'))
   },
 
@@ -69,18 +66,6 @@ export const LOOKING_CALLS: Rows['looking'] = {
       PHASES.map(one => counts[one]),
       PHASES.map(one => expected[one] ?? 0),
     )
-    assert.equal(counts.waiting, counts.retrying)
-  },
-
-  async 'the older calls tell the same'({ queue, id, kind, phase }) {
-    assert.deepEqual(
-      (await Array.fromAsync(queue.deadJobs())).map(job => job.id),
-      phase === 'dead' ? [id] : [],
-    )
-    const status = await queue.status(id)
-    if (kind === 'plain') return assert.equal(status, null)
-    assert.equal(status!.state, OTHER_WORDS[phase] ?? (phase === 'completed' ? phase : 'waiting'))
-    assert.deepEqual((await queue.statuses({ state: status!.state })).at(-1), status)
   },
 
   async 'result() tells how a tracked job has ended'({ queue, id, kind, phase }) {

@@ -1,6 +1,7 @@
 // Runs checks on a job of each kind in each state, in queues of the run's kind.
 
 import { after, before, describe, test } from 'node:test'
+import { countDying } from '../../../harness/statuses.ts'
 import { until } from '../../../harness/until.ts'
 import type { JobPhase, Queue } from '../../../src/clients/queue-library/index.ts'
 import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
@@ -140,7 +141,7 @@ export async function becomes({ queue, id }: Cell, phase: JobPhase | 'done'): Pr
       const [job, all] = [await queue.job(id), await queue.jobs({ state: 'all' })]
       const listed = all.filter(one => one.id === id)
       seen = `${job?.phase} [${listed.map(one => one.phase)}]`
-      const isDying = listed.some(({ state }) => state === 'dying')
+      const isDying = phase === 'dead' && (await countDying(queue)) > 0
       if (isDying || seen !== `${phase} [${phase === 'done' ? '' : phase}]`) return false
       const counts = await queue.counts()
       return PHASES.every(one => counts[one] === all.filter(job => job.phase === one).length)

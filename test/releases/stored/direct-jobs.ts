@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { countDying } from '../../../harness/statuses.ts'
 import { until, within } from '../../../harness/until.ts'
 import { type JobPhase, type Queue, Reject, Retry } from '../../../src/clients/queue-library/index.ts'
 import { QUEUES_CAN_BE_DIRECT, QUEUES_CAN_BE_FAIR } from '../../../src/shared/metadata/features.ts'
@@ -15,7 +16,7 @@ const LARGE_RESULT = 'r'.repeat(2_000)
 export async function reaches(queue: Queue<string>, id: string, phase: JobPhase): Promise<void> {
   await until(`${id} is ${phase}`, async () => {
     const job = await queue.job(id)
-    return job?.phase === phase && job.state !== 'dying'
+    return job?.phase === phase && (phase !== 'dead' || (await countDying(queue)) === 0)
   })
 }
 

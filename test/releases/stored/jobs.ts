@@ -101,7 +101,7 @@ export const jobControl: Subject = {
     await reports.send('delayed', { id: 'delayed', unique: 'untilDone', delay: '300d' })
     await until(
       'the job is in its queue',
-      async () => (await reports.job('unfinished'))?.state === 'available',
+      async () => (await reports.job('unfinished'))?.phase === 'available',
     )
     assert.equal(await reports.remove(await reports.send('removed')), true)
   },

@@ -1,6 +1,7 @@
 // The states of queues that a migration has to carry over, each in a queue of its own. A job's value says what is special about it.
 
 import assert from 'node:assert/strict'
+import { countDying } from '../../../harness/statuses.ts'
 import { until } from '../../../harness/until.ts'
 import type { Queue } from '../../../src/clients/queue-library/index.ts'
 import { DIRECT, QUIETLY } from './direct-jobs.ts'
@@ -34,7 +35,7 @@ async function linesOf(queue: Queue<string>): Promise<string[]> {
 async function hasDead(queue: Queue<string>, count: number): Promise<void> {
   await until(`${count} dead jobs of ${queue.name}`, async () => {
     const dead = await queue.jobs({ state: 'dead' })
-    return dead.length === count && dead.every(({ state }) => state !== 'dying')
+    return dead.length === count && (await countDying(queue)) === 0
   })
 }
 

@@ -72,7 +72,7 @@ export const shareGroups: Subject = {
       await consume(scene, entry, VALUES.length * entry[1].length, verdictIn)
     await until('the dead letter is written', async () => {
       const [dead] = await connection.queue('shared-jobs').jobs({ state: 'dead' })
-      return dead?.state === 'dead'
+      return dead?.phase === 'dead'
     })
     await write(['unread'])
   },

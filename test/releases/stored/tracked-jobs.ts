@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { storedStatus, storedStatuses } from '../../../harness/statuses.ts'
 import { until, within } from '../../../harness/until.ts'
 import { type Queue, Reject, type TrackedState } from '../../../src/clients/queue-library/index.ts'
 import { JOBS_ARE_TRACKED } from '../../../src/shared/metadata/features.ts'
@@ -11,11 +12,11 @@ export const STATES = ['delayed', 'prioritized', 'waiting', 'active', 'completed
 export const errorOf = (message: string) => Object.assign(new Error(message), { stack: `Error: ${message}` })
 
 async function reaches(queue: Queue<string>, id: string, state: TrackedState): Promise<void> {
-  await until(`${id} is ${state}`, async () => (await queue.status(id))?.state === state)
+  await until(`${id} is ${state}`, async () => (await storedStatus(queue, id))?.state === state)
 }
 
 async function statusesOf(queue: Queue<string>) {
-  const lists = STATES.map(async state => [state, await queue.statuses({ state })] as const)
+  const lists = STATES.map(async state => [state, await storedStatuses(queue, { state })] as const)
   return Object.fromEntries(await Promise.all(lists))
 }
 
@@ -28,7 +29,7 @@ export async function eventsOf(scene: Scene, queue: string): Promise<unknown[]> 
 export async function afterStall(scene: Scene, queue: string, { read }: Subject): Promise<unknown> {
   await using connection = connectTo(scene)
   await until(`no job of ${queue} is active`, async () => {
-    return (await connection.queue(queue).statuses({ state: 'active' })).length === 0
+    return (await storedStatuses(connection.queue(queue), { state: 'active' })).length === 0
   })
   const { events, ...rest } = (await read(scene)) as { events: { event: string }[] }
   const stall = events.findIndex(({ event }) => event === 'stalled')
@@ -65,7 +66,7 @@ export const trackedJobs: Subject = {
     await videos.runNow('leap')
     for (const id of ['completed', 'leap']) await reaches(videos, id, 'completed')
     await reaches(videos, 'failed', 'failed')
-    await until('the attempt has failed', async () => (await videos.status('backoff'))?.attempts === 1)
+    await until('the attempt has failed', async () => (await storedStatus(videos, 'backoff'))?.attempts === 1)
     await worker.stop()
     await until('the dead letter is written', async () => {
       return (await scene.get('/queues/videos/letters')).letters.length === 1
@@ -140,7 +141,7 @@ export const trackedJobs: Subject = {
     await videos.runNow('leap')
     await until(
       'the cron job has run',
-      async () => (await videos.status('leap'))?.result === 'leap, attempt 1',
+      async () => (await storedStatus(videos, 'leap'))?.result === 'leap, attempt 1',
     )
     assert.equal(await videos.remove('active'), true)
     assert.deepEqual(ran.slice(3).sort(), ['backoff', 'delayed', 'failed', 'leap'])

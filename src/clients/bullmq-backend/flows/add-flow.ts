@@ -12,7 +12,6 @@ import { requireFit } from '../bulk-size.ts'
 import { addOf, delayMsOf, ifFailedOf } from '../job-json.ts'
 import type { Link } from '../link.ts'
 import { jobKeyOf, queueKeyOf } from '../names.ts'
-import { requireFlows } from '../older-nodes.ts'
 import { isAboutJob, isRefusal, missingParent, otherParent } from '../refusals.ts'
 
 type Entry = Parameters<IQueueBackend['addFlow']>[0][number]
@@ -96,7 +95,8 @@ async function prepared(
   const fault = flowFault({ queue: link.queue, id }, descendants)
   if (fault !== null) throw new QueueError('INVALID_ARGUMENT', fault)
   await Promise.all([
-    requireFlows(link, 'flows need', id),
+    // So a bulk adds no flow if the user may not send to one of its queues. A worker adds children under its lock.
+    link.claimOf(id) ?? link.jobBytesMax(),
     ...Array.from(new Set(all.map(node => linkTo(node.queueKey))), one => one.ready()),
   ])
 

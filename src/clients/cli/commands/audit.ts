@@ -118,6 +118,6 @@ function explainAbsence(error: unknown): never {
   if (!(error instanceof RequestFailed && error.code === 'UNKNOWN_TOPIC')) throw error
   throw new RequestFailed(
     error.code,
-    'this cluster has no audit log. It needs metadata.version 17 (dmq features), and a mode that is not open (dmq security)',
+    'this cluster has no audit log. It needs a mode that is not open (dmq security)',
   )
 }

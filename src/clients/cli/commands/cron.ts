@@ -11,7 +11,6 @@ import {
   isOfQueue,
   outcomeOfRun,
   outcomesQueryOf,
-  ownerFieldOf,
   unknownRepeat,
 } from '../../../shared/protocol/rest/client/repeat-calls.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
@@ -34,25 +33,19 @@ type RepeatFlags = {
   readonly overlap?: 'skip' | 'allow'
 }
 
-type Verb = 'set' | 'list' | 'run' | 'pause' | 'resume' | 'delete'
-
 export function cron(program: Command): void {
   const group = program.command('cron').description('repeating jobs: set, list, run, pause and delete them')
-  cronCommands(group, verb => verb)
+  setCommand(group)
+  listCommand(group)
+  runCommand(group)
+  pauseCommands(group)
+  deleteCommand(group)
 }
 
-export function cronCommands(group: Command, nameOf: (verb: Verb) => string): void {
-  setCommand(group, nameOf('set'))
-  listCommand(group, nameOf('list'))
-  runCommand(group, nameOf('run'))
-  pauseCommands(group, nameOf)
-  deleteCommand(group, nameOf('delete'))
-}
-
-function setCommand(group: Command, word: string): void {
+function setCommand(group: Command): void {
   queueCommand(
     group,
-    word,
+    'set',
     'define a repeating job (a cron job), or change it: what is left out stays as it is',
     `reports daily --cron '30 2 * * *' --zone Europe/Berlin --value '{"kind":"sales"}'`,
     'reports poll --every 5m',
@@ -121,10 +114,10 @@ function definitionOf(flags: RepeatFlags, before: RepeatView | undefined) {
   }
 }
 
-function listCommand(group: Command, word: string): void {
+function listCommand(group: Command): void {
   queueCommand(
     group,
-    word,
+    'list',
     'list the repeating jobs, with their next and skipped runs, and how the last one has ended',
     'reports',
   ).action(
@@ -146,8 +139,8 @@ function listCommand(group: Command, word: string): void {
   )
 }
 
-function runCommand(group: Command, word: string): void {
-  queueCommand(group, word, 'run a repeating job now, beside its usual times', 'reports daily')
+function runCommand(group: Command): void {
+  queueCommand(group, 'run', 'run a repeating job now, beside its usual times', 'reports daily')
     .argument('<name>')
     .action(
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
@@ -161,8 +154,13 @@ function runCommand(group: Command, word: string): void {
     )
 }
 
-function deleteCommand(group: Command, word: string): void {
-  queueCommand(group, word, 'delete a repeating job; its runs that are in the queue stay', 'reports daily')
+function deleteCommand(group: Command): void {
+  queueCommand(
+    group,
+    'delete',
+    'delete a repeating job; its runs that are in the queue stay',
+    'reports daily',
+  )
     .argument('<name>')
     .action(
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
@@ -185,7 +183,7 @@ function deleteCommand(group: Command, word: string): void {
     )
 }
 
-function pauseCommands(group: Command, nameOf: (verb: Verb) => string): void {
+function pauseCommands(group: Command): void {
   for (const [verb, route, description] of [
     [
       'pause',
@@ -194,7 +192,7 @@ function pauseCommands(group: Command, nameOf: (verb: Verb) => string): void {
     ],
     ['resume', routes.resumeRepeat, 'let a paused repeating job run again, from its next time on'],
   ] as const)
-    queueCommand(group, nameOf(verb), description, 'reports daily')
+    queueCommand(group, verb, description, 'reports daily')
       .argument('<name>')
       .action(
         onQueue(async (session, queue, _flags, { args: [, name] }) => {
@@ -214,7 +212,7 @@ function changeRepeat<T>(
   { queue, name }: { readonly queue: string; readonly name: string },
   change: (
     schedule: string,
-    which: { name: string; queue?: string; version: number },
+    which: { name: string; queue: string; version: number },
     isBullmq: boolean,
   ) => Promise<T>,
 ): Promise<T> {
@@ -224,14 +222,12 @@ function changeRepeat<T>(
       .catch(asFailure)
     // The change then names the permission that it needs.
     if (listed instanceof RequestFailed && listed.code !== 'TOPIC_AUTHORIZATION_FAILED') throw listed
-    const owner = listed instanceof RequestFailed ? {} : ownerFieldOf(queue, listed)
-    if (owner === null) throw unknownRepeat(queue, name)
     const isBullmq = !(listed instanceof RequestFailed) && listed.repeats[0]?.isBullmq === true
-    return atPresentVersion(version => change(topic, { name, ...owner, version }, isBullmq))
+    return atPresentVersion(version => change(topic, { name, queue, version }, isBullmq))
   })
 }
 
-/** Who may only send is not told how runs have ended, and a node of 0.5 cannot tell. The list is worth having without that. */
+/** Who may only send is not told how runs have ended. The list is worth having without that. */
 async function withOutcomes(
   client: RestClient,
   groupId: string,

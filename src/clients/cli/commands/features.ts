@@ -4,7 +4,6 @@ import { commandLine } from '../../../shared/base/command-line.ts'
 import type { FeaturesSchema } from '../../../shared/protocol/rest/feature-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
-import { withOlderController } from '../older-nodes.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
@@ -38,7 +37,7 @@ export function features(program: Command): void {
 
         const validateOnly = options.dryRun === true
         const body = { features: { [feature]: level }, validateOnly }
-        const answer = await client.call(routes.updateFeatures, { body }).catch(withOlderController)
+        const answer = await client.call(routes.updateFeatures, { body })
         print(answer.features, () =>
           validateOnly
             ? `every node supports ${feature} ${level}: nothing was changed`

@@ -2,7 +2,6 @@ import type { Command } from 'commander'
 import { PHASES_OF, STATE_FILTERS, type StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { wholeNumber } from '../arguments.ts'
-import { searchNeedsUpgrade } from '../older-nodes.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
 import { foundJobsText } from '../queues/job-texts.ts'
 import { countByReason, searchPage } from '../queues/many-jobs.ts'
@@ -46,9 +45,7 @@ export function listCommand(group: Command): void {
 
 async function listJobs(session: Session, groupId: string, flags: ListFlags): Promise<void> {
   const { state = 'all', after, limit } = flags
-  const page = await searchPage(session, groupId, { ...filterIn(flags), state, after, limit }).catch(
-    searchNeedsUpgrade,
-  )
+  const page = await searchPage(session, groupId, { ...filterIn(flags), state, after, limit })
   session.print(page, () => foundJobsText(page.jobs))
   if (!page.isComplete)
     session.note('JOBS_MISSING', 'a partition has no leader, so some of its jobs are missing')

@@ -37,10 +37,10 @@ export function whichOf(command: Command): WhichJob {
     : { partition: Number(partition), offset: Number(offset) }
 }
 
-export function showCommand(group: Command, name: string): void {
+export function showCommand(group: Command): void {
   jobCommand(
     group,
-    name,
+    'show',
     'find a job, and show its state, attempts, failures, result and flow',
     '<job>',
   ).action(

@@ -6,9 +6,9 @@ import { phaseOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { duration } from '../arguments.ts'
-import { onQueue, queueCommand } from '../queues/queue-access.ts'
+import { onQueue } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'
-import { eventReader, statusOf, WAIT_MS } from './job-reports.ts'
+import { eventReader, WAIT_MS } from './job-reports.ts'
 import { findJobs, jobCommand, whichOf } from './job-show.ts'
 
 /** A job that is not tracked has no events. */
@@ -61,30 +61,6 @@ async function waitForJob(session: Session, groupId: string, command: Command, e
     if (status === undefined && offset !== null) which = { partition: partition!, offset }
     await (status === undefined ? sleep(Math.min(POLL_MS, end - Date.now())) : watch!(status.id, end))
   }
-}
-
-/** It prints the status, and does not wait unless it is told to. */
-export function olderResultCommand(group: Command): void {
-  queueCommand(
-    group,
-    'result',
-    'print the result of a tracked job; fails if the job has failed or is unfinished',
-    'reports may --wait 10m',
-  )
-    .argument('<id>')
-    .option('--wait <duration>', 'how long to wait for the job to finish', duration, 0)
-    .action(
-      onQueue<Required<WaitFlags>>(async (session, groupId, { wait }, { args: [, id] }) => {
-        const end = Date.now() + wait
-        for (const watch = await watchEvents(session, groupId); ; await watch(id!, end)) {
-          const { status } = await statusOf(session, groupId, id!)
-          if (status.state === 'completed') return session.print(status, () => resultText(status))
-          if (status.state === 'failed') throw failed(status.failures.at(-1)?.reason)
-          if (Date.now() >= end)
-            throw new RequestFailed('JOB_UNFINISHED', `the job is ${status.state}. --wait waits for it`)
-        }
-      }),
-    )
 }
 
 function resultText({ result, resultError }: JobStatus): string {

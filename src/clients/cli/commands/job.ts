@@ -11,7 +11,7 @@ export function job(program: Command): void {
   const group = program.command('job').description('the jobs of a queue: send, list, retry and remove them')
   sendCommand(group)
   listCommand(group)
-  showCommand(group, 'show')
+  showCommand(group)
   retryCommand(group)
   removeCommand(group)
   cancelFlowCommand(group)

@@ -10,7 +10,6 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { keySettingsText, keyStopText, NO_KEYS } from '../../../shared/protocol/rest/texts/key-text.ts'
 import { keyInRequest } from '../../queue-library/key-in-request.ts'
 import { wholeNumber } from '../arguments.ts'
-import { keysNeedUpgrade } from '../older-nodes.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { age, cell, ID_LENGTH } from '../queues/queue-texts.ts'
 import { table } from '../table.ts'
@@ -44,9 +43,10 @@ export function keyCommands(group: Command): void {
     .option('-n, --limit <n>', 'the most keys to list (default: 20)', wholeNumber)
     .action(
       onQueue<KeysAsked>(async ({ client, print }, groupId, { key, by, search, limit }) => {
-        const list = await client
-          .call(routes.listKeys, { params: { groupId }, query: { ...keyInRequest(key), by, search, limit } })
-          .catch(keysNeedUpgrade)
+        const list = await client.call(routes.listKeys, {
+          params: { groupId },
+          query: { ...keyInRequest(key), by, search, limit },
+        })
         const more = list.total - list.keys.length
         const none = search === undefined ? NO_KEYS[by ?? 'largest'] : 'no key matches'
         print(list, () =>
@@ -101,9 +101,7 @@ export function keyCommands(group: Command): void {
           command.error(
             'error: give --pause, --resume, --reset, a weight or a limit. dmq queue keys shows the present ones',
           )
-        const view = await client
-          .call(routes.setKey, { params: { groupId }, body: { key, ...changes } })
-          .catch(keysNeedUpgrade)
+        const view = await client.call(routes.setKey, { params: { groupId }, body: { key, ...changes } })
         if (view.warning !== undefined) process.stderr.write(`warning: ${view.warning}\n`)
         print(view, () => keysText([view]))
       }),

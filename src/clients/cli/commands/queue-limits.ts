@@ -1,12 +1,10 @@
 import { type Command, Option } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
 import { keyed } from '../../../shared/protocol/rest/client/keyed-request.ts'
-import { sendSettings } from '../../../shared/protocol/rest/client/newer-settings.ts'
 import type { LimitsBody } from '../../../shared/protocol/rest/queue-limit-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName, wholeNumber } from '../arguments.ts'
-import { tooOld } from '../older-nodes.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 
 type LimitFlags = Omit<LimitsBody, 'isPinned'> & { readonly pin?: true; readonly unpin?: true }
@@ -62,10 +60,8 @@ export function limitCommand(group: Command): void {
           command.error(
             'error: give a limit, such as --rate 10/1m, or --pin or --unpin. dmq queue describe shows the present ones',
           )
-        const { body: answer } = await sendSettings(
-          body,
-          body => client.exchange(keyed(requestOf(routes.limitQueue, { params: { groupId }, body }))),
-          tooOld,
+        const { body: answer } = await client.exchange(
+          keyed(requestOf(routes.limitQueue, { params: { groupId }, body })),
         )
         const lasting = answer.isPinned
           ? 'They are pinned, so createQueue leaves them alone until --unpin'

@@ -37,8 +37,7 @@ export function purge(group: Command): void {
     .addOption(
       stateOption(
         `only the jobs in this state. available has the blocked ones too; ${STATE_WORDS}`,
-        PURGED_STATES.filter(word => word !== 'waiting'),
-        'waiting',
+        PURGED_STATES,
       ),
     )
     .addOption(new Option('--dead', 'the same as --state dead').conflicts('state'))

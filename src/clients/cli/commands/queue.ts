@@ -6,7 +6,6 @@ import { printable } from '../../../shared/base/printable.ts'
 import { OF_BULLMQ } from '../../../shared/metadata/share-config.ts'
 import { flowSentences } from '../../../shared/protocol/rest/client/change-all.ts'
 import { keyed } from '../../../shared/protocol/rest/client/keyed-request.ts'
-import { sendSettings } from '../../../shared/protocol/rest/client/newer-settings.ts'
 import type {
   CreatedQueue,
   CreateQueueBody,
@@ -16,14 +15,12 @@ import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { amount, duration, typedName, wholeNumber } from '../arguments.ts'
 import { configEntry } from '../config-entry.ts'
-import { tooOld } from '../older-nodes.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { keyCommands } from './queue-keys.ts'
 import { limitCommand, limitOptions, limitsIn } from './queue-limits.ts'
-import { olderCommands } from './queue-older.ts'
 import { purge } from './queue-purge.ts'
 import { receiveCommand } from './queue-receive.ts'
 import { redrive } from './queue-redrive.ts'
@@ -42,7 +39,6 @@ export function queue(program: Command): void {
   purge(group)
   receiveCommand(group)
   remove(group)
-  olderCommands(group)
 }
 
 type CreateFlags = Omit<CreateQueueBody, 'name'> & {
@@ -154,7 +150,7 @@ function create(group: Command): void {
           config,
           topicConfig,
         }
-        const created = await sendSettings(body, body => client.call(routes.createQueue, { body }), tooOld)
+        const created = await client.call(routes.createQueue, { body })
         if (flags.direct === true && !created.createdTopics.includes(created.topic))
           note(
             'QUEUE_IS_DIRECT',

@@ -57,7 +57,7 @@ export function reassign(program: Command): void {
     .action(async (_options: object, command: Command) => {
       await inSession(command, async ({ client, print }) => {
         const { reassignments } = await client.call(routes.listReassignments)
-        // Controllers of earlier releases do not know this request.
+        // Only the controller tells the copies, and the moves are worth showing without one.
         const { copies } = await client.call(routes.listCopies).catch(() => ({ copies: [] }))
 
         const isOf =

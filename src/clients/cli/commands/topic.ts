@@ -114,7 +114,7 @@ function describe(group: Command): void {
     .action(async (name: string, _options: object, command: Command) => {
       await inSession(command, async ({ client, print }) => {
         const view = await client.call(routes.describeTopic, { params: { name } })
-        // Controllers of earlier releases do not know this request.
+        // Only the controller tells the logs, and the rest is worth showing without one.
         const logs = await client
           .call(routes.topicLogs, { params: { name } })
           .catch(() => ({ partitions: [] }))

@@ -119,10 +119,7 @@ async function reasonsAt(http: HttpClient, url: string, route: Probe): Promise<r
   const { answer, cause } = failure
   if (answer === null) return [`it does not answer (${lineOf(cause)})`]
   if (answer.status === 404)
-    throw new RequestFailed(
-      'NOT_FOUND',
-      `${url}${route.path} does not exist. Only storage nodes have it, and not those of earlier releases`,
-    )
+    throw new RequestFailed('NOT_FOUND', `${url}${route.path} does not exist. Only storage nodes have it`)
   const { reasons = [] } = (answer.body ?? {}) as Partial<AnswerOf<Probe>>
   return reasons.length > 0 ? reasons : [`it answers with status ${answer.status}`]
 }

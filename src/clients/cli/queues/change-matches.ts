@@ -4,12 +4,11 @@ import { counted } from '../../../shared/base/counted.ts'
 import {
   type Change,
   type ChangeSums,
+  changeAll,
   NOTHING_CHANGED,
 } from '../../../shared/protocol/rest/client/change-all.ts'
-import { changeAllAnywhere, type OlderCalls } from '../../../shared/protocol/rest/client/older-change-all.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { changeDead, countFound, searchNeedsUpgrade } from '../older-nodes.ts'
 import type { Session } from '../session.ts'
 
 export const DONE = { retry: 'retried', remove: 'removed', purge: 'dropped' } as const
@@ -19,12 +18,6 @@ const PROGRESS_MS = 2_000
 export async function changeMatches(session: Session, groupId: string, change: Change): Promise<ChangeSums> {
   const { client, note } = session
   const params = { groupId }
-  const calls: OlderCalls = {
-    change: body => client.call(routes.changeJobs, { params, body }),
-    purge: body => client.call(routes.purgeQueue, { params, body }),
-    other: phase =>
-      change.dryRun ? countFound(session, groupId, change, phase) : changeDead(session, groupId, change),
-  }
   const textOf = ({ changed }: ChangeSums): string => `${counted(changed, 'job')} ${DONE[change.action]}`
   let sums = NOTHING_CHANGED
   let toldAt = performance.now()
@@ -38,9 +31,9 @@ export async function changeMatches(session: Session, groupId: string, change: C
     )
   }
   try {
-    sums = await changeAllAnywhere(calls, change, onProgress)
+    sums = await changeAll(body => client.call(routes.changeJobs, { params, body }), change, onProgress)
   } catch (error) {
-    if (change.dryRun || sums.changed === 0) return searchNeedsUpgrade(error)
+    if (change.dryRun || sums.changed === 0) throw error
     const failure = asFailure(error)
     throw failure.reworded({ message: `${textOf(sums)}, and others may be left: ${failure.message}` })
   }

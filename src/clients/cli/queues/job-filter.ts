@@ -35,9 +35,6 @@ export function filterIn({ jobName, key, reason, search, where }: DeadFilter): D
   return given.length === 0 ? undefined : Object.fromEntries(given)
 }
 
-/** The older words are taken, and not shown. */
-export function stateOption(description: string, words: readonly string[], ...older: string[]): Option {
-  const option = new Option('--state <state>', description).choices(words)
-  const check = option.parseArg!
-  return option.argParser(word => (older.includes(word) ? word : check(word, word)))
+export function stateOption(description: string, words: readonly string[]): Option {
+  return new Option('--state <state>', description).choices(words)
 }

@@ -31,7 +31,6 @@ export function age(ms: number): string | null {
 export const STATES_MEAN =
   'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones wait for their key, or for their children. Only tracked jobs are COMPLETED.'
 
-/** A node of 0.6 tells no `displayName`. */
 function shownNameOf({ name, displayName = name }: QueueRow): string {
   return displayName
 }

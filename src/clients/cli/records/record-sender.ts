@@ -1,18 +1,16 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { HttpClient } from '../../../shared/io/http-client.ts'
 import { exchange } from '../../../shared/protocol/rest/client/call.ts'
-import { retriable } from '../../../shared/protocol/rest/client/client.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { Failover } from '../../../shared/protocol/rest/client/ticket-writer.ts'
 import { TicketWriter } from '../../../shared/protocol/rest/client/ticket-writer.ts'
 import type { WrittenLine } from '../../../shared/protocol/rest/record-schemas.ts'
-import { ticketIn } from '../../../shared/protocol/rest/record-writes.ts'
 import type { RestAnswer, RestRequest } from '../../../shared/protocol/rest/request.ts'
 import type { Session } from '../session.ts'
 import type { JobAdder } from './added-jobs.ts'
 import { StorageNodes } from './storage-nodes.ts'
 
-/** A node that takes longer counts as gone. One of an older release waits 30 s for a leader. */
+/** A node that takes longer counts as gone. */
 const ANSWER_MS = { withTicket: 10_000, without: 60_000 }
 const RETRY_MS = 100
 /** A node that hangs takes all the time that there is. Others are tried all the same. */
@@ -75,24 +73,11 @@ export class RecordSender {
   }
 
   async #ask(request: RestRequest): Promise<RestAnswer> {
-    const isNewNode = this.#url === null
     const url = this.#url ?? (await this.#nodes.next())
     this.#url = null
-    if (isNewNode && !this.#isDirect && request.isIdempotent && request.body !== '')
-      await this.#requireTickets(url)
     const response = await this.#exchange(url, request)
     this.#url = url
     return response
-  }
-
-  /** A node of release 0.2 would ignore the ticket of a request that it takes over, and write the records again. */
-  async #requireTickets(url: string): Promise<void> {
-    const why = await this.#exchange(url, this.#writer.request('new', '', false)).then(
-      response =>
-        ticketIn(response) === null ? `${url} is of an older release, and cannot take over` : null,
-      error => retriable(error).message,
-    )
-    if (why !== null) throw new RequestFailed('UNREACHABLE', why, undefined, { mayRetry: true })
   }
 
   async #exchange(url: string, request: RestRequest): Promise<RestAnswer> {

@@ -4,7 +4,6 @@ import { RequestFailed } from '../../../shared/protocol/rest/client/request-fail
 import type { UnsupportedItem } from '../../../shared/protocol/rest/registry-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { COPY_OF, SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../../shared/protocol/rest/schemas-topic.ts'
-import { nullIfNoRoute } from '../older-nodes.ts'
 import type { Session } from '../session.ts'
 
 /** `--json` has all. */
@@ -20,7 +19,7 @@ export async function adopt(session: Session, isDryRun: boolean): Promise<void> 
       'INVALID_REQUEST',
       `${SCHEMAS_TOPIC} is still being copied. End that first, with dmq copy --finish`,
     )
-  const unsupported = await client.call(routes.listUnsupported, {}).catch(nullIfNoRoute)
+  const unsupported = await client.call(routes.listUnsupported, {})
   if (!isDryRun) await client.call(routes.updateTopic, { params, body: { config: SCHEMAS_CONFIG } })
   const outcome = isDryRun
     ? `${SCHEMAS_TOPIC} was not changed`

@@ -2,7 +2,6 @@ import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { ServerView } from '../../../shared/protocol/rest/server-schemas.ts'
-import { olderObstacles, olderTroubles } from '../older-nodes.ts'
 import { leaderView } from '../quorum-read.ts'
 
 /** Returns why the cluster cannot do without the server of a broker. */
@@ -11,9 +10,8 @@ export async function obstaclesToStop(
   brokerId: number,
   timeoutMs: number,
 ): Promise<string[]> {
-  const quorum = await leaderView(client, timeoutMs)
+  await leaderView(client, timeoutMs)
   const servers = await serversAt(client)
-  if (servers === null) return olderObstacles(client, quorum, brokerId)
   const server = servers.find(({ brokerIds }) => brokerIds.includes(brokerId))
   if (server === undefined) throw new RequestFailed('UNKNOWN_BROKER', `broker ${brokerId} is not registered`)
   return server.obstacles.map(({ what }) => what)
@@ -25,22 +23,15 @@ export async function obstaclesToRoll(
   first: number | null,
   timeoutMs: number,
 ): Promise<string[]> {
-  const quorum = await leaderView(client, timeoutMs)
+  await leaderView(client, timeoutMs)
   const servers = await serversAt(client)
-  if (servers === null) return olderTroubles(client, quorum, first)
   return servers
     .filter(({ state, brokerIds }) => state !== 'UP' && !brokerIds.some(id => id === first))
     .filter(({ brokerIds, metadataNodeId }) => brokerIds.length > 0 || metadataNodeId! + 100 !== first)
     .map(({ name, state, trouble }) => `the server of ${name} is ${state.toLowerCase()} (${trouble})`)
 }
 
-/** Null: the controller is of an earlier release. */
-async function serversAt(client: RestClient): Promise<readonly ServerView[] | null> {
-  try {
-    // A controller that has just been cut off must not say yes.
-    return (await client.call(routes.listServers, { query: { consistency: 'linearizable' } })).servers
-  } catch (error) {
-    if (error instanceof RequestFailed && error.answer?.status === 404) return null
-    throw error
-  }
+async function serversAt(client: RestClient): Promise<readonly ServerView[]> {
+  // A controller that has just been cut off must not say yes.
+  return (await client.call(routes.listServers, { query: { consistency: 'linearizable' } })).servers
 }

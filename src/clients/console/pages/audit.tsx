@@ -90,8 +90,7 @@ export function AuditPage(): VNode {
 function Events({ events, error }: Found): VNode {
   if (error?.code === 'TOPIC_AUTHORIZATION_FAILED' || error?.code === 'UNAUTHENTICATED')
     return <NoRight to="read the audit log" />
-  if (error?.code === 'UNKNOWN_TOPIC')
-    return <Empty>This cluster has no audit log. A secure one has, from metadata.version 17 on.</Empty>
+  if (error?.code === 'UNKNOWN_TOPIC') return <Empty>This cluster has no audit log. A secure one has.</Empty>
   if (error !== null) return <Problem error={error} />
   if (events.length === 0) return <Empty>No event matches.</Empty>
   return (

@@ -138,7 +138,6 @@ export class OwnChildren {
   }
 
   #descendantsOf(children: Iterable<NewChild>): Descendant[] {
-    // A node of 0.6 would refuse the changes of other jobs too.
     if (this.#status?.position?.partition !== NO_PARTITION) throw this.#notDirect()
     return descendantsOf({ queue: this.#queue, id: this.#attempt.id }, children, this.#isLossy)
   }

@@ -103,7 +103,7 @@ export function verdictOf(
   }
 }
 
-/** The cluster has the same rule for a child, but nodes of 0.7 cannot be told why a result is missing. */
+/** A child fails without its result, since its parent would miss that. */
 export function verdictWithoutResult(isChild: boolean, cause: unknown): Verdict {
   const why = firstCharacters(textOf(cause), TRACKED_LIMITS.reasonLength).toWellFormed()
   return isChild

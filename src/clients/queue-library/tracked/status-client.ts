@@ -1,14 +1,11 @@
-import type { JobStatus as WireStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { checked, checkedName } from '../checks.ts'
-import { invalid, QueueError } from '../errors.ts'
-import { parsed, textIn } from '../job-value.ts'
-import type { EventOptions, JobEvent, JobStatus, StatusFilter, WaitOptions } from '../types.ts'
+import { QueueError } from '../errors.ts'
+import { parsed } from '../job-value.ts'
+import type { EventOptions, JobEvent, WaitOptions } from '../types.ts'
 import { Results } from './results.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 
-const LISTED = 100
-
-/** A queue's calls for the statuses of its jobs, with their logs, results and events. */
+/** A queue's calls for its jobs' logs, results and events. */
 export class StatusClient {
   readonly calls: TrackedCalls
   readonly #results: Results
@@ -17,27 +14,6 @@ export class StatusClient {
   constructor(calls: TrackedCalls, isUnfinished: (id: string) => Promise<boolean>) {
     this.calls = calls
     this.#results = new Results(calls, isUnfinished)
-  }
-
-  async status<Value>(id: string): Promise<JobStatus<Value> | null> {
-    const [found] = (await this.calls.read({ ids: [checkedName('the id', id)], withData: true })).jobs
-    return found == null ? null : statusOf(found)
-  }
-
-  async statuses<Value>(filter: StatusFilter): Promise<JobStatus<Value>[]> {
-    const { state, skip = 0, limit = LISTED } = checked('statuses', filter)
-    if (state === undefined) throw invalid("statuses needs a state: statuses({ state: 'completed' })")
-    const isReversed = state === 'completed' || state === 'failed'
-    const all = new Map<string, JobStatus<Value>>()
-    // Large jobs end a page early.
-    for (let count = 0; count < limit; ) {
-      const page = { state, from: skip + count, limit: limit - count, isReversed }
-      const { jobs, counts } = await this.calls.read({ page, withData: true })
-      for (const job of jobs) all.set(job!.id, statusOf(job!))
-      count += jobs.length
-      if (jobs.length === 0 || skip + count >= counts[state]) break
-    }
-    return [...all.values()]
   }
 
   async log(id: string): Promise<string[]> {
@@ -91,22 +67,5 @@ export class StatusClient {
   close(): void {
     this.#closed.abort()
     this.#results.failAll(new QueueError('CLOSED', 'the connection was closed before the job had a result'))
-  }
-}
-
-function statusOf<Value>({
-  data,
-  lock: _,
-  fields: __,
-  position: ___,
-  runId: ____,
-  ...status
-}: WireStatus): JobStatus<Value> {
-  return {
-    ...status,
-    value: parsed(textIn(data?.value ?? null)) as Value,
-    key: textIn(data?.key ?? null),
-    progress: parsed(status.progress),
-    result: parsed(status.result),
   }
 }

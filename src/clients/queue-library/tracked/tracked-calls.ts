@@ -34,7 +34,6 @@ export class TrackedCalls {
   readonly #clients: { readonly id: string; request: number }[] = []
   readonly #params: { readonly groupId: string }
   #directUntil = 0
-  #takesFlows = false
   #outage: { readonly at: number; readonly error: QueueError } | null = null
 
   constructor(nodes: Nodes, queue: string) {
@@ -128,14 +127,6 @@ export class TrackedCalls {
   async children(body: ChildrenBody): Promise<ChildrenPage> {
     const request = requestOf(routes.readChildren, { params: this.#params, body })
     return (await this.#nodes.retry(ask => ask(request))).body
-  }
-
-  /** Null: the queue is known to take flows. Each queue is asked once, since the same error tells of one without a schedule. */
-  requireFlows(): Promise<void> | null {
-    if (this.#takesFlows) return null
-    return this.#nodes.cluster.requireFlows(this.#params.groupId, 'flows need').then(() => {
-      this.#takesFlows = true
-    })
   }
 
   /** Without `after` it resolves at once, with the cursor of now. */

@@ -18,7 +18,7 @@ export async function stopRepeatsOf(context: Context, queue: string, topic: stri
         topic,
         requestOf(routes.stopRepeat, {
           params: { topic },
-          body: { name, ...(page.takesQueue && { queue }) },
+          body: { name, queue },
         }),
       )
     after = page.next ?? undefined

@@ -25,7 +25,7 @@ export function phasesToChange(action: BulkAction, state: StateFilter): readonly
 
 /** A purge without a state means the unfinished jobs. */
 export function stateOfPurge(state: PurgedState | undefined): StateFilter {
-  return state === 'waiting' ? 'retrying' : (state ?? 'unfinished')
+  return state ?? 'unfinished'
 }
 
 /** Returns those of these phases whose jobs a queue can change all at once. The schedule of a topic with another name is for all who read that topic. */

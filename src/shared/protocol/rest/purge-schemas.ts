@@ -5,13 +5,10 @@ import { closed } from './fields.ts'
 import { flag, oneOf } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 
-export const PURGED_STATES = [...PHASES, 'delayed', 'active', 'failed', 'waiting'] as const
+export const PURGED_STATES = [...PHASES, 'delayed', 'active', 'failed'] as const
 export type PurgedState = (typeof PURGED_STATES)[number]
 const PurgedState = Type.Optional(
-  oneOf(
-    PURGED_STATES,
-    'only the jobs in this state. available has the blocked ones too. waiting is an older word for retrying',
-  ),
+  oneOf(PURGED_STATES, 'only the jobs in this state. available has the blocked ones too'),
 )
 
 export const PurgeBody = Type.Object(

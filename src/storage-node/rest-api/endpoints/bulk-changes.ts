@@ -106,7 +106,8 @@ async function openToChangeMany(
 /** For the route that has no cursor. The metadata node has checked the permissions. */
 export const handlePurgeQueue = storageEndpoint(routes.purgeCoordinatedQueue, async (context, call) => {
   const { body } = call
-  const phases = phasesToChange('purge', stateOfPurge(body.letterTopic === undefined ? body.state : 'dead'))
+  const state = body.state === 'waiting' ? 'retrying' : body.state
+  const phases = phasesToChange('purge', stateOfPurge(body.letterTopic === undefined ? state : 'dead'))
   const tally = await (await QueueJobs.open(context, groupIn(call))).purge(phases)
   return body.counts === true ? purgedOf(tally, phases) : new Answer(204)
 })

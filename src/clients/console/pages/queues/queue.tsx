@@ -22,7 +22,6 @@ import { Jobs } from './jobs/jobs.tsx'
 import { KeyPage } from './key.tsx'
 import { Keys } from './keys.tsx'
 import { Limits, limitFacts } from './limits.tsx'
-import { newAddressOf } from './old-addresses.ts'
 import { QueueMark } from './queues.tsx'
 import { Repeating } from './repeating.tsx'
 
@@ -116,8 +115,7 @@ function useRedirect(name: string, isUnknown: boolean): boolean {
   const here = useStore(route)
   const { data } = useRead(isUnknown ? requestOf(routes.listQueues) : null, 'never')
   const meant = data?.queues.find(one => one.displayName === name && one.name !== name)
-  const address =
-    meant === undefined ? newAddressOf(here) : href(['queues', meant.name, ...here.path.slice(2)], here.query)
+  const address = meant === undefined ? null : href(['queues', meant.name, ...here.path.slice(2)], here.query)
   useEffect(() => {
     if (address !== null) replace(address)
   }, [address])

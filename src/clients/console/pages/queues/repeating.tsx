@@ -146,7 +146,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
               run={() =>
                 write(route, {
                   params: { topic },
-                  body: { name, ...(data?.takesQueue && { queue }), ...(isBullmq && { isBullmq }) },
+                  body: { name, queue, ...(isBullmq && { isBullmq }) },
                 }).then(close)
               }
             >

@@ -2,21 +2,12 @@
 
 import { commandLine } from '../../../base/command-line.ts'
 import type { Outcomes } from '../one-job-schemas.ts'
-import type { RepeatList, RepeatView } from '../schedule-schemas.ts'
+import type { RepeatView } from '../schedule-schemas.ts'
 import { RequestFailed } from './request-failed.ts'
 
-/** Queues on one topic share a schedule. A node of 0.5 does not say whose a repeating job is. */
+/** Queues on one topic share a schedule. A repeating job that 0.5 has stored belongs to all of them. */
 export function isOfQueue(queue: string, repeat: Pick<RepeatView, 'queue'>): boolean {
   return (repeat.queue ?? queue) === queue
-}
-
-/**
- * Returns what a request needs beside the name to change only the job of this queue. Null: that has none. `listed`: the response for
- * the name. Nodes of 0.5 refuse the field `queue`.
- */
-export function ownerFieldOf(queue: string, listed: RepeatList): { readonly queue?: string } | null {
-  if (listed.takesQueue) return { queue }
-  return listed.repeats.every(one => isOfQueue(queue, one)) ? {} : null
 }
 
 export function unknownRepeat(queue: string, name: string): RequestFailed {

@@ -35,7 +35,7 @@ export function preferringDirect<Request extends RestRequest>(request: Request):
 /** Writes lines to one topic, one request at a time. Each has a write ticket, so its repeat at any node is stored once. */
 export class TicketWriter {
   readonly #topic: string
-  /** Null: there is none yet, or the node gives none, as those of release 0.2. A request without one is not repeated. */
+  /** Null: there is none yet. A request without one is not repeated. */
   #ticket: string | null = null
 
   readonly #prefersDirect: boolean
