@@ -49,7 +49,12 @@ export class Trials {
     await (turn === null ? this.#chance.pick(trials) : trials[turn % trials.length]!).call(this)
     await this.#cutLock()
     for (const name of this.#topics)
-      await this.#change('DELETE', `/topics/${name}`, undefined, () => !this.#run.operator.image?.topic(name))
+      await this.#change(
+        'DELETE',
+        `/topics/${name}?force=true`,
+        undefined,
+        () => !this.#run.operator.image?.topic(name),
+      )
   }
 
   async #absentPartition(): Promise<void> {

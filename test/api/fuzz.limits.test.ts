@@ -148,6 +148,9 @@ test('raft messages change nothing: without proof as no voter, with proof as an 
         const unproved = await perform(one)
         assertDocumented(one, unproved)
         if (unproved.status === 200) assert.equal(unproved.body.voteGranted ?? unproved.body.success, false)
+        const { leaderId, candidateId } = (request.body ?? {}) as Record<string, unknown>
+        // With the key and the id of a voter, the sender is that voter.
+        if (cluster.metadata.some(({ entry }) => [leaderId, candidateId].includes(entry.id))) return
         const proved = await sendProved(
           operation.node,
           'POST',

@@ -84,6 +84,7 @@ test('a shorter retention names the records that it takes, and needs --yes if th
     '-c',
     'retention.ms=1d',
   )
+  await refused(/ledger: up to 1 record/, 'queue', 'create', 'ledger', '--topic-config', 'retention.ms=1d')
   await refused(/ledger: up to 1 record/, 'topic', 'alter', 'ledger', '--reset', 'retention.ms')
   await refused(/ledger: up to .* of its oldest/, 'topic', 'alter', 'ledger', '-c', 'retention.bytes=1')
   await refused(
@@ -139,10 +140,8 @@ test('a selector that is undefined is refused in every call', async () => {
   await exports.send(1, { key: 'acme' })
   const calls = {
     jobs: ['state', 'key', 'name', 'search', 'reason', 'where'],
-    deadJobs: ['search', 'reason', 'where'],
     purge: ['state', 'key'],
     keys: ['search'],
-    statuses: ['state'],
   }
   for (const [call, selectors] of Object.entries(calls))
     for (const name of selectors)

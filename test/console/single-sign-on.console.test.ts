@@ -22,7 +22,13 @@ describe('single sign-on, with a real issuer', unlessInstalled(CHROMIUM), () => 
   before(async () => {
     cluster = await SecureCluster.prepare(2, 1)
     roots = cluster.nodes.metadata.map(({ entry }) => `https://localhost:${entry.port}`)
-    const groups = { ada: ['platform'], bob: ['analysts', 'admin'], job: ['analysts'], admin: ['analysts'] }
+    const groups = {
+      ada: ['platform'],
+      bob: ['analysts', 'admin'],
+      carol: ['analysts'],
+      job: ['analysts'],
+      admin: ['analysts'],
+    }
     issuer = await startIssuer(['job', 'admin'], { groups, consoles: roots.map(root => `${root}/console/`) })
     const all = [...issuer.args, '--sasl-oauthbearer-group-roles', 'platform=admin,analysts=viewer']
     const signOn = ['--oidc-issuer', issuer.url, '--oidc-client-id', CLUSTER_CLIENT]

@@ -61,9 +61,9 @@ describe('a copy goes on when brokers change between two of its steps', () => {
         'it is fenced',
         async () => (await cluster.read(`/brokers/${node.entry.id}`)).body.status === 'OFFLINE',
       )
-      await target.topics()
-      await assert.rejects(target.ensure(topic, true), Later)
     }
+    await target.topics()
+    await assert.rejects(target.ensure(topic, true), Later)
 
     for (const node of cluster.storage) node.start()
     await retry('it is created', () => target.ensure(topic, true).then(() => true))

@@ -35,12 +35,14 @@ before(async () => {
   await backUp()
 })
 
-async function restored(...flags: string[]) {
+const restored = (...flags: string[]) => restoredFrom(backup, ...flags)
+
+async function restoredFrom(folder: string, ...flags: string[]) {
   await using target = await InnerCluster.start()
   const { code, err } = await runDmq(target.url, '', [
     'copy',
     '--from',
-    backup,
+    folder,
     '--to',
     target.url,
     '--finish',
@@ -52,7 +54,8 @@ async function restored(...flags: string[]) {
   for (const name of names.filter((one: string) => !/^__|^dlq|scheduled/.test(one)))
     values[name] = (await target.dmq('consume', name, '--values')).trim().replaceAll('\n', ', ')
   const { queues } = (await target.read('/queues')).body
-  return { values, queues: queues.map(({ name }: any) => name).sort(), err }
+  const spared = names.includes('orders.scheduled') ? await target.dmq('queue', 'delete', 'orders') : ''
+  return { values, queues: queues.map(({ name }: any) => name).sort(), err, spared }
 }
 
 test('a restore leaves out what was deleted on purpose, and names it; what retention took comes back', async () => {
@@ -83,5 +86,44 @@ test('--with-deleted, an earlier --until and --topic bring it back', async () =>
       [{ ...all, expired: 'taken by retention' }, ['orders', 'payouts']],
       [{ payouts: '1, 2' }, ['payouts']],
     ],
+  )
+})
+
+test('--topic brings back the queue of a topic that was spared, which is still older than it, and names no other queue', async () => {
+  const { queues, err, spared } = await restored('--topic', 'orders')
+  assert.deepEqual(queues, ['orders'])
+  assert.doesNotMatch(err, /left out/)
+  assert.match(spared, /orders is older than the queue/)
+})
+
+async function sourceFor(name: string) {
+  const source = await InnerCluster.start()
+  const folder = join(home, name)
+  const backUp = (...flags: string[]) =>
+    source.dmq('copy', '--from', `kafka://${source.nodes.addresses[0]}`, '--to', folder, ...flags)
+  return Object.assign(source, { folder, backUp })
+}
+
+test('a queue that was made again is restored, also after a run that has not read it', async () => {
+  await using source = await sourceFor('again')
+  await source.dmq('queue', 'create', 'pay')
+  await source.dmq('queue', 'delete', 'pay', '--yes')
+  await source.dmq('queue', 'create', 'pay')
+  await runDmq(source.url, '1', ['produce', 'pay'])
+  await source.backUp()
+  await source.backUp('--without-groups')
+  assert.deepEqual((await restoredFrom(source.folder)).queues, ['pay'])
+})
+
+test('the deletion of the last queue of a cluster is saved', async () => {
+  await using source = await sourceFor('last')
+  await source.dmq('queue', 'create', 'pay')
+  await runDmq(source.url, '1', ['produce', 'pay'])
+  await source.backUp()
+  await source.dmq('queue', 'delete', 'pay', '--yes')
+  await source.backUp()
+  await assert.rejects(
+    restoredFrom(source.folder),
+    /deleted on purpose .* the topic pay\.[\s\S]*nothing to copy/,
   )
 })

@@ -131,7 +131,7 @@ describe('large results', () => {
     assert.equal((await post('read', {})).counts.failed, 3)
     // It is the only queue, and so within its share.
     for (const name of ['once', 'compacted', 'acknowledged', 'proxied'])
-      await scene.known(scene.write('DELETE', `/topics/${name}.scheduled`))
+      await scene.known(scene.write('DELETE', `/topics/${name}.scheduled?force=true`))
     scene.leaveRoom(t, 'kept.scheduled', 0)
     assert.deepEqual(await change({ add: { id: 'd', value: 'd' } }), { id: 'd' })
     assert.equal((await post('read', {})).counts.failed, 2)

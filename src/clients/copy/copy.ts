@@ -10,6 +10,7 @@ import type { PartitionCopy } from './partition-copy.ts'
 import { Patience } from './patience.ts'
 import { type PlannedTopic, Planner } from './planner.ts'
 import { ScheduleCopy } from './schedule-copy.ts'
+import { SourceDeletions } from './source-deletions.ts'
 import { tombstoneWarning } from './topic-plan.ts'
 
 /** The target is made to count this often, so that a run that is killed has not been in vain. */
@@ -39,6 +40,7 @@ export class Copy {
   /** The bytes that were copied when the source was last looked at. */
   #bytesAtLook = 0
   #bytesAtCommit = 0
+  #deletions: SourceDeletions | undefined
   #commitsWithRecords = 0
 
   constructor(source: Source, target: Target, given: CopyOptions) {
@@ -236,7 +238,7 @@ export class Copy {
     const settings = hasSettings
       ? await this.outages.attempt(subject, () => this.source.settings())
       : undefined
-    const facts = hasSettings ? await this.#backupFacts() : null
+    const facts = withGroups && !this.target.isCluster ? await this.#backupFacts() : null
     await this.#commitState({ whole: state, ...(settings && { settings }), ...(facts && { facts }) })
 
     this.#schedules.endRound(this.#roundBeganAt)
@@ -246,13 +248,24 @@ export class Copy {
     }
   }
 
-  /** A queue that was deleted and made again is no deletion. */
   async #backupFacts(): Promise<BackupFacts | null> {
     const subject = { key: ' deletions', text: 'what the source has deleted on purpose is not saved' }
-    const facts = await this.outages.attempt(subject, async () => (await this.source.backupFacts?.()) ?? null)
-    if (!facts || !this.source.isCluster) return facts ?? null
-    const live = new Set(this.groupCopy.all.map(({ groupId }) => groupId))
-    return { ...facts, deletions: facts.deletions.filter(one => !('queue' in one && live.has(one.queue))) }
+    const found = await this.outages.attempt(subject, async () => {
+      const facts = (await this.source.backupFacts?.()) ?? null
+      if (facts === null || !this.source.isCluster) return facts
+      // A share consumer makes a group of the name again without a config, which the cluster takes for the sign of a new queue.
+      const live = new Set(this.groupCopy.all.map(({ groupId }) => groupId))
+      const told = facts.deletions.filter(one => !('queue' in one && live.has(one.queue)))
+      this.#deletions ??= new SourceDeletions(this.source)
+      return {
+        ...facts,
+        deletions: await this.#deletions.confirmed(
+          told,
+          this.topics.map(({ source }) => source),
+        ),
+      }
+    })
+    return found ?? null
   }
 
   /** A commit that has lost appends is not repeated: what it claims of the topics may no longer be true. */

@@ -139,6 +139,8 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
     'Whether commands and the console show the queue as one of BullMQ. guess: if it tracks all jobs, and has 100 attempts or an escaped name. Creating or changing the queue stores that guess.',
   'dmq.share.bullmq.db':
     'The connection.db of the first BullMQ program that has used the queue. Programs with another are refused. -1: there was none yet.',
+  'dmq.share.topic.older':
+    'True: the topic with the name of the queue was there before it, and stays when the queue is deleted.',
   'dmq.share.direct':
     "Whether the leader of the queue's schedule hands out its jobs. All are tracked then, and those that are added there never enter the topic.",
   'dmq.share.tracked':

@@ -4,6 +4,8 @@ import type { OffsetRange } from './tier.ts'
 
 /** The cluster forgets older ones. */
 export const DELETIONS_MAX = 1_000
+/** Of one partition, so that consumers which delete what they have read do not push all other deletions out. */
+const RANGES_MAX = 4
 
 /** A topic, records of one of its partitions, or a queue. `at`: epoch milliseconds. */
 export type Deletion = { readonly at: number } & (
@@ -12,28 +14,29 @@ export type Deletion = { readonly at: number } & (
   | { readonly queue: string }
 )
 
-/** Returns the list, oldest first, with one more. Consumers that delete what they have read take one entry for each partition. */
+export type DeletedRecords = Extract<Deletion, { readonly partition: number }>
+
+/** Returns the list, oldest first, with one more. */
 export function withDeletion(known: readonly Deletion[], next: Deletion): Deletion[] {
-  const replaced = known.filter(one => replaces(next, one))
-  const ranges = [next, ...replaced].filter(one => 'partition' in one)
-  const joined =
-    'partition' in next
-      ? {
-          ...next,
-          from: Math.min(...ranges.map(({ from }) => from)),
-          to: Math.max(...ranges.map(({ to }) => to)),
-        }
-      : next
-  return [...known.filter(one => !replaced.includes(one)), joined].slice(-DELETIONS_MAX)
+  const all = [...known.filter(one => !isOutdated(one, next)), next]
+  if (!('partition' in next)) return all.slice(-DELETIONS_MAX)
+  const ranges = all.filter(one => isOfPartition(one, next))
+  const others = all.filter(one => !isOfPartition(one, next))
+  return [...others, ...joinedTo(RANGES_MAX, ranges)].slice(-DELETIONS_MAX)
 }
 
-function replaces(next: Deletion, one: Deletion): boolean {
+/** A log's start only moves forward. If it passes an offset again, the log was set back, and that offset names another record now. */
+function isOutdated(one: Deletion, next: Deletion): boolean {
   if ('queue' in next) return 'queue' in one && one.queue === next.queue
-  if (!('partition' in next && 'partition' in one)) return false
-  return (
-    one.topicId === next.topicId &&
-    one.partition === next.partition &&
-    one.from <= next.to &&
-    next.from <= one.to
-  )
+  return 'partition' in next && isOfPartition(one, next) && one.to > next.from
+}
+
+function isOfPartition(one: Deletion, { topicId, partition }: DeletedRecords): one is DeletedRecords {
+  return 'partition' in one && one.topicId === topicId && one.partition === partition
+}
+
+/** If a partition has too many ranges, its oldest two that touch become one, with the later time. */
+export function joinedTo(most: number, ranges: readonly DeletedRecords[]): readonly DeletedRecords[] {
+  const at = ranges.length > most ? ranges.findIndex((one, i) => one.to === ranges[i + 1]?.from) : -1
+  return at < 0 ? ranges : ranges.toSpliced(at, 2, { ...ranges[at + 1]!, from: ranges[at]!.from })
 }

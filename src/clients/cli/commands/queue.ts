@@ -3,9 +3,11 @@ import { commandLine } from '../../../shared/base/command-line.ts'
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { printable } from '../../../shared/base/printable.ts'
+import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { OF_BULLMQ } from '../../../shared/metadata/share-config.ts'
 import { flowSentences } from '../../../shared/protocol/rest/client/change-all.ts'
 import { keyed } from '../../../shared/protocol/rest/client/keyed-request.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type {
   CreatedQueue,
   CreateQueueBody,
@@ -17,6 +19,7 @@ import { amount, duration, typedName, wholeNumber } from '../arguments.ts'
 import { configEntry } from '../config-entry.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
+import { refuseShorterRetention } from '../records/shorter-retention.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { keyCommands } from './queue-keys.ts'
@@ -47,6 +50,7 @@ type CreateFlags = Omit<CreateQueueBody, 'name'> & {
   readonly jobSize?: number
   readonly backoffFirst?: number
   readonly backoffMax?: number
+  readonly yes?: boolean
 }
 
 function create(group: Command): void {
@@ -123,8 +127,10 @@ function create(group: Command): void {
   limitOptions(command)
     .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configEntry, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configEntry, {})
+    .option('--yes', 'also if --topic-config deletes records that the topic has')
     .action(
-      onQueue<CreateFlags>(async ({ client, print, note }, name, flags) => {
+      onQueue<CreateFlags>(async (session, name, flags) => {
+        const { client, print, note } = session
         const { topic, partitions, replicationFactor, from, attempts, backoff, order, config, topicConfig } =
           flags
         const body = {
@@ -150,6 +156,11 @@ function create(group: Command): void {
           config,
           topicConfig,
         }
+        if (flags.yes !== true)
+          await refuseShorterRetention(session, {
+            topic: topic ?? name,
+            config: configTexts(topicConfig ?? {}),
+          }).catch(unlessUnknownTopic)
         const created = await client.call(routes.createQueue, { body })
         if (flags.direct === true && !created.createdTopics.includes(created.topic))
           note(
@@ -159,6 +170,10 @@ function create(group: Command): void {
         print(created, () => createdText(created, flags.track === true || flags.direct === true))
       }),
     )
+}
+
+function unlessUnknownTopic(error: unknown): void {
+  if (!(error instanceof RequestFailed && error.code === 'UNKNOWN_TOPIC')) throw error
 }
 
 function createdText(

@@ -355,7 +355,8 @@ export class FolderTarget implements Target {
     if (facts !== undefined) {
       const content = { topics: [...this.#topics.values()], queues: this.#shareGroups }
       this.#facts = {
-        ...facts,
+        // A source whose settings are not saved may be a new, open cluster.
+        isSecured: facts.isSecured || (settings === undefined && this.#facts?.isSecured === true),
         deletions: savedDeletions(this.#facts?.deletions ?? [], facts.deletions, content),
       }
     }

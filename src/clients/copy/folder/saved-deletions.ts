@@ -1,11 +1,10 @@
-import type { Deletion } from '../../../shared/metadata/deletions.ts'
+import { type DeletedRecords, type Deletion, joinedTo } from '../../../shared/metadata/deletions.ts'
 import type { CopiedShareGroup } from '../ends.ts'
 import { type SavedTopic, startOf } from './manifest.ts'
 
 /** Of one partition. Older ones are joined, so `--until` tells them apart no longer. */
 const RANGES_MAX = 32
 
-export type DeletedRecords = Extract<Deletion, { readonly partition: number }>
 type Content = {
   readonly topics: readonly SavedTopic[]
   readonly queues: ReadonlyMap<string, CopiedShareGroup>
@@ -26,23 +25,28 @@ export function savedDeletions(
 ): Deletion[] {
   const byId = new Map(topics.map(topic => [topicIdOf(topic), topic]))
   const wholes = new Map<string, Deletion>()
-  const ranges = new Map<string, DeletedRecords[]>()
+  const ranges = new Map<string, readonly DeletedRecords[]>()
   for (const one of [...saved, ...told]) {
     if ('queue' in one) {
       if (queues.has(one.queue)) wholes.set(`queue ${one.queue}`, one)
     } else if ('partition' in one) {
       const partition = byId.get(one.topicId)?.partitions[one.partition]
       const key = `${one.topicId} ${one.partition}`
-      if (partition !== undefined && one.to > startOf(partition))
-        ranges.set(key, withRange(ranges.get(key) ?? [], one))
+      if (partition !== undefined) ranges.set(key, withRange(ranges.get(key) ?? [], one, startOf(partition)))
     } else if (byId.has(one.topicId)) wholes.set(one.topicId, one)
   }
   return [...wholes.values(), ...[...ranges.values()].flat()]
 }
 
-function withRange(known: readonly DeletedRecords[], next: DeletedRecords): DeletedRecords[] {
-  const from = Math.max(next.from, known.at(-1)?.to ?? 0)
-  const all = from < next.to ? [...known, { ...next, from }] : [...known]
-  const joinable = all.length > RANGES_MAX ? all.findIndex((one, i) => one.to === all[i + 1]?.from) : -1
-  return joinable < 0 ? all : all.toSpliced(joinable, 2, { ...all[joinable + 1]!, from: all[joinable]!.from })
+/** The newest range stays even if it covers no saved record: it says which deletions the backup has heard of. */
+function withRange(
+  known: readonly DeletedRecords[],
+  next: DeletedRecords,
+  start: number,
+): readonly DeletedRecords[] {
+  const last = known.at(-1)
+  if (last !== undefined && next.at <= last.at) return known
+  const from = Math.min(next.to, Math.max(next.from, last?.to ?? 0))
+  const saved = known.filter(one => one.to > Math.max(start, one.from))
+  return joinedTo(RANGES_MAX, [...saved, { ...next, from }])
 }

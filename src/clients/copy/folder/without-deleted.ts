@@ -1,5 +1,5 @@
 import { timeText } from '../../../shared/base/time-text.ts'
-import type { Deletion } from '../../../shared/metadata/deletions.ts'
+import type { DeletedRecords, Deletion } from '../../../shared/metadata/deletions.ts'
 import { batchPart, covers } from '../../../shared/protocol/kafka/copied-batches.ts'
 import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import {
@@ -13,7 +13,7 @@ import {
   type Wanted,
 } from '../ends.ts'
 import { QueueParts } from '../queue-parts.ts'
-import { type DeletedRecords, topicIdOf } from './saved-deletions.ts'
+import { topicIdOf } from './saved-deletions.ts'
 
 export type RestoreRules = {
   /** Later deletions do not count. */
@@ -32,8 +32,9 @@ export class WithoutDeleted implements Source {
   /** By topic id and partition, in the order of their offsets. */
   readonly #records: ReadonlyMap<string, readonly DeletedRecords[]>
   readonly #told = new Set<string>()
+  readonly #chosen = new Set<string>()
 
-  /** `names`: the topics that the user has named. A deleted one among them is restored, with its queue. */
+  /** `names`: the topics that the user has named. They are restored with their queues, also if those were deleted. */
   static async of(
     backup: Source,
     names: readonly string[],
@@ -42,8 +43,11 @@ export class WithoutDeleted implements Source {
     const all = (await backup.backupFacts?.())?.deletions.filter(({ at }) => at <= (until ?? at)) ?? []
     const { topics } = await backup.topics(() => true, [])
     const deleted = new Set(all.flatMap(one => ('queue' in one || 'partition' in one ? [] : one.topicId)))
+    const queues = new Set(all.flatMap(one => ('queue' in one ? one.queue : [])))
     const wanted = new Set(
-      topics.filter(one => names.includes(one.name) && deleted.has(topicIdOf(one))).map(({ name }) => name),
+      topics
+        .filter(one => names.includes(one.name) && (deleted.has(topicIdOf(one)) || queues.has(one.name)))
+        .map(({ name }) => name),
     )
     const wantedIds = new Set(
       topics
@@ -67,7 +71,7 @@ export class WithoutDeleted implements Source {
       if ('queue' in one) this.#queues.set(one.queue, one)
       else if (!('partition' in one)) this.#topics.set(one.topicId, one)
     this.#records = Map.groupBy(
-      deletions.filter(one => 'partition' in one),
+      deletions.filter(one => 'partition' in one).filter(({ from, to }) => from < to),
       one => `${one.topicId} ${one.partition}`,
     )
   }
@@ -80,6 +84,7 @@ export class WithoutDeleted implements Source {
 
   #tellOf(topic: SourceTopic): void {
     const { name, origin, partitions } = topic
+    this.#chosen.add(name)
     const whole = this.#topics.get(topicIdOf(topic))
     if (whole !== undefined) return this.#leftOut(`the topic ${name}`, whole, `--topic ${name}`)
     for (const [partition, { start, end }] of partitions.entries())
@@ -109,7 +114,8 @@ export class WithoutDeleted implements Source {
   async groups(): Promise<SourceGroup[]> {
     return (await this.#backup.groups()).filter(({ groupId, shares }) => {
       const deletion = shares && this.#queues.get(groupId)
-      if (deletion) this.#leftOut(`the queue ${groupId}`, deletion)
+      if (deletion && shares.topics.some(topic => this.#chosen.has(topic)))
+        this.#leftOut(`the queue ${groupId}`, deletion)
       return !deletion
     })
   }

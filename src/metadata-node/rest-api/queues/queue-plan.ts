@@ -5,6 +5,7 @@ import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import {
   BULLMQ_QUEUES_ARE_MARKED,
+  DELETIONS_ARE_RECORDED,
   QUEUES_CAN_BE_DIRECT,
   supports,
 } from '../../../shared/metadata/features.ts'
@@ -23,7 +24,7 @@ import {
   scheduleTargetOf,
   scheduleTopicConfig,
 } from '../../../shared/metadata/schedule-topic.ts'
-import { DIRECT, OF_BULLMQ, shareRulesFrom } from '../../../shared/metadata/share-config.ts'
+import { DIRECT, OF_BULLMQ, shareRulesFrom, TOPIC_IS_OLDER } from '../../../shared/metadata/share-config.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import {
   configNumber,
@@ -70,6 +71,12 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   const prefix = letterPrefixOf(image)
   // Nobody can be reading a topic that does not exist.
   const isNew = topic === name && image.topic(name) === undefined && Object.keys(before).length === 0
+  const isTopicOlder =
+    topic === name &&
+    image.topic(name) !== undefined &&
+    image.topic(scheduleNameOf(name)) === undefined &&
+    Object.keys(before).length === 0 &&
+    supports(image.cluster, DELETIONS_ARE_RECORDED)
   const mayBeDirect = isNew && supports(image.cluster, QUEUES_CAN_BE_DIRECT)
   const direct = body.direct === 'ifNew' ? mayBeDirect || undefined : body.direct
   const asked = changesIn(before, givenConfig(image, body, direct))
@@ -133,7 +140,11 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
     topic,
     letterTopic,
     scheduleTopic,
-    groupConfig: changesIn(before, { ...after, ...bullmqMark(image, body, before, after) }),
+    groupConfig: changesIn(before, {
+      ...after,
+      ...bullmqMark(image, body, before, after),
+      ...(isTopicOlder && { [TOPIC_IS_OLDER]: 'true' }),
+    }),
     keptLimits,
     newTopics: wanted.filter(({ topicName }) => image.topic(topicName) === undefined),
     changedTopics: wanted

@@ -1,5 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { TOPIC_IS_OLDER } from '../../../shared/metadata/share-config.ts'
 import type { SparedTopic } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { storageNodesOf } from '../../insight/figures/storage-nodes.ts'
@@ -26,10 +28,11 @@ export async function sparedTopics(
     .filter(({ isOlder, groups }) => isOlder || groups.length > 0)
 }
 
-/** A queue that makes its topic makes that for its dead letters first, and its schedule next. */
-function isOlderThan(image: Image, topic: string, { letterTopic, schedule }: QueueRow): boolean {
-  const timeOf = (name: string | null | undefined): number =>
-    (name == null ? undefined : image.topic(name)?.createdAt) ?? Number.NEGATIVE_INFINITY
+/** Of a queue from before level 22 only the times tell: one that makes its topic makes that for its dead letters first, and its schedule next. */
+function isOlderThan(image: Image, topic: string, { name, letterTopic, schedule }: QueueRow): boolean {
+  if (ownConfigOf(image.cluster, { kind: 'group', name })?.[TOPIC_IS_OLDER] === 'true') return true
+  const timeOf = (part: string | null | undefined): number =>
+    (part == null ? undefined : image.topic(part)?.createdAt) ?? Number.NEGATIVE_INFINITY
   return timeOf(topic) < Math.max(timeOf(letterTopic), timeOf(schedule?.topic) - TOGETHER_MS)
 }
 

@@ -10,7 +10,8 @@ export type NoteDeletionCommand = { readonly type: 'NoteDeletionCommand'; readon
 )
 
 export function decide({ cluster }: Image, command: NoteDeletionCommand): Decision {
-  const at = command.time
+  // Backups tell deletions apart by their times, so those rise even if a controller's clock is behind.
+  const at = (cluster.deletions ?? []).reduce((time, one) => Math.max(time, one.at + 1), command.time)
   const noted: Deletion[] =
     'queue' in command
       ? [{ queue: command.queue, at }]

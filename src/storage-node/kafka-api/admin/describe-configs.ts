@@ -117,9 +117,12 @@ function groupConfigs({ broker, groups }: KafkaContext, groupId: string): Descri
 }
 
 function backupFacts({ broker, security: { mode } }: KafkaContext): DescribedConfig {
+  const { cluster } = broker.clusterView.image
+  const isMadeAgain = (name: string): boolean =>
+    Object.keys(ownConfigOf(cluster, { kind: 'group', name }) ?? {}).length > 0
   const facts: BackupFacts = {
     isSecured: mode.login === 'required' && mode.rights === 'enforced',
-    deletions: broker.clusterView.image.cluster.deletions ?? [],
+    deletions: (cluster.deletions ?? []).filter(one => !('queue' in one && isMadeAgain(one.queue))),
   }
   const value = { name: BACKUP_FACTS, value: JSON.stringify(facts), source: SOURCE.cluster }
   return configOfValues(BACKUP_FACTS, CONFIG_TYPE.string, [value])

@@ -11,12 +11,19 @@ const range = (from: number, to: number, partition = 0): Deletion => ({
 })
 const listOf = (all: Deletion[]) => all.reduce<Deletion[]>((known, one) => withDeletion(known, one), [])
 
-test('ranges that touch are one deletion, and what retention took between two is in none', () => {
-  assert.deepEqual(listOf([range(0, 5), range(0, 5, 1), range(5, 8), range(9, 12)]), [
+test('beyond four ranges of a partition the oldest that touch are joined, and what retention took between two is in none', () => {
+  const ranges = [range(0, 2), range(3, 5), range(5, 8), range(8, 9), range(9, 12)]
+  assert.deepEqual(listOf([range(0, 5, 1), ...ranges]), [
     range(0, 5, 1),
-    range(0, 8),
+    range(0, 2),
+    range(3, 8),
+    range(8, 9),
     range(9, 12),
   ])
+})
+
+test('offsets that are deleted again are those of a log that was set back, and their older range goes', () => {
+  assert.deepEqual(listOf([range(0, 10), range(10, 90), range(15, 16)]), [range(0, 10), range(15, 16)])
 })
 
 test('the cluster keeps the newest deletions', () => {
