@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Misses } from './misspelt.ts'
 
 /** Limit for any wait. Only a wait that would never end takes so long; a slow machine must not look like one. */
-const WAIT_MS = 150_000
+const WAIT_MS = Number(process.env.DMQ_TEST_WAIT_MS ?? 150_000)
 /** Limit for what may have waits inside it. It is longer, so that those fail first and tell more; the limit of a test is longer still. */
 const OUTER_WAIT_MS = 2 * WAIT_MS
 

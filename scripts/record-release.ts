@@ -2,12 +2,11 @@
 // Run it at a release, and commit the files. With the commit of an earlier release as argument, it saves only the data of that one.
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { install } from '../harness/old-release.ts'
-import { main, root } from '../harness/program.ts'
+import { main } from '../harness/program.ts'
 import { archiveOf, recordOf } from '../test/releases/stored/archive.ts'
 import { recordData } from '../test/releases/stored/record.ts'
-import { surface } from '../test/releases/surface.ts'
+import { NAMES_FILE, surface } from '../test/releases/surface.ts'
 
 const [earlier] = process.argv.slice(2)
 const commit = execFileSync('git', ['rev-parse', '--verify', `${earlier ?? 'HEAD'}^{commit}`], {
@@ -15,9 +14,8 @@ const commit = execFileSync('git', ['rev-parse', '--verify', `${earlier ?? 'HEAD
 }).slice(0, 7)
 
 if (earlier === undefined) {
-  const path = join(root, 'test', 'releases', `${commit}.txt`)
-  writeFileSync(path, `${(await surface()).join('\n')}\n`)
-  console.log(`wrote ${path}`)
+  writeFileSync(NAMES_FILE, `${(await surface()).join('\n')}\n`)
+  console.log(`wrote ${NAMES_FILE}`)
 }
 await recordData(commit, earlier === undefined ? main : install(commit))
 console.log(`wrote ${archiveOf(commit)} and ${recordOf(commit)}`)

@@ -1,8 +1,6 @@
 // Looks at a queue in each way that shows its jobs.
 
 import type { JobInfo } from '../../src/clients/queue-library/index.ts'
-import { askQueue, infoOf, type NamedQueue } from '../../src/clients/queue-library/job-info.ts'
-import * as routes from '../../src/shared/protocol/rest/routes.ts'
 import { type Counts, type Details, type Listed, STATES, type State, type View } from '../history.ts'
 import { staysDirect } from '../world.ts'
 import type { Json, Scene, Value } from './scene.ts'
@@ -50,16 +48,13 @@ export async function viewOf(scene: Scene, queue: string, { isClose, hasMetrics 
 async function listOf(scene: Scene, queue: string, state: State | 'all'): Promise<Listed[]> {
   const jobs: Listed[] = []
   for (let after: string | null | undefined; after !== null; ) {
-    const query = { state, after: after ?? undefined, limit: 1_000 }
-    // The route, since the library does not tell which dead letters are still to be written.
-    const found = await askQueue(scene.queue(queue) as unknown as NamedQueue, routes.searchJobsAtStorage, {
-      query,
-    })
-    const page = found.jobs.map(job => ({ ...infoOf<Value>(job), isDying: job.state === 'dying' }))
+    const page: Awaited<ReturnType<ReturnType<Scene['queue']>['jobs']>> = await scene
+      .queue(queue)
+      .jobs({ state, after, limit: 1_000 })
     // The jobs that fill the node are due after all others.
     const own = page.filter(({ value }) => typeof value !== 'number')
     jobs.push(...own.map(listedOf))
-    after = own.length < page.length ? null : found.next
+    after = own.length < page.length ? null : page.next
   }
   return jobs
 }
@@ -68,15 +63,15 @@ function listedOf({
   value,
   id,
   phase,
-  isDying,
+  state,
   blockedBy,
   key,
   priority,
   dueAt,
   reason,
-}: JobInfo<Value> & { readonly isDying: boolean }): Listed {
+}: JobInfo<Value>): Listed {
   // Until its dead letter is written, a job is on its way.
-  const shown = isDying ? 'running' : (phase as State)
+  const shown = state === 'dying' ? 'running' : (phase as State)
   return {
     name: value!.job,
     id,

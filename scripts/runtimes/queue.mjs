@@ -46,7 +46,9 @@ async function runPlainJobs() {
     if (value === 'rejected') throw new required.Reject('no address')
   }
   const worker = connection.work([jobs], handle, { concurrency: 4, timeoutMs: 500, ...QUIET })
-  await until(async () => done.size === 7 && (await valuesOf(jobs.deadJobs())).includes('rejected'))
+  await until(
+    async () => done.size === 7 && (await valuesOf(jobs.jobs({ state: 'dead' }))).includes('rejected'),
+  )
   await worker.pause()
   assert.equal(worker.status().isPaused, true)
   worker.resume()
@@ -81,8 +83,8 @@ async function runTrackedJobs(name, settings) {
   assert.equal(await jobs.result('job 0'), 10)
   assert.deepEqual(await jobs.log('job 21'), ['half'])
   assert.equal((await jobs.job('job 21')).progress, 50)
-  assert.equal((await jobs.status('job 21')).state, 'completed')
-  assert.equal((await jobs.statuses({ state: 'completed' })).length, 2)
+  assert.equal((await jobs.job('job 21')).phase, 'completed')
+  assert.equal((await jobs.jobs({ state: 'completed' })).length, 2)
   for await (const { event } of events) if (event === 'completed') break
   assert.equal(await jobs.purge({ state: 'completed' }), 2)
 }

@@ -24,13 +24,10 @@ test('laws: some step has each command on jobs', () => {
   const sections = read('docs/reference/commands.md')
     .split('\n### ')
     .filter(text => /^dmq (queue|job|cron) /.test(text))
-  // These are older names of commands that a step has.
-  const older =
-    'send jobs tracked scheduled cancel job retry remove reschedule result log events repeat repeats run-now pause-repeating resume-repeating stop-repeating'
   assert.deepEqual(
     lacking(
       sections.map(text => text.split('\n')[0]!),
-      older.split(' ').map(verb => `dmq queue ${verb}`),
+      [],
     ),
     [],
   )
@@ -40,9 +37,8 @@ test('laws: some step has each method of a queue and of a worker of dmq-queue', 
   const types = read('src/clients/queue-library/types.ts')
   const methodsOf = (name: string): string[] => {
     const body = new RegExp(`^export interface ${name}\\b.*?^}`, 'ms').exec(types)![0]
-    // A deprecated one has a successor.
     return Array.from(
-      body.replaceAll(/@deprecated.*\n.*/g, '').matchAll(/^ {2}(\w+)[<(]/gm),
+      body.matchAll(/^ {2}(\w+)[<(]/gm),
       ([, method]) => `${name}.${method}`,
     )
   }

@@ -4,13 +4,13 @@ import { until } from '../../harness/until.ts'
 import { Acknowledger } from '../../src/clients/queue-library/acknowledger.ts'
 import { RequestFailed } from '../../src/shared/protocol/rest/client/request-failed.ts'
 
-test('a hold that a cluster refuses before its upgrade costs no job its acknowledgement', async () => {
+test('the hold of a key that a queue refuses costs no job its acknowledgement', async () => {
   const confirmed: unknown[] = []
   const errors: string[] = []
   async function askAboutJobs({ body }: { body: unknown }) {
     const text = typeof body === 'string' ? body : JSON.stringify(body)
-    if (text.includes('holdsQueue'))
-      throw new RequestFailed('INVALID_REQUEST', 'holdsQueue needs metadata.version 18')
+    if (text.includes('holdsKey'))
+      throw new RequestFailed('INVALID_REQUEST', 'holdsKey needs a direct queue')
     confirmed.push(JSON.parse(text))
     return { body: { lost: [] } }
   }
@@ -24,7 +24,7 @@ test('a hold that a cluster refuses before its upgrade costs no job its acknowle
   acknowledger.add({ receipt: 'a', verdict: { type: 'accept' }, isChild: false, onLost() {} })
   acknowledger.add({
     receipt: 'b',
-    verdict: { type: 'release', delayMs: 5, holdsQueue: true },
+    verdict: { type: 'release', delayMs: 5, holdsKey: true },
     isChild: false,
     onLost() {},
   })
@@ -32,7 +32,7 @@ test('a hold that a cluster refuses before its upgrade costs no job its acknowle
   await until('both are confirmed', async () => acknowledger.unconfirmed === 0)
   assert.deepEqual(confirmed, [{ accept: ['a'], release: [{ receipt: 'b', delayMs: 5 }] }])
   assert.deepEqual(errors, [
-    'the queue is not held, and only the job waits: holdsQueue needs metadata.version 18',
+    'the key is not held, and only the job waits: holdsKey needs a direct queue',
   ])
   assert.equal(acknowledger.hasApart, false)
 })

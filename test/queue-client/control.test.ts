@@ -49,16 +49,17 @@ describe('one job', () => {
       running: () => new Promise(() => {}),
     }
     queue.work(({ value }) => outcomes[value]!(), { name: 'mailer', ...QUIETLY })
-    const found = await Promise.all(Object.keys(outcomes).map((state, i) => isIn(queue, ids[i]!, state)))
+    const phases = [byKind({ direct: 'completed', plain: 'done', tracked: 'completed' }), 'retrying', 'dead', 'running']
+    const found = await Promise.all(phases.map((phase, i) => isIn(queue, ids[i]!, phase)))
     assert.deepEqual(
       found.map(({ value, attempts, reason }) => [value, attempts, reason]),
       [
         [
-          byKind({ direct: 'completed', plain: 'done', tracked: 'completed' }),
+          'done',
           byKind({ direct: 1, plain: null, tracked: 1 }),
           null,
         ],
-        ['retrying', 1, 'busy'],
+        ['waiting', 1, 'busy'],
         ['dead', 1, 'no address'],
         ['running', 1, null],
       ],

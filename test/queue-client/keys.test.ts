@@ -45,13 +45,13 @@ test('the job of a small key runs before the backlog of a large one, also if the
 test('commands show no partition and no offset for a job that is not in the topic', async () => {
   const queue = await newQueue({ fair: true })
   const id = await queue.send(1, { key: 'acme' })
-  assert.match((await dmq('queue', 'jobs', queue.name)).out, /^ *- +- +available .* acme /m)
+  assert.match((await dmq('job', 'list', queue.name)).out, /^\S+ +available .* acme /m)
   queue.work(() => Promise.reject(new Reject('no')), QUIETLY)
   await untilCounts(queue, { dead: 1 })
   await until('its dead letter is listed', async () =>
-    /^ *- +- .* acme /m.test((await dmq('queue', 'jobs', queue.name, '--state', 'dead')).out),
+    /^\S+ +dead .* acme /m.test((await dmq('job', 'list', queue.name, '--state', 'dead')).out),
   )
-  const { out } = await dmq('queue', 'job', queue.name, id)
+  const { out } = await dmq('job', 'show', queue.name, id)
   assert.deepEqual([/^state +dead/m.test(out), /^at /m.test(out)], [true, false])
 })
 

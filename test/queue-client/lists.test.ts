@@ -44,35 +44,6 @@ testOnce('jobs(): a bad filter fails the page and the iteration', async () => {
   )
 })
 
-test('jobs(): a node without the search serves the lists of its release, and other lists fail with the cause', async () => {
-  const queue = await newQueue()
-  await queue.sendMany(upTo(3).map(value => ({ value })))
-  const worker = queue.work(() => Promise.reject(new Reject('no')), QUIETLY)
-  await scene.cluster.drained(queue.name, PATIENTLY)
-  await worker.stop()
-  await queue.sendMany([{ value: 3 }, { value: 4, delay: '1h' }])
-
-  const target = scene.cluster.urls[0]!
-  await using server = createServer((asked, reply) => {
-    const { method, headers, url } = asked
-    const path = url!.replace(/\/search(?=\?)/, '/unknown')
-    const passed = request(`${target}${path}`, { method, headers, agent: false }, answer =>
-      answer.pipe(reply.writeHead(answer.statusCode!, answer.headers)),
-    )
-    asked.pipe(passed)
-  })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const urls = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  await using connection = scene.connect({ urls, stream: false })
-  const older = connection.queue<number>(queue.name)
-
-  assert.deepEqual(valuesOf(await older.jobs({ state: 'available' })), [3])
-  assert.deepEqual((await older.jobs({ state: 'scheduled' }))[0]!.phase, 'scheduled')
-  assert.deepEqual(valuesOf(await Array.fromAsync(older.jobs({ state: 'dead', reason: 'no' }))), [2, 1, 0])
-  const { next } = await older.jobs({ state: 'dead', limit: 2 })
-  assert.deepEqual(valuesOf(await queue.jobs({ state: 'dead', after: next })), [0])
-  assert.match((await failureOf(older.jobs({ state: 'all' }))).message, /needs nodes of a release after 0.6/)
-})
 
 if (holdsOn(['plain'], 'a plain job has no status, and so no progress, log or new value'))
   test('progress of a plain job: fails if it is awaited, and else only tells onError, once', async () => {

@@ -5,16 +5,6 @@ import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import * as present from '../../src/clients/queue-library/index.ts'
 
-type Upgrade = {
-  /** The `dmq` of the release, and the folder of its queue library in `src/`. */
-  readonly program: string
-  readonly library: string
-  /** Calls that need a later level than the release has. */
-  readonly laterCalls: (connection: present.Connection) => (() => Promise<unknown>)[]
-  /** Checks calls of the present library at the nodes of the release. */
-  readonly beforeUpgrade?: (connection: present.Connection) => Promise<void>
-}
-
 /** Starts one node after the other with the present program, and kills every third for that. `goesOn` waits for the load in between. */
 export async function restartEach(cluster: Cluster, goesOn: () => Promise<void>): Promise<void> {
   const isSafe = async (): Promise<void> => {
@@ -31,14 +21,14 @@ export async function restartEach(cluster: Cluster, goesOn: () => Promise<void>)
 }
 
 /** Upgrades a cluster node by node, while programs of both releases send jobs, run them, and register schemas. */
-export async function upgradeUnderLoad(upgrade: Upgrade): Promise<void> {
-  const { program, library, laterCalls, beforeUpgrade } = upgrade
+export async function upgradeUnderLoad(program: string): Promise<void> {
   await using cluster = await (await Cluster.prepare({ metadata: 3, storage: 3 })).startAll(program)
   await cluster.dmq('queue', 'create', 'mails', '--partitions', '3', '--attempts', '20', '--timeout', '2m')
-  const released: typeof present = await import(join(dirname(program), '..', 'src', library, 'index.ts'))
+  const released: typeof present = await import(
+    join(dirname(program), '..', 'src/clients/queue-library/index.ts')
+  )
   const urls = cluster.storage.map(({ url }) => url)
   const connections = [released, present].map(({ connect }) => connect({ urls, timeoutMs: 150_000 }))
-  await beforeUpgrade?.(connections[1]!)
 
   const [sent, handled, schemaIds] = [[] as string[], new Set<string>(), new Map<number, number>()]
   let isOver = false
@@ -75,11 +65,8 @@ export async function upgradeUnderLoad(upgrade: Upgrade): Promise<void> {
     )
   }
   await restartEach(cluster, goesOn)
-  const fresh = laterCalls(connections[1]!)
-  for (const use of fresh) await assert.rejects(use, /metadata\.version \d+/)
   await cluster.dmq('features', 'upgrade', '--timeout', '2m')
   await goesOn()
-  for (const use of fresh) await use()
   isOver = true
   await Promise.all([...sending, registering])
   await until('every job has run', async () => sent.every(value => handled.has(value)))

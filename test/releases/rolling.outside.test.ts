@@ -8,5 +8,5 @@ const { program, skip } = installed(LAST_RELEASE)
 test(
   'a rolling upgrade from the last release loses and doubles no job or schema, and takes no node for a stranger',
   { skip },
-  () => upgradeUnderLoad({ program, library: 'clients/queue-library', laterCalls: () => [] }),
+  () => upgradeUnderLoad(program),
 )

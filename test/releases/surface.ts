@@ -1,4 +1,4 @@
-// The names that programs rely on, as lines of text. A release keeps its lines in this folder: see `releases.test.ts`.
+// The names that programs rely on, as lines of text. Those of the last release are kept: see `releases.test.ts`.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,6 +15,8 @@ import { WireWriter } from '../../src/shared/protocol/kafka/wire-writer.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { SERVED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
 import { documented } from '../api/metrics-page.ts'
+
+export const NAMES_FILE = join(import.meta.dirname, 'names.txt')
 
 type Schema = { [keyword: string]: any }
 

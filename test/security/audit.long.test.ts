@@ -158,13 +158,13 @@ describe('the audit log', () => {
   test('the log tells who has added, read and removed tracked jobs', async () => {
     for (const words of [
       'queue create bills',
-      'queue send bills --value 1 --id bill-7 --track',
-      'queue tracked bills',
+      'job send bills --value 1 --id bill-7 --track',
+      'job list bills',
     ])
       assert.equal((await cluster.dmq(words.split(' '), cluster.admin)).code, 0, words)
     for (const type of ['write', 'read'] as const)
       await eventLike({ type, resourceName: 'bills.scheduled', principal: 'User:admin' })
-    await cluster.dmq(['queue', 'remove', 'bills', 'bill-7'], cluster.admin)
+    await cluster.dmq(['job', 'remove', 'bills', 'bill-7'], cluster.admin)
     await eventLike({
       action: 'POST /queues/:groupId/remove',
       resourceName: 'bills',
@@ -176,7 +176,7 @@ describe('the audit log', () => {
     const run = async (words: string) =>
       assert.equal((await cluster.dmq(words.split(' '), cluster.admin)).code, 0, words)
     await run('queue create pay')
-    await run('queue send pay --value 1 --delay 3d --id salary-7')
+    await run('job send pay --value 1 --delay 3d --id salary-7')
     const { topic: schedule } = await until(
       'the schedule is there',
       async () => (await rest(oscar, 'GET', '/queues/pay')).body.schedule,
@@ -184,7 +184,7 @@ describe('the audit log', () => {
     const cancellation = { action: 'cancel delayed jobs', resourceName: schedule, principal: 'User:admin' }
     await eventLike({ type: 'write', resourceName: schedule })
     assert.ok(!(await allEvents()).some(({ action }) => action === cancellation.action))
-    await run('queue cancel pay salary-7')
+    await run(`produce ${schedule} --json --value {"key":"salary-7","value":null}`)
     await eventLike(cancellation)
     await run('queue delete pay --yes')
     await eventLike({ action: 'DELETE /queues/:groupId', resourceType: 'TOPIC', resourceName: schedule })

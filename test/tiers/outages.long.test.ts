@@ -132,10 +132,10 @@ test('a fetch from the bucket does not wait for fetch.min.bytes', async () => {
 test('a redrive and a list of jobs fail in an outage, and work after it', async () => {
   await using cluster = await startTiered()
   await cluster.dmq('queue', 'create', 'mail', '--partitions', '1')
-  await cluster.dmq('queue', 'send', 'mail', '--value', '{}')
+  await cluster.dmq('job', 'send', 'mail', '--value', '{}')
   await cluster.dmq('queue', 'receive', 'mail', '--reject', 'bad', '--wait', '1m')
   await until('the dead letter is written', async () => (await cluster.dmq('consume', 'dlq.mail')).length > 0)
-  await cluster.dmq('queue', 'send', 'mail', '--value', '{}')
+  await cluster.dmq('job', 'send', 'mail', '--value', '{}')
   for (const topic of ['mail', 'dlq.mail']) {
     await cluster.write('PATCH', `/topics/${topic}`, { config: { ...TIERED, 'retention.ms': '-1' } })
     await cluster.evict(topic)
@@ -149,7 +149,7 @@ test('a redrive and a list of jobs fail in an outage, and work after it', async 
       cluster.dmq('queue', 'redrive', 'mail'),
       /dlq.mail-0 are in the bucket.*the bucket is down/,
     ),
-    assert.rejects(cluster.dmq('queue', 'jobs', 'mail'), /mail-0 are in the bucket.*the bucket is down/),
+    assert.rejects(cluster.dmq('job', 'list', 'mail'), /mail-0 are in the bucket.*the bucket is down/),
   ])
   const { findings } = (await cluster.read('/explain/group/mail')).body
   assert.match(JSON.stringify(findings), /JOBS_DEAD.*oldest jobs cannot be read.*the bucket is down/)

@@ -127,6 +127,18 @@ export class Acknowledger {
     }
   }
 
+  /** A queue that is not direct refuses a whole request for the hold of one key. The outcomes go again without it, or all would run again. */
+  #dropKeyHolds(taken: readonly Acknowledgement[], error: unknown): boolean {
+    const { code, message } = queueErrorOf(error)
+    if (code !== 'INVALID_REQUEST' || !taken.some(({ verdict }) => 'holdsKey' in verdict)) return false
+    this.#parts.report(new QueueError(code, `the key is not held, and only the job waits: ${message}`))
+    for (const one of taken) this.#apart.delete(one)
+    const again = taken.map(one => ({ ...one, verdict: withoutKeyHold(one.verdict) }))
+    for (const one of again) if (holds(one)) this.#apart.add(one)
+    this.putBack(again)
+    return true
+  }
+
   async #send(taken: readonly Acknowledgement[]): Promise<void> {
     const { nodes, queue, signal, report } = this.#parts
     const request = requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body: bodyOf(taken) })
@@ -142,7 +154,8 @@ export class Acknowledger {
           const [one] = taken as [Acknowledgement]
           report(new QueueError('RESULT_NOT_STORED', unstoredResultReason(textOf(error)), { cause: error }))
           return this.putBack([{ ...one, verdict: verdictWithoutResult(one.isChild, error) }])
-        } else {
+        } else if (this.#dropKeyHolds(taken, error)) return
+        else {
           const { code, message } = queueErrorOf(error)
           report(
             new QueueError(code, `${taken.length} jobs are not acknowledged, and may run again: ${message}`),
@@ -152,6 +165,12 @@ export class Acknowledger {
       }
     }
   }
+}
+
+function withoutKeyHold(verdict: Verdict): Verdict {
+  if (verdict.type !== 'release') return verdict
+  const { holdsKey: _, ...rest } = verdict
+  return rest
 }
 
 /** Such an outcome does not travel with a request for jobs: the next job would slip past a hold that is still on its way. */

@@ -2,7 +2,6 @@ import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
 import { phaseCountsOf } from '../../shared/protocol/rest/older-words.ts'
 import { cancelledIn, isAtLimit, stuckKeyMsOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-view-schemas.ts'
-import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Jobs } from '../../storage-node/delivery/jobs.ts'
 import type { LedSchedule } from '../../storage-node/delivery/leader/led-schedule.ts'
 import type { Exposition } from './exposition.ts'
@@ -46,17 +45,6 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
         const counts = { available, running, waiting, blocked, dying, scheduled: schedule?.count, dead }
         for (const [state, count] of Object.entries(counts)) if (count != null) tell(count, { queue, state })
       }
-    },
-  )
-  exposition.gauges(
-    {
-      name: 'dmq_queue_tracked_jobs',
-      help: 'Tracked jobs of a queue that are delayed, prioritized, waiting or active, or have completed or failed and are still kept.',
-      labels: ['queue', 'state'],
-    },
-    tell => {
-      for (const { name: queue, tracked } of queues())
-        if (tracked !== undefined) for (const state of TRACKED_STATES) tell(tracked[state], { queue, state })
     },
   )
   exposition.counters(

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { FatalError, messageOf } from '../base/errors.ts'
 import type { Disk } from './disk.ts'
 import { KernelLock } from './kernel-lock.ts'
-import { isCertainlyRunning, isRunning, nameOfProcess, type ProcessName } from './running-process.ts'
+import { isCertainlyRunning, nameOfProcess, type ProcessName } from './running-process.ts'
 
 /**
  * Keeps a second process out of a data directory.
@@ -10,7 +10,7 @@ import { isCertainlyRunning, isRunning, nameOfProcess, type ProcessName } from '
  * | file | what it is |
  * |---|---|
  * | `lock.held` | Empty. The process that has the folder holds a lock of the operating system on it ({@link KernelLock}), which ends with it. |
- * | `lock` | Names that process, for people and for release 0.1, which has no other lock. After a crash the pid in it may be anybody's. |
+ * | `lock` | Names that process, for people, and in case somebody deletes `lock.held`. After a crash the pid in it may be anybody's. |
  */
 export class LockFile {
   readonly #disk: Disk
@@ -24,10 +24,6 @@ export class LockFile {
     const held = take(`${path}.held`)
     const holder = holderIn(disk, path)
     if (held === null) throw inUse(path, holder)
-    if (holder !== null && !takesKernelLock(holder) && holder.pid !== process.pid && isRunning(holder)) {
-      held.release()
-      throw inUseByFirstRelease(path, holder)
-    }
     // Somebody has deleted `lock.held`, so this is the lock of another file.
     if (holder !== null && holder.pid !== process.pid && isCertainlyRunning(holder)) {
       held.release()
@@ -57,17 +53,6 @@ function take(path: string): KernelLock | null {
       `${path}: cannot be locked (${messageOf(error)}). A data directory needs a file system that this user may write to, and that keeps file locks.`,
     )
   }
-}
-
-/** The host name came into the file with the kernel's lock. If that lock is free, the pid alone does not show that such a holder runs. */
-function takesKernelLock(holder: ProcessName): boolean {
-  return holder.host !== undefined
-}
-
-function inUseByFirstRelease(path: string, { pid }: ProcessName): FatalError {
-  return new FatalError(
-    `${path}: the folder is in use by process ${pid}, of DMQ 0.1. Stop that node, or give this one its own data directory. If process ${pid} is another program, the node has crashed: delete this file.`,
-  )
 }
 
 function inUse(path: string, holder: ProcessName | null): FatalError {

@@ -87,14 +87,6 @@ export const LOOKING_COMMANDS: Rows['looking'] = {
     const events = await text(cell, 'job events', '--after', '0', '--no-follow')
     assert.equal(events.includes(`  added  ${cell.id}  `), cell.kind !== 'plain')
   },
-
-  async 'the older queue jobs lists it with its fields'(cell) {
-    const { id, phase, count } = cell
-    const jobs = await json(cell, 'queue jobs', '--state', phase === 'retrying' ? 'waiting' : phase)
-    assert.deepEqual(idsOf(jobs), count === 0 ? [] : [id])
-    if (hasFailed(cell))
-      assert.deepEqual([jobs[0].deliveryCount, jobs[0].failure ?? jobs[0].reason], [1, REASON])
-  },
 }
 
 export const CHANGING_COMMANDS: Rows['changing'] = {

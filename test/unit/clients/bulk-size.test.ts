@@ -2,16 +2,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { requireFit } from '../../../src/clients/bullmq-backend/bulk-size.ts'
 
-for (const { about, bytes, asked } of [
-  { about: 'a bulk of small jobs does not ask for the limit', bytes: 100, asked: 0 },
-  { about: 'a cluster that tells no limit is asked once for a whole bulk', bytes: 10_000, asked: 1 },
-])
-  test(about, async t => {
-    const jobBytesMax = t.mock.fn(async () => null)
-    const job = { link: { jobBytesMax } as never, add: { value: 'x'.repeat(bytes) }, which: 'any' }
-    await requireFit(Array(50).fill(job))
-    assert.equal(jobBytesMax.mock.callCount(), asked)
-  })
+test('a bulk of small jobs does not ask for the limit', async t => {
+  const jobBytesMax = t.mock.fn(async () => 1)
+  const job = { link: { jobBytesMax } as never, add: { value: 'x'.repeat(100) }, which: 'any' }
+  await requireFit(Array(50).fill(job))
+  assert.equal(jobBytesMax.mock.callCount(), 0)
+})
 
 test('a large job that fits does not hide a later one that does not', async () => {
   const link = { queue: 'emails', jobBytesMax: async () => 20_000 } as never

@@ -30,7 +30,7 @@ spec:
           labelSelector:
             matchLabels: {{- include "dmq.labels" $ | nindent 14 }}
         {{- end }}
-      {{- if .Values.onePerNode }}
+      {{- if ne (toString .Values.onePerNode) "false" }}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

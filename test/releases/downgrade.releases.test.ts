@@ -1,20 +1,17 @@
 // The programs of older releases, on what this one has written and beside it.
 
 import assert from 'node:assert/strict'
-import { hash } from 'node:crypto'
-import { globSync, readFileSync, statSync } from 'node:fs'
-import { basename } from 'node:path'
 import { describe, test } from 'node:test'
 import type { Kafka } from 'kafkajs'
 import { Cluster } from '../../harness/cluster.ts'
 import { readFrom } from '../../harness/http.ts'
 import { patientClient } from '../../harness/kafka/kafkajs.ts'
-import { sendThroughRestarts } from '../../harness/kafka/number-writer.ts'
 import { readAll } from '../../harness/kafka/read-all.ts'
-import { createTopic, kafkaPort, startKafkaCluster } from '../../harness/kafka-cluster.ts'
+import { createTopic, kafkaPort } from '../../harness/kafka-cluster.ts'
 import { installed } from '../../harness/old-release.ts'
 import { freePorts } from '../../harness/ports.ts'
 import { until } from '../../harness/until.ts'
+import { LAST_RELEASE } from './releases.ts'
 
 const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' }
 const QUICK = ['--group-initial-rebalance-delay-ms', '0']
@@ -101,16 +98,9 @@ async function committedUpTo(kafka: Kafka, topic: string, last: number): Promise
   return numbers
 }
 
-for (const [earlier, signal] of [
-  ['1bce9ae', 'SIGTERM'],
-  ['1bce9ae', 'SIGKILL'],
-  ['92e5dea', 'SIGKILL'],
-  ['d3448b3', 'SIGKILL'],
-  ['b0eede1', 'SIGKILL'],
-  ['a637107', 'SIGKILL'],
-] as const)
-  describe(`back to ${earlier}, before the level is raised`, () => {
-    const { program, skip } = installed(earlier)
+for (const signal of ['SIGTERM', 'SIGKILL'] as const)
+  describe('back to the last release, before the level is raised', () => {
+    const { program, skip } = installed(LAST_RELEASE)
 
     test(`it has all that this release has written, after ${signal}`, { skip }, async () => {
       await using cluster = await Cluster.prepare({ metadata: 3, storage: 1 })
@@ -140,73 +130,3 @@ for (const [earlier, signal] of [
       for (const node of cluster.all) assert.doesNotMatch(node.output, /"event":"\w+\.diverged"/)
     })
   })
-
-describe('86b3d80 beside this release', { concurrency: true }, () => {
-  const { program, skip } = installed('86b3d80')
-
-  for (const signal of ['SIGTERM', 'SIGKILL'] as const)
-    test(`it ends on a newer folder without changing a file, after ${signal}`, { skip }, async () => {
-      await using cluster = await startKafkaCluster()
-      const node = cluster.storage[0]!
-      await createTopic(cluster, 'plain')
-      const producer = (await patientClient(cluster)).producer()
-      await producer.connect()
-      await producer.send({ topic: 'plain', messages: numbered(0, 100) })
-      await producer.disconnect()
-      await node.end(signal)
-      const files = () =>
-        globSync(`${node.folder}/**`)
-          .filter(path => statSync(path).isFile() && !/lock/.test(basename(path)))
-          .map(path => [path, hash('sha256', readFileSync(path))])
-      const before = files()
-
-      node.start(program)
-      assert.notEqual(await node.ended(), 0)
-      assert.match(node.output, /needs a newer DMQ/)
-      assert.deepEqual(files(), before)
-    })
-
-  test('storage nodes are upgraded one by one under load, and no acknowledged record is lost or doubled', {
-    skip,
-  }, async () => {
-    await using cluster = await Cluster.prepare({ metadata: 1, storage: 3 })
-    const ports = await freePorts(3)
-    for (const [i, node] of cluster.storage.entries()) node.ownArgs = ['--kafka-port', `${ports[i]}`]
-    for (const node of cluster.all) node.start(program)
-    await cluster.ready()
-    await createTopic(cluster, 'plain', { assignments: [[101, 102, 103]] })
-    const producer = (await patientClient(cluster)).producer({ idempotent: true, maxInFlightRequests: 1 })
-    await producer.connect()
-    let [written, isOver] = [0, false]
-    const writing = (async () => {
-      for (; !isOver; written++) {
-        const headers = { padding: 'x'.repeat(written % 50 === 0 ? 300_000 : 100) }
-        await sendThroughRestarts(producer, { topic: 'plain', messages: [{ value: `${written}`, headers }] })
-      }
-    })()
-    const isWhole = async (): Promise<void> => {
-      const before = written
-      await until('all are in sync, and take records', async () => {
-        const { body } = await cluster.read('/topics/plain/partitions/0')
-        return body.isr?.length === 3 && written > before + 100
-      })
-    }
-
-    for (const [i, node] of [...cluster.storage, ...cluster.metadata].entries()) {
-      await isWhole()
-      await node.end(i === 1 ? 'SIGKILL' : 'SIGTERM')
-      node.start()
-      await cluster.ready()
-    }
-    await isWhole()
-    isOver = true
-    await writing
-    await producer.disconnect()
-    const { leader } = (await cluster.read('/topics/plain/partitions/0')).body
-    const values = await readAll(ports[leader - 101]!, 'plain')
-    assert.deepEqual(
-      values,
-      Array.from({ length: written }, (_, i) => i),
-    )
-  })
-})
