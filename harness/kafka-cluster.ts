@@ -22,6 +22,7 @@ export async function startKafkaCluster(
   metadata = 1,
   preloaded: Readonly<Record<'metadata' | 'storage', readonly string[]>> = { metadata: [], storage: [] },
   beforeStart?: (cluster: Cluster) => Promise<void>,
+  release?: string,
 ): Promise<Cluster> {
   const cluster = await Cluster.prepare({ metadata, storage })
   const ports = await freePorts(storage)
@@ -34,7 +35,7 @@ export async function startKafkaCluster(
     node.preloaded = preloaded.metadata
   }
   await beforeStart?.(cluster)
-  return cluster.startAll()
+  return cluster.startAll(release)
 }
 
 /** Returns the port at which the storage node serves Kafka's protocol, as it is registered now. */

@@ -32,8 +32,6 @@ export const EXCUSES = {
     'A job has no dead letter with its value, because the letter of a deleted record has none.',
 
   // Schedules and limits.
-  'copy-below-level-19':
-    'A scheduled job reaches its queue twice, because a schedule below level 19 delivers at least once.',
   'slow-duplicate-comes':
     'A job that was called a duplicate comes, because a slow response may be that of a repeat between two nodes, whose original takes effect later.',
   'window-by-slow-clock':

@@ -53,25 +53,26 @@ async function listOf(scene: Scene, queue: string, state: State | 'all'): Promis
       .jobs({ state, after, limit: 1_000 })
     // The jobs that fill the node are due after all others.
     const own = page.filter(({ value }) => typeof value !== 'number')
-    jobs.push(...own.map(listedOf))
+    const dying = own.some(({ phase }) => phase === 'dead') ? await dyingIn(scene, queue) : []
+    jobs.push(...own.map(job => listedOf(job, dying.includes(job.value!.job))))
     after = own.length < page.length ? null : page.next
   }
   return jobs
 }
 
-function listedOf({
-  value,
-  id,
-  phase,
-  state,
-  blockedBy,
-  key,
-  priority,
-  dueAt,
-  reason,
-}: JobInfo<Value>): Listed {
+/** Returns the names of the dead jobs whose dead letters are not written yet. Only the routes tell those. */
+async function dyingIn(scene: Scene, queue: string): Promise<string[]> {
+  const url = `${scene.cluster.restUrl}/api/v1/metadata/queues/${queue}/search?state=dead&limit=1000`
+  const { jobs }: Json = await (await scene.get(url)).json()
+  return jobs.flatMap(({ state, record }: Json) => (state === 'dying' ? JSON.parse(record.value).job : []))
+}
+
+function listedOf(
+  { value, id, phase, blockedBy, key, priority, dueAt, reason }: JobInfo<Value>,
+  isDying: boolean,
+): Listed {
   // Until its dead letter is written, a job is on its way.
-  const shown = state === 'dying' ? 'running' : (phase as State)
+  const shown = phase === 'dead' && isDying ? 'running' : (phase as State)
   return {
     name: value!.job,
     id,

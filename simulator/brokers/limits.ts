@@ -50,7 +50,6 @@ export function drawLimits(chance: Chance): Limits {
       scrubEveryMs: 5_000,
       retentionCheckMs: BROKER_LIMITS.retentionCheckMs,
       compactEveryMs: BROKER_LIMITS.compactEveryMs,
-      repeatedMs: chance.pick([0, 0, 1_000]),
       compactionBytes: chance.pick([1, KIB, BROKER_LIMITS.compactionBytes]),
       keyBytes: chance.pick([100, 64 * KIB]),
     },

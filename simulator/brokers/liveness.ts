@@ -1,5 +1,4 @@
 import { hostIdOf } from '../../src/shared/base/hosts.ts'
-import { RECORDS_ARE_HELD } from '../../src/shared/metadata/features.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import { awaitsReplicas } from '../../src/shared/metadata/recovery.ts'
 import { countOf } from '../../src/shared/metadata/replication.ts'
@@ -277,7 +276,6 @@ export class BrokerLiveness {
   /** Waits until the leader of each partition has taken a record. Leadership may still go back to the preferred replica meanwhile. */
   async writesEverywhere(): Promise<void> {
     const { records, timeline, operator } = this.#run
-    if (this.#run.brokerPlan.controller.foundingLevels!['metadata.version']! < RECORDS_ARE_HELD) return
     const acknowledged = new Set<string>()
     const end = timeline.now + WRITE_MS
     for (;;) {

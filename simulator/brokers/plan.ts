@@ -1,6 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { ControllerOptions } from '../../src/metadata-node/controller/controller.ts'
-import { FEATURES } from '../../src/shared/metadata/features.ts'
+import { FEATURES, SERVED_FROM } from '../../src/shared/metadata/features.ts'
 import type { TierLimits } from '../../src/storage-node/tiers/limits.ts'
 import { excused } from '../excuses.ts'
 import type { FaultKind } from '../nemesis/faults.ts'
@@ -90,7 +90,9 @@ export function drawBrokerPlan(chance: Chance, count: number): BrokerPlan {
     controller: {
       sessionTimeoutMs,
       leaderBalanceDelayMs: chance.pick([0, 1_000, 5_000]),
-      foundingLevels: { 'metadata.version': chance.happens(0.7) ? NEWEST : chance.between(1, NEWEST - 1) },
+      foundingLevels: {
+        'metadata.version': chance.happens(0.7) ? NEWEST : chance.between(SERVED_FROM, NEWEST - 1),
+      },
       moves: { recoveryDelayMs: chance.pick([0, 4_000, 10_000]) },
       movesMax: chance.pick([1, 3, 10]),
     },

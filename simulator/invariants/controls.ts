@@ -124,8 +124,8 @@ export class ControlInvariants {
     return value === undefined ? null : `the unique job "${value}" has not come`
   }
 
-  /** Checks the runs of each id, once all have come. Returns how often an id was taken again. `mayBeCopies` judges the offsets of one run. */
-  checkRuns(mayBeCopies: (offsets: number[]) => boolean): number {
+  /** Checks the runs of each id, once all have come. Returns how often an id was taken again. */
+  checkRuns(): number {
     const { windowMs, skewMs } = this.#rules
     let again = 0
     for (const [id, attempts] of Map.groupBy(this.attempts, one => one.id)) {
@@ -138,7 +138,7 @@ export class ControlInvariants {
       ]
       for (const [i, run] of runs.entries()) {
         const [next] = run
-        if (run.at(-1)!.offset !== next!.offset && !mayBeCopies(run.map(({ offset }) => offset)))
+        if (run.at(-1)!.offset !== next!.offset)
           violated(
             'Q13',
             `the run ${next!.runId} is at the offsets ${next!.offset} and ${run.at(-1)!.offset}`,

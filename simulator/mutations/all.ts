@@ -1,5 +1,4 @@
 import { ANSWERS_BUGS } from './answers.ts'
-import { ASSEMBLY_BUGS } from './assembly.ts'
 import { BROKERS_BUGS } from './brokers.ts'
 import { CLIENTS_BUGS } from './clients.ts'
 import { CLONES_BUGS } from './clones.ts'
@@ -48,5 +47,4 @@ export const MUTATIONS: readonly Mutation[] = [
   ...CLONES_BUGS,
   ...TIERS_BUGS,
   ...RESTORE_BUGS,
-  ...ASSEMBLY_BUGS,
 ]

@@ -143,16 +143,16 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
       { file: REWRITER, find: 'next.mayHideMarker ||= isControl(batch)', replace: '' },
       {
         file: 'src/storage-node/records/compaction/compaction.ts',
-        find: '(keepsProducers || isControl(batch))',
-        replace: '!isControl(batch)',
+        find: 'keepsHeader: this.#last.has(',
+        replace: 'keepsHeader: !isControl(batch) && this.#last.has(',
       },
     ],
   },
   mutation(
     'compaction removes the last batch of a live producer',
     'src/storage-node/records/compaction/compaction.ts',
-    '(keepsProducers || isControl(batch))',
-    'isControl(batch)',
+    'keepsHeader: this.#last.has(',
+    'keepsHeader: isControl(batch) && this.#last.has(',
   ),
   mutation(
     'a repair leaves transactions as they were known before',

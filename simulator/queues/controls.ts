@@ -204,10 +204,7 @@ export class Controls {
       return isEmpty ? null : `the queue ${LIMITED} is ${JSON.stringify(view)}`
     })
     this.#isOver = true
-    const committed = this.#run.truth.committed({ topic: LIMITED, partition: 0 })
-    const mayBeCopies = (offsets: number[]): boolean =>
-      this.#run.mayBeCopies(offsets.map(at => committed[at]!.record))
-    if (this.#judge.checkRuns(mayBeCopies) > 0) coverage.add('idsFreed')
+    if (this.#judge.checkRuns() > 0) coverage.add('idsFreed')
   }
 
   async #retryWaiting(): Promise<void> {

@@ -2,12 +2,10 @@ import type { Chance } from '../../harness/chance.ts'
 import { countHosts } from '../../src/shared/base/hosts.ts'
 import { scheduleNameOf } from '../../src/shared/base/schedule-name.ts'
 import { ownConfigOf } from '../../src/shared/metadata/config-owners.ts'
-import { SCHEDULES_DELIVER_ONCE } from '../../src/shared/metadata/features.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { TAKES_DEAD_LETTERS } from '../../src/shared/metadata/topic-config.ts'
 import { COMPACTED } from '../brokers/operator.ts'
 import type { BrokerPlan } from '../brokers/plan.ts'
-import type { StoredRecord } from '../brokers/stored-log.ts'
 import type { ClientPlan } from '../clients/plan.ts'
 import { ClientsRun } from '../clients/run.ts'
 import { OUTPUT } from '../clients/workload.ts'
@@ -71,14 +69,6 @@ export class QueuesRun extends ClientsRun {
   /** The dates of the storage nodes lie within so many milliseconds. */
   get skewMs(): number {
     return 2 * this.brokerPlan.skewMs + 3
-  }
-
-  /** True if these records may be copies of one scheduled job: a schedule has sent one of them before the level was raised. */
-  mayBeCopies(records: readonly StoredRecord[]): boolean {
-    const foundedAt =
-      this.brokerPlan.controller.foundingLevels?.['metadata.version'] ?? SCHEDULES_DELIVER_ONCE
-    const isOld = foundedAt < SCHEDULES_DELIVER_ONCE && records.some(({ numbered }) => numbered === undefined)
-    return excused('copy-below-level-19', isOld)
   }
 
   sleep(ms: number): Promise<void> {

@@ -103,8 +103,7 @@ export class Senders {
         const job = this.#scheduled.get(record.value)
         if (job === undefined) continue
         const copies = [...(this.#arrived.get(record.value) ?? []), record]
-        if (copies.length > 1 && !this.#run.mayBeCopies(copies))
-          violated('Q13', `"${record.value}" has reached its queue twice`)
+        if (copies.length > 1) violated('Q13', `"${record.value}" has reached its queue twice`)
         this.#arrived.set(record.value, copies)
         if (job.comes === 'never') violated('Q4', `"${record.value}" was cancelled in time, and has come`)
         if (timeline.now < job.earliest)

@@ -1,5 +1,4 @@
 /** Events that a batch of runs with upgrades must have had. Without them it proves nothing. */
 export const UPGRADE_COUNTERS = {
-  producerIdsExchanged: 'must',
   levelsRaisedInFaults: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

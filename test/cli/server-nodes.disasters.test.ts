@@ -105,8 +105,6 @@ test('a secure server goes from one node to two and back, and outlives the disk 
     'localhost',
     '--host',
     'localhost',
-    '--first-metadata-version',
-    '16',
     ...ports.split(' '),
   ]
   const both = ['--storage-dirs', `${data},${disk}`]
@@ -149,12 +147,6 @@ test('a secure server goes from one node to two and back, and outlives the disk 
   )
   await makeCertificate('--storage-nodes', '2')
   server = start(...both)
-  await logs('That needs metadata.version 17')
-  await until(
-    'the first node serves',
-    async () => (await fetch(`http://localhost:${storage}/health/ready`)).ok,
-  )
-  await run('features', 'upgrade')
   await inSync()
   await run('reassign', 'start', 't-1=1101')
   await until('the replica has moved', async () => `${await replicaLists(run, 't')}` === '101,1101')

@@ -3,8 +3,9 @@ import { test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
-import { FEATURES } from '../../src/shared/metadata/features.ts'
+import { FEATURES, SERVED_FROM } from '../../src/shared/metadata/features.ts'
 import { brokerAt, everyPartition, isWhole } from '../cluster/partitions.ts'
+import { namesTheRemedy } from '../releases/floor.ts'
 
 const NEWEST = FEATURES['metadata.version'].max
 const ARGS = ['--reassignment-max-moves', '1', '--session-timeout-ms', '60000']
@@ -15,13 +16,13 @@ async function levelAt(url: string): Promise<number> {
 }
 
 test('a level is raised when every node supports it; a rebalance then outlives the controller', async () => {
-  const args = [...ARGS, ...SETTLE_ARGS, '--first-metadata-version', '1']
+  const args = [...ARGS, ...SETTLE_ARGS, '--first-metadata-version', `${SERVED_FROM}`]
   await using cluster = await Cluster.start({ metadata: 3, storage: 2, args })
   const assignments = Array.from({ length: 12 }, () => [101])
   await cluster.write('POST', '/topics', { topicName: 'orders', assignments })
   const second = cluster.storage[1]!
   await second.end('SIGKILL')
-  const body = { features: { 'metadata.version': 2 } }
+  const body = { features: { 'metadata.version': NEWEST } }
   const refused = await cluster.write('POST', '/features', body)
   assert.equal(refused.body.error.code, 'FEATURE_UPDATE_FAILED')
   assert.match(refused.body.error.message, /storage node 102 does not tell what it supports/)
@@ -62,4 +63,27 @@ test('a level is raised when every node supports it; a rebalance then outlives t
   await second.end('SIGTERM')
   second.start()
   await everyPartition(cluster, 'all is whole', isWhole)
+})
+
+test('below the level of the last release storage nodes serve nothing, no roll begins, and a node that is away does not block the raise', async () => {
+  await using cluster = await Cluster.prepare({
+    metadata: 1,
+    storage: 2,
+    args: ['--first-metadata-version', '20'],
+  })
+  const [staying, away] = cluster.storage
+  for (const node of cluster.all) node.start()
+  for (const node of cluster.storage) await namesTheRemedy(node, 20)
+  await cluster.write('POST', '/topics', { topicName: 'orders', assignments: [[101]] })
+  const write = () => ask('POST', `${staying!.url}/api/v1/storage/records/orders`, { value: '1' })
+  assert.match(JSON.stringify((await write()).body), /metadata.version is 20.*dmq features upgrade/)
+  await assert.rejects(
+    cluster.dmq('wait', 'safe-to-roll'),
+    /needs metadata.version 21, and the cluster has 20. First run: dmq features upgrade/,
+  )
+
+  await away!.end('SIGKILL')
+  await cluster.dmq('features', 'upgrade')
+  await cluster.ready()
+  await cluster.dmq('produce', 'orders', '--value', '1')
 })

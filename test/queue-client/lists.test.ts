@@ -1,12 +1,9 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { createServer, request } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { after, afterEach, before, test } from 'node:test'
 import { within } from '../../harness/until.ts'
-import { type JobInfo, type Queue, type QueueError, Reject } from '../../src/clients/queue-library/index.ts'
+import type { JobInfo, Queue, QueueError } from '../../src/clients/queue-library/index.ts'
 import { holdsOn, KIND, testOnce } from './kind.ts'
-import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
+import { failureOf, Scene } from './scene.ts'
 
 let scene: Scene
 before(async () => {
@@ -43,7 +40,6 @@ testOnce('jobs(): a bad filter fails the page and the iteration', async () => {
     /after is not the `next`/,
   )
 })
-
 
 if (holdsOn(['plain'], 'a plain job has no status, and so no progress, log or new value'))
   test('progress of a plain job: fails if it is awaited, and else only tells onError, once', async () => {

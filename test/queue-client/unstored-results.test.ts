@@ -4,10 +4,9 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { runDmq } from '../../harness/cli.ts'
 import { ask } from '../../harness/http.ts'
-import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { connect, type QueueError } from '../../src/clients/queue-library/index.ts'
-import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
+import type { QueueError } from '../../src/clients/queue-library/index.ts'
+import { failureOf, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
 before(async () => {
@@ -101,15 +100,4 @@ test('an acknowledgement with both a result and why there is none, or with neith
     assert.match(body.error.message, /give either result or resultError/)
   }
   assert.equal((await queue.job(id))!.phase, 'running')
-})
-
-test('why a result is missing is stored only from level 21 on', async () => {
-  await using cluster = await InnerCluster.start(1, {}, { level: 20 })
-  const urls = cluster.storage.map(({ url }) => url)
-  await using connection = connect({ urls, timeoutMs: PATIENTLY.withinMs })
-  const queue = await connection.createQueue('mails', { direct: true })
-  queue.work(circular, QUIETLY)
-  const id = await queue.send(1)
-  await until('it has completed', async () => (await queue.job(id))?.phase === 'completed')
-  assert.equal((await queue.job(id))!.resultError, undefined)
 })

@@ -6,8 +6,6 @@ import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { DmqError } from '../../src/shared/base/errors.ts'
-import { checkQueue } from '../../src/shared/protocol/peers/messages.ts'
-import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
 import { Transaction } from '../../src/storage-node/delivery/job-store/transaction.ts'
 import { Reconciler } from '../../src/storage-node/delivery/on-topic/reconciler.ts'
 import { Queues } from '../../src/storage-node/delivery/operators/queues.ts'
@@ -485,25 +483,4 @@ test('a purge survives the loss of its leader, and counts each job once', async 
   const first = await queue.page({ limit: 2 })
   await scene.bounce(await scene.leaderOf('mails.scheduled'), topics)
   await assert.rejects(queue.page({ after: first.next }), /cannot go on without missing or repeating some/)
-})
-
-describe('where share consumers accept records without a trace', () => {
-  const shared = sharedScene(1, { level: 19 })
-
-  test('a purged job whose lock has just ended does not pass for completed', async t => {
-    // This level does not know the setting `direct`.
-    const settings = { lockMs: 1_000, backoff: 'off', direct: undefined as never } as const
-    const queue = await queueIn(shared.scene, 'old', 'tracked', settings)
-    t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
-    const { askOnce } = PeerClient.prototype
-    t.mock.method(PeerClient.prototype, 'askOnce', async function (this: PeerClient, ...given: any) {
-      const response: any = await askOnce.apply(this, given)
-      return given[1] === checkQueue ? { ...response, hadConsumers: true } : response
-    })
-    await queue.send(['a'])
-    await shared.scene.take(queue.name, 1)
-    await until('the lock has ended', async () => (await queue.phases()).available === 1)
-    const { changed } = await queue.changeAll({ action: 'purge', state: 'available' })
-    assert.deepEqual([changed, await queue.states('a')], [1, [undefined]])
-  })
 })

@@ -485,15 +485,4 @@ describe('the messages of a flow', () => {
     await upper.redrive()
     assert.equal((await upper.read({ ids: ['p'] })).jobs[0]!.isCancelled, true)
   })
-
-  test('below level 21 no dead flow is set aside, since an older leader would never free its links', async t => {
-    const { above, below, upper, add, child } = await newFlow()
-    await add(child('c'))
-    await reject(below)
-    await shared.scene.arrived(`dlq.${above}`, 1)
-    await upper.tracked().direct.letters.routine.run()
-    t.mock.method(upper.tracked().store.schedule, 'supports', (level: number) => level <= 20)
-    await upper.change([{ add: { id: 'p', value: 'next', replaces: ['failed'] } }])
-    assert.equal((await upper.read({})).counts.failed, 0)
-  })
 })

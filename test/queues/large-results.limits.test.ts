@@ -10,7 +10,7 @@ import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { Application } from '../bullmq/application.ts'
 import { failureOf, PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
-import { DeliveryScene, sharedScene } from './delivery-scene.ts'
+import { sharedScene } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 const bullmq = createRequire(import.meta.url)('bullmq')
@@ -159,19 +159,4 @@ test('jobs and results of 8 MiB pass each of three brokers, in both libraries', 
     queue.work(({ value }) => value === large(`job ${i}`) && large(`end ${i}`))
     assert.ok((await queue.result(await queue.send(large(`job ${i}`)))) === large(`end ${i}`))
   }
-})
-
-test('at level 19 a result stays in its status, and a larger one names the upgrade', async () => {
-  await using cluster = await InnerCluster.start(1, {}, { level: 19 })
-  await using dmq = connect({ urls: cluster.storage[0]!.url, timeoutMs })
-  const queue = await dmq.createQueue<number>('old', { track: true })
-  const told = Promise.withResolvers<any>()
-  queue.work(({ value }) => 'x'.repeat(value), { onError: told.resolve })
-  assert.equal((await queue.result<string>(await queue.send(100_000))).length, 100_000)
-  const records = await new DeliveryScene(cluster).records('old.scheduled')
-  assert.ok(
-    records.some(({ value }) => `${value}`.includes('"list":"completed"') && `${value}`.includes('xxxx')),
-  )
-  assert.equal(await queue.result(await queue.send(200_000)), undefined)
-  assert.match((await told.promise).message, /dmq features upgrade/)
 })

@@ -284,17 +284,3 @@ describe('a purge of dead jobs', () => {
       assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
     })
 })
-
-describe('a purge of dead jobs at level 19', () => {
-  const shared = sharedScene(1, { level: 19 })
-
-  test('leaves a job that waits for its dead letter, since a leader of 0.6 cannot drop it', async t => {
-    const { scene } = shared
-    const allowLetters = await withDyingJob(t, scene, 'older')
-    assert.equal((await scene.write('POST', '/queues/older/purge', { dead: true })).dead, 0)
-    assert.equal((await scene.describe('older')).dying, 1)
-    allowLetters()
-    await scene.untilDead('older', 1)
-    assert.equal((await scene.write('POST', '/queues/older/purge', { dead: true })).dead, 1)
-  })
-})

@@ -104,16 +104,3 @@ describe('the removal of one job', () => {
     assert.deepEqual([received, queue.tracked().store.rowOf('status', '0-0')], [[], undefined])
   })
 })
-
-describe('where share consumers accept records without a trace', () => {
-  const shared = sharedScene(1, { level: 19 })
-
-  test('one record is removed without the message that this level does not know', async t => {
-    const queue = await queueIn(shared.scene, 'one', 'tracked', { direct: undefined as never })
-    await shared.scene.send(queue.name, ['job'])
-    await queue.read({})
-    const noted = t.mock.method(queue.tracked().store.removedRecords, 'addOne')
-    assert.match(await shared.scene.cluster.dmq('job', 'remove', queue.name, '0-0'), /is removed/)
-    assert.equal(noted.mock.callCount(), 0)
-  })
-})

@@ -23,8 +23,8 @@ import { failureOf, HOUR_MS, jobsInTopic, PATIENTLY, QUIETLY } from '../queue-cl
 import { DeliveryScene } from './delivery-scene.ts'
 import { callAt, interceptCall } from './leader-calls.ts'
 
-async function start(level?: number) {
-  const cluster = await InnerCluster.start(1, {}, { level })
+async function start() {
+  const cluster = await InnerCluster.start()
   const urls = cluster.storage.map(({ url }) => url)
   const connection = connect({ urls, timeoutMs: PATIENTLY.withinMs })
   const app = new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs }))
@@ -350,31 +350,6 @@ describe('share consumers', () => {
     assert.equal(it.trackedOf('mails').onTopic!.reconciler.repairs, 0)
   })
 
-  test('at level 19 a dropped record runs again until a share consumer has used the queue', async () => {
-    await using it = await start(19)
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
-    await queue.sendMany(jobsOf('dropped'))
-    await inTopic(queue, 1)
-    const { jobs, broker } = it.cluster.nodes.running[0]!
-    const topicId = broker.clusterView.image.topic('mails')!.id
-    await jobs.leaders.change('mails', 'remove', [{ topicId, partition: 0, offset: 0 }])
-    assert.deepEqual(await runAll(queue, ['dropped']), ['dropped'])
-
-    await queue.sendMany(jobsOf('accepted'))
-    await inTopic(queue, 1)
-    it.trackedOf('mails').stop()
-    const stop = new AbortController()
-    const working = consume(it.cluster, stop.signal, () => {})
-    await until('the queue is empty', async () => (await it.scene.describe('mails')).partitions[0]!.lag === 0)
-    stop.abort()
-    await working
-    await it.scene.bounce(1, ['mails', 'mails.scheduled'])
-    assert.deepEqual(
-      [await queue.result('accepted'), it.trackedOf('mails').onTopic!.reconciler.repairs],
-      [undefined, 0],
-    )
-  })
-
   test('the acceptance of another record at its position does not complete a job', async t => {
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
@@ -395,23 +370,6 @@ describe('share consumers', () => {
     await working
     check.mock.restore()
     assert.deepEqual(await runAll(queue, ['a']), ['a'])
-  })
-
-  test('at level 19 no job is taken back once one has used the queue, since it could pass for accepted', async () => {
-    await using it = await start(19)
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
-    await queue.sendMany(jobsOf('accepted'))
-    const stop = new AbortController()
-    const working = consume(it.cluster, stop.signal, () => {})
-    await queue.result('accepted')
-    stop.abort()
-    await working
-    await queue.send('slow', { id: 'slow', priority: 9 })
-    const position = await until('the run is sent', () => positionOf(it, 'slow'))
-    assert.deepEqual(
-      [await it.trackedOf('mails').onTopic!.reconciler.recall(), await positionOf(it, 'slow')],
-      [false, position],
-    )
   })
 
   test('a job that one holds is not taken back for a more urgent one', async t => {

@@ -17,10 +17,18 @@ export async function startInFolder(
   brokers = 1,
   args: string[] = [],
   replicas = brokers,
+  release?: string,
 ) {
-  const cluster = await startKafkaCluster(brokers, args, 1, undefined, async ({ home, storage }) => {
-    for (const node of storage) node.env = { TIER_DIR: join(home, 'tier') }
-  })
+  const cluster = await startKafkaCluster(
+    brokers,
+    args,
+    1,
+    undefined,
+    async ({ home, storage }) => {
+      for (const node of storage) node.env = { TIER_DIR: join(home, 'tier') }
+    },
+    release,
+  )
   const assignments = [cluster.storage.slice(0, replicas).map(({ entry }) => entry.id)]
   await createTopic(cluster, 'x', { assignments, config })
   const tier = join(cluster.home, 'tier')

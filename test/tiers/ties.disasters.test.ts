@@ -11,8 +11,6 @@ import { findingOf, logOf, read, write } from './scene.ts'
 
 type Scene = Awaited<ReturnType<typeof startInFolder>>
 
-const LEVEL_18 = ['--first-metadata-version', '18']
-
 async function restartWith(cluster: Scene, bucket: string): Promise<void> {
   const node = cluster.storage[0]!
   await node.end('SIGTERM')
@@ -22,28 +20,23 @@ async function restartWith(cluster: Scene, bucket: string): Promise<void> {
   await cluster.ready()
 }
 
-for (const [level, args, cause] of [
-  [19, [], /its cluster keeps its objects in .*dmq tier move/],
-  [18, LEVEL_18, /lacks the objects of this cluster/],
-] as const)
-  test(`at level ${level}, a broker with a mistyped bucket uploads and evicts nothing, and reports no loss`, async () => {
-    await using cluster = await startInFolder(EVICTING, 1, [...args])
-    await cluster.upload(0)
-    await allEvicted(cluster, 'x')
-    const mistyped = join(cluster.home, 'tire')
-    await restartWith(cluster, mistyped)
-    await write(cluster, [1])
-    await findingOf(cluster, cause)
-    await assert.rejects(cluster.dmq('topic', 'damage', 'x-0', '--give-up'), cause)
-    assert.deepEqual([cluster.objects(mistyped), (await logOf(cluster)).localStartOffset], [[], 1])
+test('a broker with a mistyped bucket uploads and evicts nothing, and reports no loss', async () => {
+  const cause = /its cluster keeps its objects in .*dmq tier move/
+  await using cluster = await startInFolder(EVICTING, 1)
+  await cluster.upload(0)
+  await allEvicted(cluster, 'x')
+  const mistyped = join(cluster.home, 'tire')
+  await restartWith(cluster, mistyped)
+  await write(cluster, [1])
+  await findingOf(cluster, cause)
+  await assert.rejects(cluster.dmq('topic', 'damage', 'x-0', '--give-up'), cause)
+  assert.deepEqual([cluster.objects(mistyped), (await logOf(cluster)).localStartOffset], [[], 1])
 
-    // The level that ties the cluster must not tie it to the wrong place.
-    await cluster.dmq('features', 'upgrade')
-    await restartWith(cluster, cluster.tier)
-    await allEvicted(cluster, 'x')
-    assert.deepEqual(await read(cluster), [0, 1])
-    assert.equal((await cluster.read('/tiers')).body.location, cluster.tier)
-  })
+  await restartWith(cluster, cluster.tier)
+  await allEvicted(cluster, 'x')
+  assert.deepEqual(await read(cluster), [0, 1])
+  assert.equal((await cluster.read('/tiers')).body.location, cluster.tier)
+})
 
 test('a folder that is not mounted is not taken for an empty bucket', async () => {
   await using cluster = await startInFolder(EVICTING)
@@ -99,18 +92,4 @@ test('a cluster moves to a bucket that has its objects, and to another one only 
   await cluster.write('PATCH', '/topics/x', { config: EVICTING })
   await allEvicted(cluster, 'x')
   assert.deepEqual(await read(cluster), [2, 3])
-})
-
-test('below level 19 nothing is uploaded again, and so nothing that a disk has is given up', async () => {
-  await using cluster = await startInFolder(ON_DISKS, 1, LEVEL_18)
-  await cluster.upload(0, 1)
-  rmSync(cluster.objects()[0]!)
-  await assert.rejects(
-    cluster.dmq('topic', 'damage', 'x-0', '--give-up'),
-    /broker 101 has it.*dmq features upgrade/,
-  )
-  await cluster.dmq('features', 'upgrade')
-  await cluster.write('PATCH', '/topics/x', { config: EVICTING })
-  await allEvicted(cluster, 'x')
-  assert.deepEqual(await read(cluster), [0, 1])
 })

@@ -2,7 +2,6 @@
 
 import { resolve } from 'node:path'
 import type { HttpClient } from '../../shared/io/http-client.ts'
-import { PRODUCER_IDS_ARE_GIVEN, PRODUCER_IDS_ARE_UNIQUE, supports } from '../../shared/metadata/features.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
 import { Broker } from '../../storage-node/broker/broker.ts'
@@ -270,8 +269,7 @@ export class AssembledNode {
     this.broker.metadataChanged()
     this.registry.metadataChanged()
     this.context.recentVersions.note(image.version, this.#parts.world.clock.epoch())
-    if (serves && supports(image.cluster, PRODUCER_IDS_ARE_GIVEN)) producerIds.stockUp()
-    if (serves && supports(image.cluster, PRODUCER_IDS_ARE_UNIQUE)) producerIds.requireUnique()
+    if (serves) producerIds.stockUp()
   }
 
   /** Other brokers lead before this one stops serving. `afterHandOver` runs in between. */

@@ -1,6 +1,6 @@
 import { countHosts } from '../../shared/base/hosts.ts'
 import type { Service } from '../../shared/io/services.ts'
-import { RECORDS_ARE_HELD, supports } from '../../shared/metadata/features.ts'
+import { SERVED_FROM, supports } from '../../shared/metadata/features.ts'
 import {
   INTERNAL_REPLICAS,
   internalMinIsr,
@@ -37,7 +37,7 @@ export async function createInternalTopic(
   { image, controller }: StorageNode,
   configured: readonly Pick<Service, 'id' | 'hostId'>[],
 ): Promise<void> {
-  if (!supports(image.cluster, RECORDS_ARE_HELD)) return
+  if (!supports(image.cluster, SERVED_FROM)) return
 
   const all = image.brokers()
   const expected = configured.map(({ id, hostId }) => image.broker(id) ?? { brokerId: id, hostId })

@@ -4,7 +4,6 @@ import { connectionsMax } from '../../shared/io/descriptors.ts'
 import type { RequestServer } from '../../shared/io/request-server.ts'
 import type { Sockets } from '../../shared/io/sockets.ts'
 import type { Listener } from '../../shared/metadata/broker.ts'
-import { RECORDS_ARE_HELD } from '../../shared/metadata/features.ts'
 import type { Broker } from '../../storage-node/broker/broker.ts'
 import type { Coordinators } from '../../storage-node/coordinators/coordinators.ts'
 import type { Jobs } from '../../storage-node/delivery/jobs.ts'
@@ -89,7 +88,6 @@ export function newKafkaServer(
       shareSessions: new ShareSessions(delivery, budgets.fetchedPartitions),
       leaders: () => client,
       refusedBatches: new RefusedBatches(),
-      recordsFromLevel: RECORDS_ARE_HELD,
     },
     onBug,
     gate,

@@ -177,10 +177,14 @@ export async function startStorageServer(
     log,
   })
   const checkGroupRoles = groupRoleWatch(options.oauthGroupRoles, log)
+  let floorTold: string | null = null
   assembled.start({
     listeners: () => listeners,
     changed() {
-      nodeSecurity.metadataChanged(node.serves)
+      const { belowFloor } = node
+      if (belowFloor !== null && belowFloor !== floorTold) log('error', 'features.low', belowFloor)
+      floorTold = belowFloor
+      nodeSecurity.metadataChanged(node.serves || belowFloor !== null)
       if (node.serves) checkGroupRoles(node.image.security)
       auditShipper.metadataChanged()
     },

@@ -144,7 +144,12 @@ async function runCluster(given: UpOptions, command: Command): Promise<void> {
     return nodes.every(hasEnded)
   })
 
-  await ready(nodes)
+  // Below the level of the last release, storage nodes get ready only when it is raised.
+  await ready(nodes, routes.live)
+  await ready(
+    nodes.filter(({ kind }) => kind === 'metadata'),
+    routes.ready,
+  )
   const http = new HttpClient(options.secure ? asNode(folder) : {})
   const client = clusterClient(
     services.metadata.map(({ url }) => url),
@@ -152,6 +157,7 @@ async function runCluster(given: UpOptions, command: Command): Promise<void> {
     http,
   )
   await raiseLevel(client)
+  await ready(nodes, routes.ready)
   if (options.secure)
     await equipAdmin(
       client,
@@ -309,12 +315,14 @@ function endedText({ kind, service, command }: Node, how: string): string {
   )
 }
 
-/** Waits until every node says that it is ready. */
-async function ready(nodes: readonly Node[]): Promise<void> {
+type Probe = typeof routes.live | typeof routes.ready
+
+/** Waits until every node passes a probe. */
+async function ready(nodes: readonly Node[], probe: Probe): Promise<void> {
   const http = new HttpClient()
   const until = performance.now() + READY_TIMEOUT_MS
   for (const { kind, service, process: child } of nodes) {
-    while (!(await answersReady(http, service.url))) {
+    while (!(await answersReady(http, service.url, probe))) {
       if (child.exitCode !== null)
         throw new FatalError(`${kind} node ${service.id} did not start; its reason is above`)
       if (performance.now() > until)
@@ -338,8 +346,8 @@ async function raiseLevel(client: RestClient): Promise<void> {
   }
 }
 
-function answersReady(http: HttpClient, url: string): Promise<boolean> {
-  return callNode({ http, url, timeoutMs: 1_000 }, routes.ready).then(
+function answersReady(http: HttpClient, url: string, probe: Probe): Promise<boolean> {
+  return callNode({ http, url, timeoutMs: 1_000 }, probe).then(
     () => true,
     () => false,
   )

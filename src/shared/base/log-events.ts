@@ -193,6 +193,11 @@ export const LOG_EVENTS = {
     'A write of the Raft log takes longer than half an election timeout.',
   ),
   elected: event('info', 'metadata', 'This node is the controller.'),
+  'features.low': event(
+    'error',
+    'storage',
+    'The node serves nothing until `dmq features upgrade` has raised the level.',
+  ),
   'features.raised': event('info', 'metadata', 'The level of `metadata.version` was raised.'),
   following: event('info', 'both', 'This node follows a controller.'),
   'founding.waits': event(

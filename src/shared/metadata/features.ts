@@ -39,6 +39,12 @@ export type FeatureRange = { readonly min: number; readonly max: number }
 export type FeatureName = keyof typeof FEATURES
 export type FeatureLevels = Readonly<Record<string, number>>
 
+/**
+ * The level of the last release. Below it, metadata nodes replay their log, elect and register brokers, and storage nodes
+ * serve nothing. So only what changes the metadata has to know the levels before it.
+ */
+export const SERVED_FROM = 21
+
 /** Each number is the first level of `metadata.version` at which this holds. */
 export const REBALANCE_IS_KEPT = 2
 export const CHANGES_SAY_WHAT_THEY_MEAN = 3
@@ -63,7 +69,6 @@ export const MOVES_KEEP_COPIES = 15
 export const ALL_MOVES_KEEP_COPIES = 16
 export const MISSING_DISKS_ARE_KEPT = 16
 export const TOPICS_TAKE_KAFKAS_VALUES = 16
-export const COMPACTION_KEEPS_PRODUCERS = 16
 export const CONFIGS_HAVE_OWNERS = 16
 export const FULL_DISKS_YIELD = 16
 export const CALLERS_ARE_KNOWN = 16
@@ -80,44 +85,27 @@ export const TOPICS_ARE_QUEUES = 17
 export const BROKERS_SHARE_HOSTS = 17
 export const VOTERS_JOIN_BY_THEMSELVES = 17
 export const PRODUCER_IDS_ARE_UNIQUE = 18
-export const SENDERS_NAME_THEIR_PROCESS = 18
 export const LATE_ACCEPTANCES_COUNT = 18
 export const SCHEDULES_KEEP_STATE = 18
 export const SHARE_GROUPS_HAVE_DEFAULTS = 18
 export const QUEUES_HAVE_LIMITS = 18
-export const JOBS_CAN_BE_REMOVED = 18
 export const TOPICS_HAVE_TIERS = 18
 export const BUCKETS_ARE_TIED = 19
 export const CLONES_KEEP_THEIR_TIERS = 19
-export const OBJECTS_ARE_REPLACED = 19
 export const RECOVERIES_OUTLAST_MOVES = 19
 export const RATES_TAKE_LONG_NUMBERS = 19
-export const CRON_NAMES_WEEKS = 19
-export const SCHEDULES_DELIVER_ONCE = 19
-export const STATES_NAME_THEIR_KIND = 19
-export const RETRIES_TAKE_THEIR_IDS = 19
-export const REPEATS_CAN_BE_PAUSED = 19
 export const LIMITS_CAN_BE_PINNED = 19
-export const PURGES_TAKE_A_STATE = 19
-export const QUEUES_OWN_THEIR_REPEATS = 19
 export const LIMITS_ARE_SHARED_OUT = 19
-export const JOBS_ARE_LOCKED_EARLY = 19
 export const JOBS_ARE_TRACKED = 19
 export const GROUP_BOUNDS_CAN_BE_SET = 19
 export const CLONES_ELECT_NOBODY_UNCLEANLY = 20
 export const CONSUMER_ENDS_ARE_STORED = 20
 export const OWN_CONFIGS_ARE_HASHED_APART = 20
-export const RESULTS_HAVE_RECORDS = 20
 export const QUEUES_CAN_BE_DIRECT = 20
 export const JOBS_HAVE_CHILDREN = 20
 export const QUEUES_CAN_BE_FAIR = 20
-export const PURGES_TAKE_DYING_JOBS = 20
 export const BULLMQ_QUEUES_ARE_MARKED = 21
-export const RESULT_ERRORS_ARE_STORED = 21
 export const LEADERS_SELECT_JOBS = 21
-export const KEYS_CAN_BE_SEARCHED = 21
-export const DROPPED_LOCKS_ARE_STORED = 21
-export const DEAD_FLOWS_ARE_SET_ASIDE = 21
 export const DEAD_JOBS_CAN_BE_USUAL = 21
 export const ABSENT_HOSTS_GET_REPLICAS = 22
 export const RETENTION_COUNTS_ARRIVAL = 22
@@ -172,6 +160,12 @@ export function levelOf({ features }: WithLevels): number {
 /** True if all nodes of a cluster have what came with this level of `metadata.version`. */
 export function supports(cluster: WithLevels, level: number): boolean {
   return levelOf(cluster) >= level
+}
+
+/** Returns why storage nodes serve nothing at the level in force, and the remedy; null: they serve. */
+export function whyBelowFloor(cluster: WithLevels): string | null {
+  if (supports(cluster, SERVED_FROM)) return null
+  return `metadata.version is ${levelOf(cluster)}, and storage nodes of this release serve from ${SERVED_FROM} on. Start all nodes with this release, then run: dmq features upgrade`
 }
 
 /** Refuses a request that needs a higher level. `what` ends with its verb: "unique jobs need". */

@@ -27,8 +27,6 @@ export const BROKER_LIMITS = {
   /** Time between two looks for records that retention deletes. Kafka's `log.retention.check.interval.ms`. */
   retentionCheckMs: 30_000,
   compactEveryMs: 15_000,
-  /** Below the level at which compaction keeps producers, it leaves newer records alone: they may be sent again. */
-  repeatedMs: 300_000,
   compactionBytes: COMPACTION_BYTES,
   /** Memory for the keys of a compaction. */
   keyBytes: KEY_BYTES,

@@ -1,4 +1,3 @@
-import { isUniqueProducerId } from '../../shared/metadata/producer-id-ranges.ts'
 import type { ProducerIdBlock } from '../../shared/protocol/rest/producer-id-schemas.ts'
 
 /** The next block is asked for when so few ids are left. */
@@ -21,11 +20,6 @@ export class ProducerIds {
     if (this.#left < RESERVE) this.#allocating ??= this.#fill()
   }
 
-  /** Exchanges the ids in stock if another cluster may have given out the same. They serve until the controller has given others. */
-  requireUnique(): void {
-    if (this.#blocks.some(({ first }) => !isUniqueProducerId(first))) this.#allocating ??= this.#fill()
-  }
-
   /** Returns a new id. Null: there is none now; the producer asks again. */
   async next(): Promise<number | null> {
     this.stockUp()
@@ -45,8 +39,6 @@ export class ProducerIds {
     const block = await this.#allocate().catch(() => null)
     this.#allocating = null
     if (block === null) return false
-    if (isUniqueProducerId(block.first))
-      this.#blocks = this.#blocks.filter(({ first }) => isUniqueProducerId(first))
     this.#blocks.push({ first: block.first, count: block.count })
     this.#left = this.#blocks.reduce((sum, { count }) => sum + count, 0)
     return true

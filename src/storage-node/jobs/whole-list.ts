@@ -71,8 +71,7 @@ export async function listJobs(open: OpenQueue, request: ListRequest): Promise<F
   if (after?.startsWith(PREFIX)) return new WholeList(open, request, cursorIn(after)).page()
   // A job can go from one of the other words' states to another only by running.
   const isOfSeveral = after === undefined && phases.includes('available') && phases.includes('running')
-  const hasOlderLeader = isOfSeveral && topics.schedule !== null && (await sources.statuses.hasOlderLeader())
-  if (!isOfSeveral || hasOlderLeader) return mergedList(sources, request, access.clock)
+  if (!isOfSeveral) return mergedList(sources, request, access.clock)
   const order = shareRulesOf(access.node.image.cluster, topics.queue).isDirect ? 'direct' : 'onTopic'
   return new WholeList(open, request, { id: access.jobs.tracked.newCall(), page: 0, order, stage: 0 }).page()
 }

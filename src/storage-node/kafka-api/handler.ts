@@ -41,8 +41,6 @@ export type KafkaContext = {
   readonly createsTopics: boolean
   /** `connections.max.reauth.ms`. Left out: no listener has SASL. */
   readonly reauthMs?: number
-  /** Records are refused below this level of `metadata.version`. Left out: all storage nodes are of this release, as in the simulator. */
-  readonly recordsFromLevel?: number
   /** Null: no controller answers. */
   readonly quorum: () => Promise<QuorumView | null>
   /** The folder of the records, and the space on its disk. */

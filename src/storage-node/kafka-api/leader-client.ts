@@ -1,5 +1,4 @@
 import type { Client } from '../../shared/io/request-client.ts'
-import { CALLERS_ARE_KNOWN, supports } from '../../shared/metadata/features.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../shared/protocol/kafka/apis/api.ts'
 import { fetch } from '../../shared/protocol/kafka/apis/fetch.ts'
 import { produce } from '../../shared/protocol/kafka/apis/produce.ts'
@@ -38,7 +37,6 @@ export class LeaderClient {
   /** Begins to answer the requests of other nodes. */
   serve(): void {
     const { peers } = this.broker
-    peers.serve(messages.forwardKafka, ([request]) => this.#answer(THE_CLUSTER, request!))
     peers.serve(messages.forwardKafkaAs, ({ caller, request }) => this.#answer(caller, request))
   }
 
@@ -90,8 +88,8 @@ export class LeaderClient {
   async append(topic: string, partition: number, batch: Buffer, timeoutMs: number): Promise<Produced | null> {
     const leader = this.leaderOf(topic, partition)
     if (leader === null) return null
-    const { brokerId, image } = this.broker.clusterView
-    if (leader !== brokerId || this.#api.hasGate || !supports(image.cluster, CALLERS_ARE_KNOWN)) {
+    const { brokerId } = this.broker.clusterView
+    if (leader !== brokerId || this.#api.hasGate) {
       const topics = [{ name: topic, partitions: [{ index: partition, records: batch }] }]
       const request = { transactionalId: null, acks: ALL, timeoutMs, topics }
       return (await this.ask(leader, produce, OWN_VERSION, request))?.topics[0]?.partitions[0] ?? null
@@ -112,11 +110,12 @@ export class LeaderClient {
     version: number,
     request: RequestOf<A>,
   ): Promise<ResponseOf<A> | null> {
-    const { peerClient, clusterView } = this.broker
+    const { peerClient } = this.broker
     const encoded = encodeRequest(api, version, request, {}, new WireWriter())
-    const parts = await (supports(clusterView.image.cluster, CALLERS_ARE_KNOWN)
-      ? peerClient.ask(brokerId, messages.forwardKafkaAs, { caller: this.#caller, request: encoded })
-      : peerClient.ask(brokerId, messages.forwardKafka, [encoded]))
+    const parts = await peerClient.ask(brokerId, messages.forwardKafkaAs, {
+      caller: this.#caller,
+      request: encoded,
+    })
     const answer = Buffer.concat(parts ?? [])
     if (answer.length === 0) return null
     const response = readResponse(new WireReader(answer, LENGTH_BYTES), api, version)

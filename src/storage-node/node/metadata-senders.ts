@@ -3,7 +3,6 @@ import { DmqError } from '../../shared/base/errors.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import { type Sender, type Strangers, strangerName } from '../../shared/base/strangers.ts'
 import type { Clock } from '../../shared/io/clock.ts'
-import { SENDERS_NAME_THEIR_PROCESS, supports } from '../../shared/metadata/features.ts'
 import { callNode } from '../../shared/protocol/rest/client/call.ts'
 import type { MetadataProcess } from '../../shared/protocol/rest/node-schemas.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -115,7 +114,7 @@ export class MetadataSenders {
     // It changes nothing, and its answer tells a deposed controller so.
     if (controllerTerm < (copy.controller?.term ?? 0)) return
     const pusher = { kind: 'metadata', id: controllerId, url: controllerUrl, incarnationId: null } as const
-    if (sender !== undefined && supports(copy.image.cluster, SENDERS_NAME_THEIR_PROCESS))
+    if (sender !== undefined)
       throw this.#refusal(
         pusher,
         'it runs a release that is too old for the metadata.version of this cluster',

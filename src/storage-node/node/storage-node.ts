@@ -2,6 +2,7 @@ import { DmqError, messageOf } from '../../shared/base/errors.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
 import { Strangers } from '../../shared/base/strangers.ts'
 import { sleep, type Timer } from '../../shared/io/clock.ts'
+import { SERVED_FROM, supports, whyBelowFloor } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import type { StorageHealth } from '../../shared/protocol/rest/storage-health.ts'
 import type { StorageUpdate, StorageUpdateAnswer } from '../../shared/protocol/rest/storage-update.ts'
@@ -192,6 +193,17 @@ export class StorageNode {
 
   /** True if this very process is registered and may lead, by its own copy of the metadata. An older copy says nothing about it. */
   get serves(): boolean {
+    return this.#isActive && supports(this.#copy.image.cluster, SERVED_FROM)
+  }
+
+  /** Null also while this node's metadata may be old. A broker is made active only when it has caught up. */
+  get belowFloor(): string | null {
+    const { image } = this.#copy
+    const isCurrent = this.#isActive || (this.#heartbeats.isActive && image.version > 0)
+    return isCurrent ? whyBelowFloor(image.cluster) : null
+  }
+
+  get #isActive(): boolean {
     const { brokerId } = this.#options
     const { image } = this.#copy
     const epoch = this.brokerEpoch
@@ -486,6 +498,7 @@ export class StorageNode {
       )
     if (this.brokerEpoch === null) reasons.push('not registered')
     else if (!this.#heartbeats.isActive) reasons.push(`status is ${this.#heartbeats.status}`)
+    else if (this.belowFloor !== null) reasons.push(this.belowFloor)
     return reasons
   }
 }

@@ -1,5 +1,4 @@
 import { DmqError } from '../../shared/base/errors.ts'
-import { levelOf, SCHEMAS_ARE_REGISTERED } from '../../shared/metadata/features.ts'
 import { readOnlyReason, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { SchemaVersion } from '../../shared/protocol/rest/registry-schemas.ts'
@@ -60,11 +59,7 @@ export class Registry {
   get readOnlyReason(): string | null {
     const { image } = this.#parts.broker.clusterView
     const topic = image.topic(SCHEMAS_TOPIC)
-    const level = levelOf(image.cluster)
-    if (topic !== undefined) return readOnlyReason(topic)
-    // A cluster that has just been founded is on its way to the newest level.
-    if (level >= SCHEMAS_ARE_REGISTERED || level === 1) return null
-    return `the schema registry needs metadata.version ${SCHEMAS_ARE_REGISTERED}, and ${level} is in force: run dmq features upgrade`
+    return topic === undefined ? null : readOnlyReason(topic)
   }
 
   /** Returns the state with every change that any node has answered. Throws REGISTRY_UNAVAILABLE after `timeoutMs`. */

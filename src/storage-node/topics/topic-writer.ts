@@ -1,5 +1,4 @@
 import type { Soon } from '../../shared/base/soon.ts'
-import { PRODUCER_IDS_ARE_UNIQUE, supports } from '../../shared/metadata/features.ts'
 import { isUniqueProducerId } from '../../shared/metadata/producer-id-ranges.ts'
 import { produce } from '../../shared/protocol/kafka/apis/produce.ts'
 import { errorNameOf } from '../../shared/protocol/kafka/error-codes.ts'
@@ -84,7 +83,7 @@ export class TopicWriter {
     return {
       partitions: topic.rows.length,
       batchBytes: Math.min(BATCH_BYTES, rulesOf(image, topic, brokerId).limits.bytesMax),
-      topicTag: supports(image.cluster, PRODUCER_IDS_ARE_UNIQUE) ? topicTagOf(topic.id) : null,
+      topicTag: topicTagOf(topic.id),
     }
   }
 

@@ -63,6 +63,14 @@ export class Logins {
     await this.cluster.nodes.startAll(this.#release.program)
   }
 
+  /** The saved login must serve for that, while the storage node waits. */
+  async startAndRaise(): Promise<void> {
+    const { nodes } = this.cluster
+    for (const node of nodes.all) node.start()
+    await until('the level is raised', async () => (await this.#run(['features', 'upgrade'])).code === 0)
+    await nodes.ready()
+  }
+
   async write(): Promise<void> {
     await this.#dmq('cert', 'create', '--services', 'services.json')
     for (const user of ['robot', 'stolen']) await this.#dmq('cert', 'client', user)

@@ -4,6 +4,8 @@ import assert from 'node:assert/strict'
 import { statSync } from 'node:fs'
 import { describe, test } from 'node:test'
 import { main } from '../../../harness/program.ts'
+import { SERVED_FROM } from '../../../src/shared/metadata/features.ts'
+import { namesTheRemedy } from '../floor.ts'
 import { ARCHIVE_BYTES_MAX, archiveOf, ENDINGS, extract, recordedOf } from './archive.ts'
 import { Logins } from './logins.ts'
 import { Scene } from './scene.ts'
@@ -39,7 +41,13 @@ export function testDataOf(name: string): void {
         extract(name, signal, scene.cluster.home)
         await scene.start(scene.metadata)
         assert.deepEqual(await scene.metadataState(), metadata[signal])
-        await scene.start(scene.storage)
+        if (level >= SERVED_FROM) await scene.start(scene.storage)
+        else {
+          scene.storage.start()
+          await namesTheRemedy(scene.storage, level)
+          await scene.dmq('features', 'upgrade', '--timeout', '2m')
+          await scene.cluster.ready()
+        }
         assertSame(await contentsOf(scene, subjectsAt(level, { withBackups: signal === 'SIGTERM' })))
 
         await scene.dmq('features', 'upgrade', '--timeout', '2m')
@@ -56,7 +64,7 @@ export function testDataOf(name: string): void {
         await using logins = await Logins.prepare(release())
         extract(name, 'logins', logins.cluster.nodes.home)
         logins.moveLogin()
-        await logins.start()
+        await logins.startAndRaise()
         assertSame({ logins: await logins.read() })
       })
   })

@@ -154,7 +154,7 @@ test('saturation: is logged once, and only for a busy loop beside idle cores', (
 
 test('internal topics: have a replica for each host, and wait for hosts, not for brokers', async () => {
   const machine = new Machine()
-  machine.accept(raised(17))
+  machine.accept(raised(21))
   const bodyFor = async (...ids: number[]) => {
     const bodies: string[] = []
     const node = {

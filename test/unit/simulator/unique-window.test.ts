@@ -8,7 +8,7 @@ function judge(secondAt: number, lags: ControlInvariants['lags']): number {
   for (const [offset, writtenAt] of [10_000, secondAt].entries())
     invariants.attempts.push({ id: 'window-1', runId: `${offset}`, offset, writtenAt } as never)
   invariants.lags.push(...lags)
-  return invariants.checkRuns(() => false)
+  return invariants.checkRuns()
 }
 
 test("the judge of unique jobs lets a window end early by the lag of the schedule's clock at its start, and by no more", () => {

@@ -12,7 +12,7 @@ import { credentialsFor } from '../login/credentials.ts'
 import { savedLoginFor } from '../login/login-file.ts'
 import { printJson, printText } from '../output.ts'
 import { pause, proving } from '../quorum-read.ts'
-import { obstaclesToRoll, obstaclesToStop } from '../servers/safety.ts'
+import { obstaclesToRoll, obstaclesToStop, requireRollingLevel } from '../servers/safety.ts'
 import { inSession, tlsOptions } from '../session.ts'
 
 /** A look gets this long, however little of the timeout is left. */
@@ -67,6 +67,7 @@ export function wait(program: Command): void {
     .action(({ first }: { first?: number }, command: Command) => {
       return inSession(command, async session => {
         const client = proving(session.client, keyOf(command, session))
+        await requireRollingLevel(client)
         await untilNone('a rolling restart is not safe', session.timeoutMs, () =>
           obstaclesToRoll(client, first ?? null, Math.max(LOOK_MS_MIN, session.timeoutMs)),
         )

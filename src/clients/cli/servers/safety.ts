@@ -1,3 +1,4 @@
+import { SERVED_FROM } from '../../../shared/metadata/features.ts'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -34,4 +35,19 @@ export async function obstaclesToRoll(
 async function serversAt(client: RestClient): Promise<readonly ServerView[]> {
   // A controller that has just been cut off must not say yes.
   return (await client.call(routes.listServers, { query: { consistency: 'linearizable' } })).servers
+}
+
+/** Throws if a server that is restarted with this release would serve nothing. No wait would change that. */
+export async function requireRollingLevel(client: RestClient): Promise<void> {
+  const { features } = await client.call(routes.describeFeatures, { query: { consistency: 'linearizable' } })
+  const { finalized, supported } = features.find(({ feature }) => feature === 'metadata.version')!
+  if (finalized >= SERVED_FROM) return
+  const remedy =
+    supported.max >= SERVED_FROM
+      ? 'First run: dmq features upgrade'
+      : 'Stop all nodes, start them with this release, and run: dmq features upgrade'
+  throw new RequestFailed(
+    'INVALID_REQUEST',
+    `a rolling upgrade needs metadata.version ${SERVED_FROM}, and the cluster has ${finalized}. ${remedy}`,
+  )
 }

@@ -1,6 +1,11 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { httpUrl } from '../../../shared/base/node-address.ts'
-import type { FeatureLevels, FeatureRange } from '../../../shared/metadata/features.ts'
+import {
+  type FeatureLevels,
+  type FeatureRange,
+  SERVED_FROM,
+  supports,
+} from '../../../shared/metadata/features.ts'
 import { callNode } from '../../../shared/protocol/rest/client/call.ts'
 import { RequestFailed, reasonOf } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -63,9 +68,13 @@ async function whyNot(
   { name, kind, url }: Asked,
   levels: FeatureLevels,
 ): Promise<string | null> {
-  if (url === undefined) return `the address of ${name} is not known`
-  const ranges = await ask(context, kind, url).catch(whyUntold)
-  if (typeof ranges === 'string') return `${name} does not tell what it supports (${ranges})`
+  const ranges =
+    url === undefined ? 'its address is not known' : await ask(context, kind, url).catch(whyUntold)
+  // Below the floor nothing is served, and a node that is away must not prolong that. It can only come back with this release.
+  if (typeof ranges === 'string')
+    return supports(context.metadata.image.cluster, SERVED_FROM)
+      ? `${name} does not tell what it supports (${ranges})`
+      : null
   for (const [feature, level] of Object.entries(levels)) {
     const range = ranges.get(feature)
     if (range === undefined) return `${name} does not know ${feature}`
@@ -87,7 +96,5 @@ async function ask({ http }: Context, kind: NodeKind, url: string): Promise<Rang
 function whyUntold(error: unknown): string {
   const answer = error instanceof RequestFailed ? error.answer : null
   if (answer === null) return reasonOf(error)
-  return answer.status === 404
-    ? 'its release is from before there were levels'
-    : `it answered ${answer.status}`
+  return `it answered ${answer.status}`
 }

@@ -1,7 +1,7 @@
 import { DmqError, ERRORS } from '../../../shared/base/errors.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { Answer } from '../../../shared/http/answer.ts'
-import { requireSupport, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { requireSupport, SERVED_FROM } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../../shared/metadata/internal-topics.ts'
 import { DIRECT, OF_BULLMQ, retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -36,7 +36,7 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
   const { metadata } = context
   const { queueCreations } = context.controller.duties
   const { name } = call.body
-  requireSupport(metadata.image.cluster, TOPICS_ARE_QUEUES, 'queues need')
+  requireSupport(metadata.image.cluster, SERVED_FROM, 'queues need')
   const access = context.security.accessOf(call.caller)
   const planWith = (topics: readonly string[]): QueuePlan => {
     const plan = planQueue(metadata.image, call.body, topics)

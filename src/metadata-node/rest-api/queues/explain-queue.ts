@@ -1,5 +1,4 @@
 import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
-import { QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import type { KEY_ORDERS, KeyList } from '../../../shared/protocol/rest/key-schemas.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -47,8 +46,7 @@ export async function findingsOfQueue(
         : explainPartition(image, history, knownPartition(context, { topic, id })),
   )
   const { direct, track } = queue.settings ?? {}
-  const mayBeDirect =
-    track && findings[0]!.code === 'HEALTHY' && supports(image.cluster, QUEUES_CAN_BE_DIRECT)
+  const mayBeDirect = track && findings[0]!.code === 'HEALTHY'
   if (!direct && !mayBeDirect) return findings
   const { groups, queues, silent } = await context.lookout.survey.fresh()
   const readers = [

@@ -1,11 +1,4 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import {
-  JOBS_CAN_BE_REMOVED,
-  PURGES_TAKE_A_STATE,
-  PURGES_TAKE_DYING_JOBS,
-  requireSupport,
-  supports,
-} from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import {
   phasesToChange,
@@ -54,10 +47,7 @@ export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (c
   if (letterTopic === null && dead === 0) return NOTHING_REDRIVEN
   const deadTopics = letterTopic === null ? topics : [letterTopic]
   const access = context.security.accessOf(call.caller)
-  const { filter, drop = false } = call.body
-  // A coordinator of an earlier release would redrive all dead jobs.
-  if (filter !== undefined || drop)
-    requireSupport(context.metadata.image.cluster, JOBS_CAN_BE_REMOVED, 'a filter for dead jobs needs')
+  const { filter } = call.body
   requireAll(access, [
     ...[...topics, ...deadTopics].map(topic => onJobs(access, 'READ', topic)),
     // What a filter finds tells what the dead jobs have.
@@ -74,18 +64,13 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
   const { state } = call.body
   if (state !== undefined && call.body.dead === true)
     throw new DmqError('INVALID_REQUEST', 'give either state or dead')
-  // A coordinator of an earlier release would purge all jobs.
-  if (state !== undefined)
-    requireSupport(context.metadata.image.cluster, PURGES_TAKE_A_STATE, 'to purge one state needs')
   const queue = await queueOf(context, groupId)
   const { topics, letterTopic, schedule } = queue
   const access = context.security.accessOf(call.caller)
   const phases = phasesToChange('purge', stateOfPurge(call.body.dead === true ? 'dead' : state))
   const scheduleTopic = schedule?.topic === scheduleNameOf(groupId) ? schedule.topic : null
   requireAll(access, needsOfPurge(access, { topics, letterTopic, scheduleTopic }, phases))
-  const takesDying = supports(context.metadata.image.cluster, PURGES_TAKE_DYING_JOBS)
-  const preview = purgedOf(previewOf(queue, 'purge', phases, takesDying).tally, phases)
-  if (call.body.dryRun === true) return preview
+  if (call.body.dryRun === true) return purgedOf(previewOf(queue, 'purge', phases).tally, phases)
   const steps: (Purged | undefined)[] = []
   for (const asked of purgesOf(phases, letterTopic, scheduleTopic)) {
     const body = { ...asked, counts: true }
@@ -97,11 +82,10 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
       ),
     )
   }
-  // A coordinator of release 0.7 does not count.
-  return steps.every(step => step?.jobs !== undefined) ? (steps as Purged[]).reduce(sumOfPurged) : preview
+  return (steps as Purged[]).reduce(sumOfPurged)
 })
 
-/** Returns what the coordinator is asked. Where it can, it uses the words that one of release 0.6 knows. */
+/** Returns what the coordinator is asked. */
 function purgesOf(
   phases: readonly Phase[],
   letterTopic: string | null,

@@ -3,12 +3,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
-import {
-  BULLMQ_QUEUES_ARE_MARKED,
-  DELETIONS_ARE_RECORDED,
-  QUEUES_CAN_BE_DIRECT,
-  supports,
-} from '../../../shared/metadata/features.ts'
+import { DELETIONS_ARE_RECORDED, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import {
@@ -77,8 +72,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
     image.topic(scheduleNameOf(name)) === undefined &&
     Object.keys(before).length === 0 &&
     supports(image.cluster, DELETIONS_ARE_RECORDED)
-  const mayBeDirect = isNew && supports(image.cluster, QUEUES_CAN_BE_DIRECT)
-  const direct = body.direct === 'ifNew' ? mayBeDirect || undefined : body.direct
+  const direct = body.direct === 'ifNew' ? isNew || undefined : body.direct
   const asked = changesIn(before, givenConfig(image, body, direct))
   const pinned: readonly string[] = before[LIMITS_PINNED] === 'true' ? Object.values(LIMIT_CONFIGS) : []
   const keptLimits = pinned.filter(key => key in asked)
@@ -142,7 +136,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
     scheduleTopic,
     groupConfig: changesIn(before, {
       ...after,
-      ...bullmqMark(image, body, before, after),
+      ...bullmqMark(body, before, after),
       ...(isTopicOlder && { [TOPIC_IS_OLDER]: 'true' }),
     }),
     keptLimits,
@@ -157,16 +151,10 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
 }
 
 /** A queue is marked before a change of its attempts can change the guess. One that tracks no jobs may still become BullMQ's. */
-function bullmqMark(
-  image: Image,
-  { name, isBullmq, attempts }: CreateQueueBody,
-  before: Config,
-  after: Config,
-): Config {
+function bullmqMark({ name, isBullmq, attempts }: CreateQueueBody, before: Config, after: Config): Config {
   const old = shareRulesFrom(before)
   const next = shareRulesFrom(after)
-  if (!supports(image.cluster, BULLMQ_QUEUES_ARE_MARKED) || next.isBullmq !== null || !next.tracksAll)
-    return {}
+  if (next.isBullmq !== null || !next.tracksAll) return {}
   // The attempts that a queue had for its plain jobs are no sign of BullMQ.
   const mark =
     isBullmq ?? isQueueOfBullmq(name, old.tracksAll ? old : { ...next, deliveriesMax: attempts ?? 0 })

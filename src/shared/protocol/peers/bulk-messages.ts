@@ -1,7 +1,6 @@
-// To the leader of a schedule about many jobs at once. A leader knows these if its `showSchedule` says `selectsJobs`.
+// To the leader of a schedule about many jobs at once.
 
 import Type, { type Static } from 'typebox'
-import { LEADERS_SELECT_JOBS } from '../../metadata/features.ts'
 import { Nullable } from '../rest/fields.ts'
 import { PHASES } from '../rest/job-phases.ts'
 import { DeadFilter } from '../rest/letter-schemas.ts'
@@ -120,5 +119,4 @@ export const noteRemovedRecord = toSchedule(
   'tracked-record-removed',
   { partition: number, offset: number },
   Type.Boolean(),
-  LEADERS_SELECT_JOBS,
 )

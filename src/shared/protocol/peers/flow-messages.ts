@@ -1,7 +1,6 @@
 // Between the leaders of the schedules that have the jobs of a flow.
 
 import Type, { type Static } from 'typebox'
-import { JOBS_HAVE_CHILDREN } from '../../metadata/features.ts'
 import { Nullable } from '../rest/fields.ts'
 import { ChildrenBody, ChildrenPage } from '../rest/flow-schemas.ts'
 import { Descendant } from '../rest/new-job-schemas.ts'
@@ -82,11 +81,10 @@ export const carryFlows = toSchedule(
     items: Type.Array(FlowItem),
   },
   Type.Object({ session: text, results: Nullable(Type.Array(FlowResult)) }),
-  JOBS_HAVE_CHILDREN,
 )
 
 /** Waits a moment for what the leader has to tell other queues. */
-export const flushFlows = toSchedule('flow-flush', {}, Type.Boolean(), JOBS_HAVE_CHILDREN)
+export const flushFlows = toSchedule('flow-flush', {}, Type.Boolean())
 
 /** `ids`: of the children with that key. Room is held under `ticket`, but only if `isSend`: a job's later children need none. */
 const KeyCapacityRequest = Type.Object({
@@ -106,12 +104,10 @@ export const holdKeyCapacity = toSchedule(
   'flow-key-room',
   KeyCapacityRequest.properties,
   Type.Array(Nullable(Type.Required(ChangeResult).properties.error)),
-  JOBS_HAVE_CHILDREN,
 )
 
 export const readChildren = toSchedule(
   'flow-children',
   { body: ChildrenBody },
   Type.Union([ChildrenPage, Type.Enum(['unknownJob', 'lockLost'])]),
-  JOBS_HAVE_CHILDREN,
 )

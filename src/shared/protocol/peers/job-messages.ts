@@ -1,12 +1,5 @@
 // From the node that a worker asks over HTTP to the leaders of the partitions.
 
-import {
-  JOBS_CAN_BE_REMOVED,
-  PURGES_TAKE_A_STATE,
-  QUEUES_CAN_BE_DIRECT,
-  QUEUES_HAVE_LIMITS,
-  SCHEDULES_KEEP_STATE,
-} from '../../metadata/features.ts'
 import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
 import {
   ACCEPTED_ENDS,
@@ -161,7 +154,6 @@ const positions = list(struct({ topicId: uuid, partition: i32, offset: i64 }))
 export const changeJobs = binaryMessage({
   name: 'jobs-change',
   version: 0,
-  since: JOBS_CAN_BE_REMOVED,
   isIdempotent: true,
   request: { group: text, action: oneOf(JOB_ACTIONS), jobs: positions, counts: bool.tagged(0, 0) },
   response: { results: list(oneOf(CHANGE_RESULTS)) },
@@ -171,7 +163,6 @@ export const changeJobs = binaryMessage({
 export const checkFinished = binaryMessage({
   name: 'jobs-finished',
   version: 0,
-  since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: { group: text, jobs: positions },
   response: { results: list(oneOf(FINISHED_RESULTS)) },
@@ -181,7 +172,6 @@ export const checkFinished = binaryMessage({
 export const findTakenInEnds = binaryMessage({
   name: 'jobs-taken-in',
   version: 0,
-  since: QUEUES_CAN_BE_DIRECT,
   isIdempotent: true,
   request: { group: text, schedule: uuid, partitions: list(struct({ topicId: uuid, partition: i32 })) },
   response: { ends: list(struct({ end: i64, round: i64 })) },
@@ -191,7 +181,6 @@ export const findTakenInEnds = binaryMessage({
 export const reopenTakenIn = binaryMessage({
   name: 'jobs-take-in-again',
   version: 0,
-  since: QUEUES_CAN_BE_DIRECT,
   isIdempotent: true,
   request: {
     group: text,
@@ -205,7 +194,6 @@ export const reopenTakenIn = binaryMessage({
 export const dropJobs = binaryMessage({
   name: 'jobs-drop',
   version: 0,
-  since: PURGES_TAKE_A_STATE,
   isIdempotent: true,
   request: {
     group: text,
@@ -220,7 +208,6 @@ export const dropJobs = binaryMessage({
 export const holdJobs = binaryMessage({
   name: 'jobs-hold',
   version: 0,
-  since: QUEUES_HAVE_LIMITS,
   isIdempotent: true,
   request: { ...queue, holdMs: i32, partitions: list(i32) },
   response: { partitions: list(i32) },

@@ -1,15 +1,13 @@
 // To the leader of a direct queue's schedule, about its keys.
 
 import Type from 'typebox'
-import { QUEUES_CAN_BE_FAIR } from '../../metadata/features.ts'
 import { KeyList, KeysAsked, KeyView, SetKeyBody } from '../rest/key-schemas.ts'
 import { toSchedule } from './to-schedule.ts'
 
-export const listKeys = toSchedule('key-list', { asked: KeysAsked }, KeyList, QUEUES_CAN_BE_FAIR)
+export const listKeys = toSchedule('key-list', { asked: KeysAsked }, KeyList)
 
 export const setKey = toSchedule(
   'key-set',
   { body: SetKeyBody },
   Type.Union([KeyView, Type.Literal('noRoom')]),
-  QUEUES_CAN_BE_FAIR,
 )

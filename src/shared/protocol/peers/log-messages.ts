@@ -42,23 +42,19 @@ export const bucketTrouble = binaryMessage({
 
 const RAW = { encode: (parts: readonly Buffer[]) => parts, decode: (body: Buffer) => [body] }
 
-/** Any request of Kafka's protocol, with its header, in the name of the cluster. Whether it may be repeated depends on its content. */
-export const forwardKafka: PeerMessage<readonly Buffer[], readonly Buffer[]> = {
-  name: 'kafka',
-  version: 0,
-  isIdempotent: false,
-  request: RAW,
-  response: RAW,
-  needsNoLocalEncoding: true,
-}
-
-/** The same in the name of a caller, whose JSON comes first, behind its length. */
+/**
+ * Any request of Kafka's protocol, with its header, in the name of a caller. The caller's JSON comes first, behind its length.
+ * Whether it may be repeated depends on its content.
+ */
 export const forwardKafkaAs: PeerMessage<
   { readonly caller: Caller; readonly request: Buffer },
   readonly Buffer[]
 > = {
-  ...forwardKafka,
   name: 'kafka-for',
+  version: 0,
+  isIdempotent: false,
+  needsNoLocalEncoding: true,
+  response: RAW,
   request: {
     encode({ caller, request }) {
       const json = JSON.stringify(caller)

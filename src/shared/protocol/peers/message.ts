@@ -92,7 +92,7 @@ const Failure = Type.Object({
   details: Type.Optional(Type.Unknown()),
 })
 
-/** How a response or an error is wrapped. Release 0.4 has two forms, and its nodes must understand both. */
+/** How a response or an error is wrapped. Each message keeps the form in which the last release sends it. */
 const ENVELOPES = {
   flat: {
     field: 'response',

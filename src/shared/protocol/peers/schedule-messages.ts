@@ -1,13 +1,6 @@
 // To the leader of a schedule, and from there to the leaders of its target.
 
 import Type, { type Static } from 'typebox'
-import {
-  PURGES_TAKE_A_STATE,
-  REPEATS_CAN_BE_PAUSED,
-  RETRIES_TAKE_THEIR_IDS,
-  SCHEDULES_DELIVER_ONCE,
-  SCHEDULES_KEEP_STATE,
-} from '../../metadata/features.ts'
 import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
 import { Nullable } from '../rest/fields.ts'
 import { Content } from '../rest/record-schemas.ts'
@@ -53,7 +46,7 @@ export const showSchedule = binaryMessage({
         paused: i32.tagged(6, 0),
         /** The counts of its tracked jobs, as JSON. */
         tracked: text.or('null').tagged(7, 0),
-        /** False: the leader is of release 0.7 or older, and lacks `bulk-messages.ts`. */
+        /** Always true. A node of 0.8 changes no jobs in bulk without it. */
         selectsJobs: bool.tagged(8, 0),
         /** Of its log; -1: it does not tell. */
         end: i64.or(-1).tagged(9, 0),
@@ -77,7 +70,6 @@ export type ShownSchedule = NonNullable<ResponseIn<typeof showSchedule>['schedul
 export const putUniqueJobs = binaryMessage({
   name: 'schedule-put',
   version: 0,
-  since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: {
     topicId: uuid,
@@ -91,7 +83,6 @@ export const putUniqueJobs = binaryMessage({
 export const retakeIds = binaryMessage({
   name: 'schedule-retake',
   version: 0,
-  since: RETRIES_TAKE_THEIR_IDS,
   isIdempotent: true,
   request: {
     topicId: uuid,
@@ -125,7 +116,6 @@ const ChangedRepeat = Type.Object({ result: RepeatResult, version: Type.Integer(
 export const changeRepeat = jsonMessage({
   name: 'schedule-repeat',
   version: 0,
-  since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: Type.Object({
     ...namedRepeat,
@@ -149,7 +139,6 @@ export const changeRepeat = jsonMessage({
 export const pauseRepeat = jsonMessage({
   name: 'schedule-pause',
   version: 0,
-  since: REPEATS_CAN_BE_PAUSED,
   isIdempotent: true,
   request: Type.Object({ ...namedRepeat, change: Type.Object({ action: Type.Enum(['pause', 'resume']) }) }),
   response: ChangedRepeat,
@@ -159,7 +148,6 @@ export const pauseRepeat = jsonMessage({
 export const listRepeats = jsonMessage({
   name: 'schedule-repeats',
   version: 0,
-  since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: Type.Object({
     topicId: Type.String(),
@@ -193,7 +181,6 @@ export const clearSchedule = jsonMessage({
 export const cancelAllJobs = jsonMessage({
   name: 'schedule-cancel-all',
   version: 0,
-  since: PURGES_TAKE_A_STATE,
   isIdempotent: true,
   request: OfSchedule,
   response: Type.Union([Type.Boolean(), Cancelled]),
@@ -203,7 +190,6 @@ export const cancelAllJobs = jsonMessage({
 export const showTargetEnd = binaryMessage({
   name: 'schedule-target-end',
   version: 0,
-  since: SCHEDULES_DELIVER_ONCE,
   isIdempotent: true,
   request: { topicId: uuid, partition: i32 },
   response: { end: i64 },
@@ -213,7 +199,6 @@ export const showTargetEnd = binaryMessage({
 export const settleBatch = binaryMessage({
   name: 'schedule-settle',
   version: 0,
-  since: SCHEDULES_DELIVER_ONCE,
   isIdempotent: true,
   request: { topicId: uuid, partition: i32, producerId: i64, producerEpoch: i32, fromOffset: i64 },
   response: { result: oneOf(SETTLE_RESULTS), offset: i64 },

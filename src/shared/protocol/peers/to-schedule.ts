@@ -1,7 +1,6 @@
 // What the messages to the leader of a schedule share.
 
 import Type, { type TProperties, type TSchema } from 'typebox'
-import { JOBS_ARE_TRACKED } from '../../metadata/features.ts'
 import { Nullable } from '../rest/fields.ts'
 import { jsonMessage } from './message.ts'
 
@@ -10,13 +9,11 @@ export function toSchedule<Request extends TProperties, Response extends TSchema
   name: string,
   request: Request,
   response: Response,
-  since = JOBS_ARE_TRACKED,
 ) {
   const asked = Type.Object({ topicId: Type.String(), ...request })
   return jsonMessage({
     name,
     version: 0,
-    since,
     isIdempotent: true,
     request: asked,
     response: Nullable(response),

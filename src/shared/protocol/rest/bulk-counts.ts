@@ -37,12 +37,11 @@ export function ownPhasesOf(
   return scheduleTopic === scheduleNameOf(queue) ? phases : phases.filter(phase => phase !== 'scheduled')
 }
 
-/** Counts what a change without a filter would take. `takesDying`: a purge takes the plain jobs whose dead letters are not written yet. */
+/** Counts what a change without a filter would take. */
 export function previewOf(
   queue: QueueView,
   action: BulkAction,
   phases: readonly Phase[],
-  takesDying: boolean,
 ): { readonly tally: Tally; readonly spared: number } {
   const counts = phaseCountsOf(queue)
   const leftOut: Tally =
@@ -55,9 +54,7 @@ export function previewOf(
   }
   if (action !== 'purge') return { tally, spared }
   if (phases.includes('dead')) {
-    const dead = takesDying
-      ? (counts.dead ?? queue.dying) - (queue.dyingWithoutLeader ?? 0)
-      : (queue.dead ?? 0)
+    const dead = (counts.dead ?? queue.dying) - (queue.dyingWithoutLeader ?? 0)
     // A status may outlive its dead letter.
     tally.dead = Math.max(dead, queue.tracked?.failed ?? 0)
   } else if (phases.length > 2)

@@ -1,7 +1,6 @@
 import { messageOf } from '../../../shared/base/errors.ts'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { sleep } from '../../../shared/io/clock.ts'
-import { COMPACTION_KEEPS_PRODUCERS, supports } from '../../../shared/metadata/features.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import { compactionLagMsOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -28,7 +27,7 @@ const AGAIN_MS = 60_000
 export type CompactorParts = {
   readonly clusterView: ClusterView
   readonly clock: Clock
-  readonly limits: Pick<BrokerLimits, 'compactEveryMs' | 'repeatedMs' | 'compactionBytes' | 'keyBytes'>
+  readonly limits: Pick<BrokerLimits, 'compactEveryMs' | 'compactionBytes' | 'keyBytes'>
   readonly records: Records
   readonly compactedEnds: CompactedEnds
   readonly events: Pick<RecordEvents, 'compacted' | 'notCompacted'>
@@ -233,13 +232,9 @@ export class Compactor {
   }
 
   #rulesFor({ lastStableOffset, log }: HeldPartition, config: Topic['config']): CompactionRules {
-    const { clusterView, limits, rewriter, room } = this.#parts
+    const { limits, rewriter, room } = this.#parts
     const now = this.#now
-    const keepsProducers = supports(clusterView.image.cluster, COMPACTION_KEEPS_PRODUCERS)
-    const lagMs = Math.max(
-      keepsProducers ? 0 : limits.repeatedMs,
-      configNumber(config, 'min.compaction.lag.ms'),
-    )
+    const lagMs = configNumber(config, 'min.compaction.lag.ms')
     return {
       ...(rewriter === undefined ? {} : { rewriter }),
       ...(isDeleting(config) ? { joinedMsMax: log.limits.segmentMs } : {}),
@@ -248,7 +243,6 @@ export class Compactor {
       overdueBefore: now - compactionLagMsOf(config),
       deletedBefore: now - configNumber(config, 'delete.retention.ms'),
       dirtyRatio: this.#isUrgent(config) ? 0 : configNumber(config, 'min.cleanable.dirty.ratio'),
-      keepsProducers,
       room,
       pieceBytes: limits.compactionBytes,
       keyBytes: limits.keyBytes,

@@ -1,5 +1,4 @@
 import { inParallel } from '../../../shared/base/in-parallel.ts'
-import { BUCKETS_ARE_TIED, supports } from '../../../shared/metadata/features.ts'
 import type { SegmentRef } from '../../../shared/metadata/tier.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
 import { clusterFolderIn, folderIn, folderOf } from '../../tiers/keys.ts'
@@ -43,9 +42,8 @@ export class BucketTie {
   async require(): Promise<string> {
     const { clusterView, store, controller, waitForMetadata } = this.#parts
     const isSettled = (): boolean => {
-      const { cluster } = clusterView.image
-      const { tiers } = cluster
-      return !supports(cluster, BUCKETS_ARE_TIED) || (tiers?.location !== undefined && tiers.folder !== null)
+      const { tiers } = clusterView.image.cluster
+      return tiers?.location !== undefined && tiers.folder !== null
     }
     await this.refuseIfWrong()
     if (!isSettled()) {

@@ -1,5 +1,4 @@
 import { within } from '../../../shared/io/clock.ts'
-import { OBJECTS_ARE_REPLACED, supports } from '../../../shared/metadata/features.ts'
 import type { OffsetRange } from '../../../shared/metadata/tier.ts'
 import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
 import { replacementKeyOf } from '../../tiers/keys.ts'
@@ -48,14 +47,8 @@ export class Reuploads {
 
   /** Uploads what the disk has of these offsets. Throws {@link UnreadableRecords}. */
   async upload(lost: readonly OffsetRange[]): Promise<void> {
-    const { clusterView, uploads } = this.#parts
-    const ranges = this.#stableOf(lost)
-    if (ranges.length > 0 && !supports(clusterView.image.cluster, OBJECTS_ARE_REPLACED))
-      throw new UnavailableRecords(
-        `the bucket has lost offset ${ranges[0]!.from}, and broker ${clusterView.brokerId} has it. ` +
-          `It is uploaded again from metadata.version ${OBJECTS_ARE_REPLACED} on: dmq features upgrade`,
-      )
-    for (const { from, to } of ranges)
+    const { uploads } = this.#parts
+    for (const { from, to } of this.#stableOf(lost))
       for (let next = from; next < to; ) next = await uploads.run(() => this.#uploadOne({ from: next, to }))
   }
 

@@ -1,7 +1,6 @@
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { clusterNumber } from '../../../shared/metadata/cluster-config.ts'
-import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { groupTimingOf } from '../../../shared/metadata/own-config.ts'
@@ -82,7 +81,6 @@ export class GroupCoordinator extends Shards<GroupShard> {
         onRebalance,
         topics,
         shareEvents: shareStore,
-        hasShareGroups: () => supports(broker.clusterView.image.cluster, TOPICS_ARE_QUEUES),
         isCurrent: offset => isCurrent(broker.clusterView.image, offset),
         sessionMsOf: (kind, id) => groupTimingOf(broker.clusterView.image.cluster, kind, id).sessionMs,
         isInLog: offset =>

@@ -43,7 +43,7 @@ import {
   type WrittenGroup,
 } from './stored-groups.ts'
 
-export type GroupShardParts = Pick<ShareGroupsParts, 'shareEvents' | 'hasShareGroups'> & {
+export type GroupShardParts = Pick<ShareGroupsParts, 'shareEvents'> & {
   readonly log: CoordinatorLog<AnyGroupRecord>
   readonly clock: Clock
   readonly initialDelayMs: number

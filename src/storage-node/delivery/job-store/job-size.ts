@@ -1,4 +1,3 @@
-import { RESULTS_HAVE_RECORDS, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
@@ -16,9 +15,8 @@ export function jobBytesMaxOf({ image, brokerId }: View, queue: string): number 
   return Math.max(0, Math.min(limitOf(queue), limitOf(scheduleNameOf(queue))) - RUN_BYTES)
 }
 
-/** Undefined: results have no records yet, and a limit of their own. A queue for small jobs still takes what that limit allows. */
-export function resultBytesMaxOf(view: View, queue: string): number | undefined {
-  if (!supports(view.image.cluster, RESULTS_HAVE_RECORDS)) return undefined
+/** A queue for small jobs still takes a result that lies in the status of its job. */
+export function resultBytesMaxOf(view: View, queue: string): number {
   const { inlineResultLength, resultLength } = TRACKED_LIMITS
   return Math.min(resultLength, Math.max(3 * inlineResultLength, jobBytesMaxOf(view, queue)))
 }

@@ -1,5 +1,4 @@
 import { within } from '../../../shared/io/clock.ts'
-import { QUEUES_CAN_BE_DIRECT } from '../../../shared/metadata/features.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
@@ -25,7 +24,7 @@ export async function isStillLeader(
   const { image, brokerId: own } = clusterView
   const { topicId, leaderEpoch } = schedule.held
   const row = image.topicById(topicId)?.rows[0]
-  if (row === undefined || !schedule.supports(QUEUES_CAN_BE_DIRECT)) return false
+  if (row === undefined) return false
   const { replicas, isr } = image.partition(row)
   // A fenced replica outside the ISR comes back into it only by this leader's word.
   const others = replicas.filter(

@@ -1,4 +1,3 @@
-import { JOBS_ARE_TRACKED, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -17,7 +16,7 @@ export function areStatusesCopied(image: Image, queue: string): boolean {
 }
 
 function scheduleOf(image: Image, queue: string): Topic | null {
-  const schedule = supports(image.cluster, JOBS_ARE_TRACKED) ? image.topic(scheduleNameOf(queue)) : undefined
+  const schedule = image.topic(scheduleNameOf(queue))
   return schedule !== undefined && scheduleTargetOf(schedule) === queue ? schedule : null
 }
 

@@ -1,9 +1,8 @@
 // What a leader deletes and writes by itself, so that a schedule with tracked jobs stays small, and is quick to load.
 
 import { nextTurn } from '../../../shared/io/in-steps.ts'
-import { QUEUES_CAN_BE_DIRECT } from '../../../shared/metadata/features.ts'
 import type { Row } from '../../queues/table/status-table.ts'
-import { OLD_SNAPSHOT_WIDTH, SNAPSHOT_WIDTH } from '../../queues/table/status-table.ts'
+import { SNAPSHOT_WIDTH } from '../../queues/table/status-table.ts'
 import { timeOf } from '../../queues/table/turn.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import type { Snapshot } from '../schedule/tracked-index.ts'
@@ -69,9 +68,7 @@ async function writeSnapshot({ schedule, broker }: Store): Promise<void> {
   const from = held.end
   const partsBefore = tracked.snapshot?.parts.length ?? 0
   const parts: number[] = []
-  const hasKeys = schedule.supports(QUEUES_CAN_BE_DIRECT)
-  const width = hasKeys ? SNAPSHOT_WIDTH : OLD_SNAPSHOT_WIDTH
-  for (const part of tracked.snapshotParts(schedule.batchBytesMax - PART_OVERHEAD, width)) {
+  for (const part of tracked.snapshotParts(schedule.batchBytesMax - PART_OVERHEAD)) {
     parts.push(held.end)
     if (!schedule.append([part]) || !(await schedule.committed())) throw new NotLeaderOrNotReady()
     await nextTurn(broker.clock)
@@ -79,6 +76,6 @@ async function writeSnapshot({ schedule, broker }: Store): Promise<void> {
   const unused = Array.from({ length: Math.max(0, partsBefore - parts.length) }, (_, i) =>
     tombstone(keyOf('snapshotPart', parts.length + i)),
   )
-  const value = Buffer.from(JSON.stringify({ from, parts, ...(hasKeys && { width }) } satisfies Snapshot))
+  const value = Buffer.from(JSON.stringify({ from, parts, width: SNAPSHOT_WIDTH } satisfies Snapshot))
   schedule.appendAll([{ key: keyOf('snapshot'), value }, ...unused])
 }

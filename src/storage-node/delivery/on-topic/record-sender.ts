@@ -1,4 +1,3 @@
-import { JOBS_ARE_TRACKED } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, detached, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
@@ -127,9 +126,6 @@ export class RecordSender {
     const name = await this.#writer.nameBatch(target, partition)
     if ('error' in name) return name.error
     const { state } = name
-    // The schedule can be ahead of this node's metadata. A batch without a name could not be settled.
-    if (state === null)
-      return `tracked jobs need metadata.version ${JOBS_ARE_TRACKED}, and this node knows a lower one. If that lasts, run: dmq features upgrade`
 
     const runs: Run[] = []
     const batch = await store.committed(

@@ -2,7 +2,6 @@
 
 import { DmqError } from '../../../shared/base/errors.ts'
 import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
-import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
 import { isRedriveGroup, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -438,11 +437,6 @@ function check(group: string, fault: Awaited<ReturnType<ShareGroups['reset']>>):
   switch (fault) {
     case null:
       return
-    case 'UNSUPPORTED_VERSION':
-      throw new DmqError(
-        'INVALID_REQUEST',
-        `queues need metadata.version ${TOPICS_ARE_QUEUES}. Run: dmq features upgrade`,
-      )
     case 'GROUP_ID_NOT_FOUND':
       throw new DmqError(
         'INVALID_REQUEST',

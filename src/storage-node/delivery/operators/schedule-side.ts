@@ -37,7 +37,7 @@ export async function cancelDelayed(
 export type ScheduleFacts = Pick<QueueRow, 'schedule' | 'tracked' | 'ofStatuses'> & {
   readonly direct?: Summary['direct']
   /** Left out: it has not answered. */
-  readonly leader?: Pick<ShownSchedule, 'selectsJobs' | 'end'>
+  readonly leader?: Pick<ShownSchedule, 'end'>
 }
 
 /** Resolves with the state of the schedule that feeds one of a queue's topics, and with the counts of the queue's tracked jobs. */
@@ -58,7 +58,7 @@ export async function scheduleOf(
   if (shown == null)
     return { schedule: { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 } }
   const { count, nextDueAt, lateMs, fault, refused, repeating, nextRunAt, skipping, takenIds, isFull } = shown
-  const { selectsJobs, end } = shown
+  const { end } = shown
   const summary: Summary | null = JSON.parse(shown.tracked)
   const schedule = {
     topic,
@@ -74,11 +74,11 @@ export async function scheduleOf(
     takenIds,
     isFull,
   }
-  if (summary === null || target !== queue) return { schedule, leader: { selectsJobs, end } }
+  if (summary === null || target !== queue) return { schedule, leader: { end } }
   const { ofStatuses, direct, ...tracked } = summary
   return {
     schedule,
-    leader: { selectsJobs, end },
+    leader: { end },
     tracked,
     ...(ofStatuses && { ofStatuses }),
     ...(direct && { direct }),

@@ -48,7 +48,7 @@ export async function readDueJobs(schedule: ScheduleLeader, now: number, bytesMa
       const stored = detached(found)
       const state = stateIn(stored)
       const isRun = job.table === 'repeats' && state?.kind === 'repeat'
-      const record = isRun ? runOf(stored, state) : jobOf(schedule, { ...job, stored, state }, bytesMax)
+      const record = isRun ? runOf(stored, state) : jobOf({ ...job, stored, state }, bytesMax)
       jobs.push({ ...job, stored, state, record })
       bytes += contentBytes(record)
     } else if (schedule.isCurrent(job)) schedule[job.table].delete(job.id)
@@ -86,7 +86,7 @@ export async function readJobsAt(
 }
 
 /** A job that was taken without the headers of its run in mind goes without them, if they would make it too large. */
-function jobOf(schedule: ScheduleLeader, { id, stored, state }: StoredJob, bytesMax: number): KeyAndValue {
+function jobOf({ id, stored, state }: StoredJob, bytesMax: number): KeyAndValue {
   // Not by the cluster's level now: a job that was sent before the upgrade may be sent again after it, and must keep its run id.
   const isUntilDone = state?.kind === 'unique' && state.forMs === null && isStoredSinceLevel19(stored)
   const runId = runIdOf(stored, id[0], isUntilDone ? state : null)
@@ -95,7 +95,7 @@ function jobOf(schedule: ScheduleLeader, { id, stored, state }: StoredJob, bytes
     dueAt: Math.ceil(dueOf(stored, stored.timestamp) as number),
   })
   const fits = BATCH_HEADER_BYTES + RECORD_OVERHEAD + contentBytes(stamped) <= bytesMax
-  return schedule.keepsState && fits ? stamped : deliveredForm(stored)
+  return fits ? stamped : deliveredForm(stored)
 }
 
 /** The run of a repeating job has its name as its id. Two jobs with one name may be due at once, and their runs must differ. */

@@ -124,13 +124,8 @@ function isWhole(state: OwnState): boolean {
   }
 }
 
-/** `namesKind` false: as release 0.5 writes it, which would carry the kind of a unique job over into its marker. */
-export function withState(
-  { key, value, headers = [] }: KeyAndValue,
-  state: OwnState,
-  namesKind: boolean,
-): KeyAndValue {
-  const json = JSON.stringify(namesKind ? { version: VERSION, ...state } : { ...state, kind: undefined })
+export function withState({ key, value, headers = [] }: KeyAndValue, state: OwnState): KeyAndValue {
+  const json = JSON.stringify({ version: VERSION, ...state })
   const others = headers.filter(({ name }) => name !== SCHEDULE_HEADERS.state)
   return { key, value, headers: [...others, { name: SCHEDULE_HEADERS.state, value: Buffer.from(json) }] }
 }

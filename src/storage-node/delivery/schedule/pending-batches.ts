@@ -77,5 +77,5 @@ export function isBatchKey(key: Buffer): boolean {
 /** Its value has the distances between the offsets of the jobs. Most are 1. */
 export function batchRecordOf({ partition, jobOffsets }: PendingBatch, state: BatchState): KeyAndValue {
   const distances = jobOffsets.map((offset, i) => offset - (jobOffsets[i - 1] ?? 0))
-  return withState({ key: batchKeyOf(partition), value: Buffer.from(JSON.stringify(distances)) }, state, true)
+  return withState({ key: batchKeyOf(partition), value: Buffer.from(JSON.stringify(distances)) }, state)
 }

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { QUEUES_OWN_THEIR_REPEATS, STATES_NAME_THEIR_KIND } from '../../../shared/metadata/features.ts'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
@@ -9,7 +8,6 @@ import type { DueJob, IdHash } from '../../queues/due-table.ts'
 import { idHash } from './id-hash.ts'
 import {
   type Delivered,
-  isSharedRepeatKey,
   type MarkerState,
   NO_VALUE,
   type RepeatState,
@@ -18,6 +16,7 @@ import {
   sharedRepeatKeyOf,
   stateIn,
   stateOfKind,
+  withState,
 } from './own-records.ts'
 import {
   afterDefinition,
@@ -96,11 +95,6 @@ export class RepeatingJobs {
     return this.#change({ name, queue: settings.queue, version }, ({ key, known, stopped }) => {
       if (known === null && ((stopped === null && roomOf() <= 0) || schedule.repeats.size >= REPEATS_MAX))
         return 'noRoom'
-      if (isSharedRepeatKey(key) && !schedule.supports(QUEUES_OWN_THEIR_REPEATS))
-        throw new DmqError(
-          'INVALID_REQUEST',
-          `another queue on the topic ${schedule.targetName} has a repeating job ${JSON.stringify(name)}. Choose another name, or run: dmq features upgrade`,
-        )
       const state = afterDefinition(known?.state ?? stopped, settings, schedule.now)
       if (typeof state === 'string') throw new DmqError('INVALID_REQUEST', state)
       const isUnchanged =
@@ -109,7 +103,7 @@ export class RepeatingJobs {
         known.state.overlap === settings.overlap &&
         known.state.queue === settings.queue &&
         isDeepStrictEqual(deliveredForm(known.record), deliveredForm({ ...record, key }))
-      return isUnchanged ? 'unchanged' : schedule.withState({ ...record, key }, state)
+      return isUnchanged ? 'unchanged' : withState({ ...record, key }, state)
     })
   }
 
@@ -117,9 +111,8 @@ export class RepeatingJobs {
     const schedule = this.#schedule
     return this.#change(named, ({ key, known }) => {
       if (known === null) return 'missing'
-      // A node of release 0.5 would judge the marker by its last run only.
-      const marker = schedule.supports(STATES_NAME_THEIR_KIND) ? afterStop(known.state, schedule.now) : null
-      return marker === null ? { key, value: null } : schedule.withState({ key, value: NO_VALUE }, marker)
+      const marker = afterStop(known.state, schedule.now)
+      return marker === null ? { key, value: null } : withState({ key, value: NO_VALUE }, marker)
     })
   }
 
@@ -127,7 +120,7 @@ export class RepeatingJobs {
     return this.#change(named, ({ known }) => {
       if (known === null) return 'missing'
       if (isPaused === (known.state.isPaused ?? false)) return 'unchanged'
-      return this.#schedule.withState(known.record, afterPause(known.state, isPaused, this.#schedule.now))
+      return withState(known.record, afterPause(known.state, isPaused, this.#schedule.now))
     })
   }
 
@@ -136,7 +129,7 @@ export class RepeatingJobs {
       if (known === null) return 'missing'
       const { record, state } = known
       if (state.extra?.requestId === requestId) return 'unchanged'
-      return this.#schedule.withState(record, withExtraRun(state, requestId, this.#schedule.now))
+      return withState(record, withExtraRun(state, requestId, this.#schedule.now))
     })
   }
 
@@ -241,11 +234,11 @@ export class RepeatingJobs {
     const key = record.key!.toString()
     if (position !== null) {
       this.#skipping.delete(key)
-      return this.#schedule.withState(record, afterDelivery(state, position, now))
+      return withState(record, afterDelivery(state, position, now))
     }
     this.skipped += 1
     if (this.#skipping.size < SKIPPING_NAMED) this.#skipping.add(key)
-    return this.#schedule.withState(record, afterSkip(state, now))
+    return withState(record, afterSkip(state, now))
   }
 }
 

@@ -8,7 +8,7 @@ import type { FinishedResult } from '../workers/leaders.ts'
 import { afterRefusal, batchesOf } from './batch-rules.ts'
 import { type ReadyJob, readDueJobs, readJobsAt, type StoredJob } from './due-jobs.ts'
 import { checkFinished } from './finished-jobs.ts'
-import { type Delivered, NO_VALUE, repeatNameIn } from './own-records.ts'
+import { type Delivered, NO_VALUE, repeatNameIn, withState } from './own-records.ts'
 import type { PendingBatch } from './pending-batches.ts'
 import { runsToAwait } from './repeat-rules.ts'
 import type { RepeatingJobs } from './repeating-jobs.ts'
@@ -174,10 +174,7 @@ export class Rounds {
       return this.#parts.repeating.afterRun({ record: stored, state }, position)
     assert(position !== null, 'only the run of a repeating job is skipped')
     if (state?.kind !== 'unique') return { key: stored.key, value: null }
-    return schedule.withState(
-      { key: stored.key, value: NO_VALUE },
-      markerAfter(state, position, schedule.now),
-    )
+    return withState({ key: stored.key, value: NO_VALUE }, markerAfter(state, position, schedule.now))
   }
 
   /** Resolves with the repeating jobs that wait for a run which is unfinished, or of which that is unknown. */

@@ -1,5 +1,4 @@
 import { commandLine } from '../../../shared/base/command-line.ts'
-import { SCHEDULES_DELIVER_ONCE, supports } from '../../../shared/metadata/features.ts'
 import { isUniqueProducerId } from '../../../shared/metadata/producer-id-ranges.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
@@ -63,8 +62,7 @@ export class TargetWriter {
   async nameBatch(
     target: Topic,
     partition: number,
-  ): Promise<{ readonly state: BatchState | null } | { readonly error: string }> {
-    if (!supports(this.#broker.clusterView.image.cluster, SCHEDULES_DELIVER_ONCE)) return { state: null }
+  ): Promise<{ readonly state: BatchState } | { readonly error: string }> {
     const fromOffset = await this.#endOf(target, partition)
     if (fromOffset === null) return { error: `partition ${partition} of ${target.name} has no leader now` }
     if (this.#producer === null || this.#producer.epoch > EPOCH_MAX) {

@@ -9,7 +9,7 @@ import { idHash } from './id-hash.ts'
 import { plainEntryOf, reservedUntil, unfinishedRowOf } from './id-holders.ts'
 import type { Markers } from './markers.ts'
 import { unlessNotReady } from './not-ready.ts'
-import { type MarkerState, stateIn, stateOfKind, type UniqueState } from './own-records.ts'
+import { type MarkerState, stateIn, stateOfKind, type UniqueState, withState } from './own-records.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { type IdVerdict, isSameJob, verdictOnId } from './unique-rules.ts'
 
@@ -78,7 +78,7 @@ export class UniqueJobs {
       )
       if (verdict !== 'free') return verdict
       if (present === undefined && room-- <= 0) return 'noRoom'
-      stored.set(ids[i]!.join(), schedule.withState(record, state))
+      stored.set(ids[i]!.join(), withState(record, state))
       return 'stored'
     })
     if (results.every(result => result === UNKNOWN)) return results

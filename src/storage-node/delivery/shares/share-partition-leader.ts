@@ -1,7 +1,6 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { type Deferred, deferred } from '../../../shared/base/deferred.ts'
 import { type Timer, timeoutOf, within } from '../../../shared/io/clock.ts'
-import { JOBS_ARE_LOCKED_EARLY, supports } from '../../../shared/metadata/features.ts'
 import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
@@ -73,7 +72,6 @@ export class SharePartitionLeader implements Writable {
   #version: number
   #groupRules: ShareRules
   #isCopy: boolean
-  #locksEarly = false
   /** The write that has not begun yet, and the one that is under way. */
   #next: Commit | null = null
   #writing: Commit | null = null
@@ -169,7 +167,7 @@ export class SharePartitionLeader implements Writable {
   get earlyOffer(): number {
     const { log, partition, source } = this
     const { nextOffset } = partition.state.progress
-    if (!this.#locksEarly || nextOffset >= log.end || nextOffset < log.highWatermark) return 0
+    if (nextOffset >= log.end || nextOffset < log.highWatermark) return 0
     const isHealthy = log.knowsCommitted && log.isCommitting && source.end === log.highWatermark
     return isHealthy && this.isDelivering ? partition.earlyOffer(log.end) : 0
   }
@@ -210,7 +208,6 @@ export class SharePartitionLeader implements Writable {
     const topic = image.topicById(this.key.topicId)
     if (topic === undefined || !this.isOurs) return this.end()
 
-    this.#locksEarly = supports(image.cluster, JOBS_ARE_LOCKED_EARLY)
     const wasCopy = this.#isCopy
     this.#isCopy = Boolean(topic.config[COPY_OF])
     const before = this.#groupRules
@@ -295,9 +292,7 @@ export class SharePartitionLeader implements Writable {
   /** Calls back once, when a record is appended that can be locked early. Only one callback is kept. */
   whenEarlyWork(wake: () => void): void {
     this.#stopWatchingEarly?.()
-    this.#stopWatchingEarly = this.#locksEarly
-      ? this.log.whenAppended(() => (this.earlyOffer > 0 ? wake() : undefined))
-      : null
+    this.#stopWatchingEarly = this.log.whenAppended(() => (this.earlyOffer > 0 ? wake() : undefined))
   }
 
   #watchLog(): void {

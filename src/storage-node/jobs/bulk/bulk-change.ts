@@ -5,7 +5,6 @@ import { Check } from 'typebox/value'
 import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { PURGES_TAKE_DYING_JOBS, supports } from '../../../shared/metadata/features.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { ownPhasesOf, previewOf } from '../../../shared/protocol/rest/bulk-counts.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
@@ -111,10 +110,9 @@ async function begin(bulk: Bulk): Promise<number> {
 
 /** Without a filter the counts of a queue tell what a change would take. Only the flows need a look at the jobs, and get one step. */
 export async function previewAll(bulk: Bulk, queue: QueueView): Promise<BulkPage> {
-  const takesDying = supports(bulk.access.node.image.cluster, PURGES_TAKE_DYING_JOBS)
-  const preview = previewOf(queue, bulk.action, bulk.phases, takesDying)
+  const preview = previewOf(queue, bulk.action, bulk.phases)
   const facts = bulk.action !== 'retry' && queue.settings?.direct ? await bulk.sources.statuses.facts() : null
-  if (facts?.leader?.selectsJobs && (await selectStatuses(bulk, facts)) > 0) await changeStatuses(bulk)
+  if (facts?.leader !== undefined && (await selectStatuses(bulk, facts)) > 0) await changeStatuses(bulk)
   return { ...bulk.done, ...preview, next: null }
 }
 

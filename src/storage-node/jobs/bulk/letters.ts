@@ -1,6 +1,5 @@
 // The stage for the dead jobs that have a dead letter.
 
-import { PURGES_TAKE_DYING_JOBS, supports } from '../../../shared/metadata/features.ts'
 import { redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
@@ -26,13 +25,11 @@ async function dropAll(bulk: Bulk): Promise<true> {
   const { access, topics, sources } = bulk
   const { queues } = access.jobs
   // No status has named these: they are plain, or theirs has gone with the history, or with a purge that has failed halfway.
-  if (supports(access.node.image.cluster, PURGES_TAKE_DYING_JOBS)) {
-    const { partitions, dyingJobs = [] } = await sources.topic.count()
-    // Dead letters can be purged while a partition of the queue has no leader.
-    const names = new Set(dyingJobs.map(({ topic, partition }) => `${partition} ${topic}`))
-    const concerned = partitions.filter(({ topic, partition }) => names.has(`${partition} ${topic}`))
-    count(bulk, 'dead', await queues.drop(topics.queue, 'dying', concerned))
-  }
+  const { partitions, dyingJobs = [] } = await sources.topic.count()
+  // Dead letters can be purged while a partition of the queue has no leader.
+  const names = new Set(dyingJobs.map(({ topic, partition }) => `${partition} ${topic}`))
+  const concerned = partitions.filter(({ topic, partition }) => names.has(`${partition} ${topic}`))
+  count(bulk, 'dead', await queues.drop(topics.queue, 'dying', concerned))
   const { letters } = topics
   if (letters === null) return true
   const ofOthers = await sources.letters.countOfOthers()

@@ -103,15 +103,10 @@ export async function scheduleFactsOf({ access, topics, sources }: Bulk): Promis
   throw statusesNotServed(statusesOf(access.node.image, topics.queue)!)
 }
 
-async function select(bulk: Bulk, { tracked, leader }: ScheduleFacts, wanted: Wanted): Promise<number> {
+async function select(bulk: Bulk, { tracked }: ScheduleFacts, wanted: Wanted): Promise<number> {
   const { access, topics, cursor, isDryRun = false } = bulk
   const schedule = statusesOf(access.node.image, topics.queue)
   if (schedule === null || tracked === undefined) return 0
-  if (leader?.selectsJobs === false)
-    throw new DmqError(
-      'INVALID_REQUEST',
-      `the node that leads ${schedule.name} runs an older release, which cannot change many jobs safely. Upgrade that node, and try again`,
-    )
   const id = access.jobs.tracked.newCall()
   const { boundary, left, followUps } = await ask(bulk, schedule, { id, wanted, isDryRun, tally: {} })
   await tellQueue(bulk, wanted, followUps)

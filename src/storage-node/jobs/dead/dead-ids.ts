@@ -1,4 +1,3 @@
-import { RETRIES_TAKE_THEIR_IDS, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Header } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn, SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
@@ -45,7 +44,7 @@ export class DeadIds {
     const results = new Map<Job, PutResult>()
     const byTopic = Map.groupBy(
       // A job of a direct queue has its id by its status.
-      supports(image.cluster, RETRIES_TAKE_THEIR_IDS) ? jobs.filter(({ letter }) => !isDirect(letter)) : [],
+      jobs.filter(({ letter }) => !isDirect(letter)),
       job => job.letter.topic,
     )
     for (const [topic, own] of byTopic) {

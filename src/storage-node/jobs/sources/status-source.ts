@@ -1,7 +1,6 @@
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { nullIfRefused } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { LEADERS_SELECT_JOBS, QUEUES_CAN_BE_DIRECT, supports } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
@@ -92,12 +91,6 @@ export class StatusSource implements JobSource {
     )
   }
 
-  /** True if the leader of the schedule is of release 0.7 or older. */
-  async hasOlderLeader(): Promise<boolean> {
-    const isKnown = supports(this.#access.node.image.cluster, LEADERS_SELECT_JOBS)
-    return !isKnown && (await this.facts()).leader?.selectsJobs === false
-  }
-
   /** The jobs that have failed before this time have lost their dead letters. Undefined: none has. */
   async lettersSince(): Promise<number | undefined> {
     const schedule = this.#schedule
@@ -122,11 +115,6 @@ export class StatusSource implements JobSource {
     const keyHash = request.filter?.keyHash
     const schedule = this.#topics.schedule && this.#schedule
     if (schedule === null) return NO_JOBS
-    if (
-      (phase === 'running' || phase === 'blocked') &&
-      !supports(this.#access.node.image.cluster, QUEUES_CAN_BE_DIRECT)
-    )
-      return NO_JOBS
     const expired = phase === 'dead' ? await this.#expiredLetters(schedule) : null
     const which = {
       phase,
@@ -221,7 +209,6 @@ export class StatusSource implements JobSource {
 
   /** A worker names a job of a direct queue by the position that it has got with it. */
   async #findDirect(schedule: Topic, directOffset: number): Promise<Found[]> {
-    if (!supports(this.#access.node.image.cluster, QUEUES_CAN_BE_DIRECT)) return []
     const listed = await this.#askToList(schedule, { directOffset }, VALUE_BYTES.found)
     return listed.jobs.map(one => this.listedOf(schedule, one))
   }
@@ -257,7 +244,7 @@ export class StatusSource implements JobSource {
     const schedule = this.#schedule
     if (schedule === null || !(isDirect || tracksAll)) return acted
     const position = { partition: job.partition!, offset: job.offset! }
-    if (acted === 'changed' && supports(cluster, LEADERS_SELECT_JOBS))
+    if (acted === 'changed')
       await served(
         schedule,
         this.#access.jobs.tracked.ask('noteRemovedRecord', schedule, position),

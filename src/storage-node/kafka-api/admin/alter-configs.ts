@@ -1,6 +1,5 @@
 import { CLUSTER_CONFIG } from '../../../shared/metadata/cluster-config.ts'
 import type { ConfigRule } from '../../../shared/metadata/config-rule.ts'
-import { supports, TOPICS_TAKE_KAFKAS_VALUES } from '../../../shared/metadata/features.ts'
 import { newTopicConfig } from '../../../shared/metadata/min-isr.ts'
 import { TOPIC_CONFIG } from '../../../shared/metadata/topic-config.ts'
 import {
@@ -16,7 +15,7 @@ import { handler, type KafkaContext } from '../handler.ts'
 import type { ConfigTarget } from './config-targets.ts'
 import { targetOf } from './config-targets.ts'
 import { catchUp, change, isRepeated, type Outcome, REPEATED, refusal } from './controller-change.ts'
-import { type ConfigChange, changeMoveRate, isMoveRate, namesMovedReplicas } from './move-rate.ts'
+import { type ConfigChange, changeMoveRate, isMoveRate } from './move-rate.ts'
 import { onResource } from './resource-rights.ts'
 
 type Config = Readonly<Record<string, string>>
@@ -51,11 +50,7 @@ export const handleIncrementalAlterConfigs = handler(
   { each: 'resources', need: resource => onResource('ALTER_CONFIGS', resource), answeredIn: 'responses' },
   async (context, { resources, validateOnly }) => ({
     throttleTimeMs: 0,
-    responses: await altered(context, resources, validateOnly, ({ configs: named }, { config, inForce }) => {
-      // Kafka's tool for moves sets these at any level. They have no effect, so older levels may leave them out.
-      const takesAll = supports(context.broker.clusterView.image.cluster, TOPICS_TAKE_KAFKAS_VALUES)
-      const configs = named.filter(each => takesAll || !namesMovedReplicas(each))
-
+    responses: await altered(context, resources, validateOnly, ({ configs }, { config, inForce }) => {
       // Tools delete every config that they may have set: deleting one that is not set is no error.
       const wanted = configs.filter(each => each.configOperation !== OPERATION.delete || each.name in config)
       return Object.fromEntries(

@@ -17,8 +17,6 @@ import { change, DONE, type Outcome } from './controller-change.ts'
  * each of these configs is that limit.
  */
 const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate']
-/** Configs that name the replicas of a topic that are limited. They are not needed here: replicas that moves bring are limited. */
-const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
 
 /** A change of one config. `configOperation` is left out where all configs are replaced. */
 export type ConfigChange = {
@@ -29,10 +27,6 @@ export type ConfigChange = {
 
 export function isMoveRate({ name }: { readonly name: string }): boolean {
   return RATES.includes(name)
-}
-
-export function namesMovedReplicas({ name }: { readonly name: string }): boolean {
-  return REPLICAS.includes(name)
 }
 
 /** The limit as configs of a broker, or of all brokers; none where there is no limit. */

@@ -2,8 +2,6 @@
 
 import { counted } from '../../../shared/base/counted.ts'
 import { after, type Soon } from '../../../shared/base/soon.ts'
-import { levelOf } from '../../../shared/metadata/features.ts'
-import type { Image } from '../../../shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { isRegistryTopic } from '../../../shared/metadata/schemas-topic.ts'
@@ -80,7 +78,7 @@ export function takeOwnBatch(
 
 /** Returns the batch as it is to be stored, or why the partition does not take it. */
 export function judge(
-  { broker, registry, schedules, recordsFromLevel }: KafkaContext,
+  { broker, registry, schedules }: KafkaContext,
   named: NamedTopic,
   { index, records }: Wanted,
   request: Request,
@@ -103,8 +101,6 @@ export function judge(
     )
   const led = broker.led(topic, index)
   if ('refused' in led) return fault(codeOf(led))
-  const tooEarly = levelFault(image, recordsFromLevel)
-  if (tooEarly !== null) return fault(KAFKA_ERRORS.NOT_ENOUGH_REPLICAS, tooEarly)
   const mayUseReserve = (): boolean =>
     request.isOwn && topic.config[TAKES_DEAD_LETTERS] === 'true' && broker.hasReserveFor(records?.length ?? 0)
   if (broker.writeFault !== null && !mayUseReserve())
@@ -172,12 +168,6 @@ export function append(
  * Returns why records are refused at the level in force; null: they are accepted. Below `least`, a storage node may run a release without records.
  * If it became leader, the other replicas would cut their logs to its empty one.
  */
-function levelFault({ cluster }: Image, least = 1): string | null {
-  const level = levelOf(cluster)
-  if (level >= least) return null
-  return `records need metadata.version ${least}, and ${level} is in force: upgrade all nodes, then run dmq features upgrade`
-}
-
 function written(
   held: LocalPartition,
   result: Extract<AppendResult, { kind: 'appended' }>,

@@ -11,13 +11,13 @@ import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { ShareGroups, ShareReset } from '../../coordinators/groups/share/share-groups.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import type { KafkaContext } from '../handler.ts'
+import { handler } from '../handler.ts'
 import { refuseRepeatedPartitions, refuseRepeats } from '../repeats.ts'
 import { lacking } from '../rights.ts'
-import { shareHandler } from './share-handler.ts'
 import { shareRefusal } from './share-refusal.ts'
 
 /** AlterShareGroupOffsets, version 0. It makes the group if there is none. Each topic needs READ. */
-export const handleAlterShareGroupOffsets = shareHandler(
+export const handleAlterShareGroupOffsets = handler(
   alterShareGroupOffsets,
   { needs: ({ groupId }) => [onGroup('READ', groupId)] },
   async (context, request, { access, version }) => {
@@ -48,7 +48,7 @@ export const handleAlterShareGroupOffsets = shareHandler(
 )
 
 /** DeleteShareGroupOffsets, version 0. Each topic needs READ. */
-export const handleDeleteShareGroupOffsets = shareHandler(
+export const handleDeleteShareGroupOffsets = handler(
   deleteShareGroupOffsets,
   { needs: ({ groupId }) => [onGroup('DELETE', groupId)] },
   async (context, request, { access, version }) => {

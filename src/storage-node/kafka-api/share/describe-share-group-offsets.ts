@@ -13,9 +13,9 @@ import { joined, partitionsOf } from '../../groups/consumer/partitions.ts'
 import { copiedJobsOf } from '../../queues/copied-jobs.ts'
 import { DONE } from '../admin/controller-change.ts'
 import type { KafkaCall, KafkaContext } from '../handler.ts'
+import { handler } from '../handler.ts'
 import { refuseRepeatedPartitions, refuseRepeats } from '../repeats.ts'
 import { lacking } from '../rights.ts'
-import { shareHandler } from './share-handler.ts'
 import { shareRefusal } from './share-refusal.ts'
 
 type WantedGroup = RequestOf<typeof describeShareGroupOffsets>['groups'][number]
@@ -28,7 +28,7 @@ const ENDS_MS_MAX = 5_000
 const LIST_OFFSETS_VERSION = 7
 
 /** DescribeShareGroupOffsets, versions 0 and 1. A request for all topics leaves out those that the caller may not describe. */
-export const handleDescribeShareGroupOffsets = shareHandler(
+export const handleDescribeShareGroupOffsets = handler(
   describeShareGroupOffsets,
   { each: 'groups', need: ({ groupId }) => onGroup('DESCRIBE', groupId), answeredIn: 'groups' },
   async (context, { groups, wantsJobs = false }, call) => {

@@ -8,12 +8,13 @@ import {
 } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { onGroup } from '../../../shared/security/acl.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
+import { handler } from '../handler.ts'
 import { applyAcknowledgements, outcomeOf } from './acknowledging.ts'
 import { PartitionAnswers } from './session-request.ts'
-import { idsFault, shareHandler } from './share-handler.ts'
+import { idsFault } from './share-faults.ts'
 
 /** ShareAcknowledge, versions 1 and 2. READ on each topic is asked for with its partitions. */
-export const handleShareAcknowledge = shareHandler(
+export const handleShareAcknowledge = handler(
   shareAcknowledge,
   { needs: ({ groupId }) => (groupId ? [onGroup('READ', groupId)] : []) },
   async ({ delivery, shareSessions, broker }, asked, call) => {

@@ -12,12 +12,13 @@ import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { onGroup } from '../../../shared/security/acl.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import type { KafkaCall, KafkaContext } from '../handler.ts'
+import { handler } from '../handler.ts'
 import { answerBytesMax, WAIT_MS_MAX } from '../records/fetch.ts'
 import { lacking } from '../rights.ts'
 import { type Applied, applyAcknowledgements, hasAcknowledgements, outcomeOf } from './acknowledging.ts'
 import { JobFetch } from './job-fetch.ts'
 import { PartitionAnswers, type SessionRequest } from './session-request.ts'
-import { directFault, idsFault, shareHandler } from './share-handler.ts'
+import { directFault, idsFault } from './share-faults.ts'
 import type { ShareSession } from './share-sessions.ts'
 
 type Request = RequestOf<typeof shareFetch>
@@ -28,7 +29,7 @@ type Answers = PartitionAnswers<typeof sharedPartition>
  * ShareFetch, versions 1 and 2. It is answered as soon as it has a record: `MinBytes` and `BatchSize` have no effect. READ on
  * each topic is asked for with its partitions. All rights are asked for again before records go out.
  */
-export const handleShareFetch = shareHandler(
+export const handleShareFetch = handler(
   shareFetch,
   { needs: ({ groupId }) => (groupId ? [onGroup('READ', groupId)] : []) },
   async (context, asked, call) => {

@@ -6,9 +6,9 @@ import type { GroupCoordinator } from '../../coordinators/groups/group-coordinat
 import type { KeptShareGroup } from '../../coordinators/groups/share/share-groups.ts'
 import { refusal } from '../admin/controller-change.ts'
 import { withNames } from '../groups/consumer-group-describe.ts'
+import { handler } from '../handler.ts'
 import { refuseRepeats } from '../repeats.ts'
 import { type Guard, guardItems, lacking } from '../rights.ts'
-import { shareHandler } from './share-handler.ts'
 import { shareRefusal } from './share-refusal.ts'
 
 /** Kafka's name for its only assignor. */
@@ -36,7 +36,7 @@ const guard: Guard<typeof shareGroupDescribe> = async (request, guarding) => {
   return { ...answer, groups: shown }
 }
 
-export const handleShareGroupDescribe = shareHandler(
+export const handleShareGroupDescribe = handler(
   shareGroupDescribe,
   guard,
   async ({ groups }, { groupIds, includeAuthorizedOperations }, { access }) => {

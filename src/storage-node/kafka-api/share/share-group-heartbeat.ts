@@ -7,11 +7,12 @@ import { wireListOf } from '../../coordinators/groups/stored-consumer-groups.ts'
 import { JOINING, LEAVING } from '../../groups/share/share-group.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import { TOPICS_MAX } from '../groups/consumer-group-heartbeat.ts'
-import { directFault, idsFault, shareHandler } from './share-handler.ts'
+import { handler } from '../handler.ts'
+import { directFault, idsFault } from './share-faults.ts'
 import { shareRefusal } from './share-refusal.ts'
 
 /** ShareGroupHeartbeat, version 1. Unlike in Kafka, a member has its partitions in the first answer, and shares them with all others. */
-export const handleShareGroupHeartbeat = shareHandler(
+export const handleShareGroupHeartbeat = handler(
   shareGroupHeartbeat,
   {
     needs: ({ groupId, subscribedTopicNames }) => [

@@ -17,8 +17,6 @@ export type CompactionRules = {
   readonly compactedElsewhere?: number
   /** Minimum share of the log, from 0 to 1, that must be new since the last compaction. */
   readonly dirtyRatio: number
-  /** False: no batch keeps its producer, because a replica may run a release that misreads such a batch. Left out: true. */
-  readonly keepsProducers?: boolean
   /** Segments are joined only if their records are no further apart in time. Left out: there is no such limit. */
   readonly joinedMsMax?: number
   /** Returns the bytes that may be written now. Left out: any number. */

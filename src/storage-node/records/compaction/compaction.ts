@@ -2,7 +2,6 @@ import { sizeText } from '../../../shared/base/size-text.ts'
 import {
   baseOffsetOf,
   headerOf,
-  isControl,
   isTransactional,
   lastOffsetOf,
 } from '../../../shared/protocol/kafka/record-batch.ts'
@@ -225,7 +224,6 @@ export class Compaction {
   }
 
   async #judged(batches: readonly Buffer[]): Promise<Piece> {
-    const { keepsProducers = true } = this.#rules
     const aborted = batches.some(isTransactional)
       ? await this.#log.aborted.between(baseOffsetOf(batches[0]!), lastOffsetOf(batches.at(-1)!) + 1)
       : []
@@ -235,7 +233,7 @@ export class Compaction {
       return {
         bytes: batch,
         isAborted: isAbortedBy(byProducer.get(header.producerId) ?? [], batch),
-        keepsHeader: (keepsProducers || isControl(batch)) && this.#last.has(batch, header),
+        keepsHeader: this.#last.has(batch, header),
       }
     })
   }

@@ -3,7 +3,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { Answer } from '../../../shared/http/answer.ts'
-import { PURGES_TAKE_A_STATE } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { phasesToChange, purgedOf, stateOfPurge, totalOf } from '../../../shared/protocol/rest/bulk-counts.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
@@ -17,7 +16,6 @@ import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { openToChange, openToHandle, requireSearch } from '../queues/job-rights.ts'
-import { requireLevel } from '../queues/level.ts'
 import { requireServing } from './serving.ts'
 
 type ChangeCall = CallOf<typeof routes.changeJobsAtStorage>
@@ -62,8 +60,6 @@ async function openToPurge(
 ): Promise<QueueJobs> {
   const name = groupIn(call)
   requireServing(context)
-  if (call.body.state !== 'unfinished' && phases.join() !== 'dead')
-    requireLevel(context, { since: PURGES_TAKE_A_STATE }, 'to purge one state needs')
   const queue = await QueueJobs.open(context, name)
   const { image } = context.node
   const access = context.security.accessOf(call.caller)
@@ -81,9 +77,7 @@ async function openToChangeMany(
   const { action, filter, append, dryRun } = call.body
   const name = groupIn(call)
   const isOfDead = phases.join() === 'dead'
-  const queue = await (isOfDead
-    ? openToHandle(context, call)
-    : openToChange(context, call, action === 'retry' ? action : 'remove'))
+  const queue = await (isOfDead ? openToHandle(context, call) : openToChange(context, call))
   const access = context.security.accessOf(call.caller)
   // Also from a caller who may not know of the schedule, as for a purge.
   const schedule = isOfDead ? undefined : context.node.image.topic(scheduleNameOf(name))

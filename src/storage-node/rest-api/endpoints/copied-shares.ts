@@ -1,5 +1,4 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { JOBS_CAN_BE_REMOVED, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { CopiedShare, CopiedSharesAnswer } from '../../../shared/protocol/rest/copy-schemas.ts'
@@ -78,10 +77,6 @@ function resetOf(
     throw refused(`they reach offset ${end - 1}, and the group has met only those before ${next}`)
   if (removed.some((offset, i) => offset < next || offset <= (removed[i - 1] ?? -1)))
     throw refused(`the removed offsets must ascend from ${next} on`)
-  if (removed.length > 0 && !supports(image.cluster, JOBS_CAN_BE_REMOVED))
-    throw refused(
-      `some are removed, which needs metadata.version ${JOBS_CAN_BE_REMOVED}. Run: dmq features upgrade`,
-    )
   return {
     removed,
     heldUntil,

@@ -1,8 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { JOBS_HAVE_CHILDREN, supports } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
@@ -15,13 +13,11 @@ import { dropLeftLetters } from '../../jobs/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
 import { reachOf } from '../queues/flow-checks.ts'
-import { requireLevel } from '../queues/level.ts'
 import { requireStatuses } from '../queues/tracked-queue.ts'
 import { nameLeader } from './leader-hint.ts'
 
 function scheduleOfFlows(context: StorageContext, queue: string): Topic {
   const schedule = requireStatuses(context, queue)
-  requireLevel(context, messages.carryFlows, 'flows need')
   return schedule
 }
 
@@ -30,7 +26,6 @@ export const handleReadChildren = storageEndpoint(routes.readChildren, async (co
   if (body.skip !== undefined && (body.state === undefined || body.after !== undefined))
     throw new DmqError('INVALID_REQUEST', 'give skip with a state, and without after')
   const schedule = requireStatuses(context, params.groupId)
-  if (!supports(context.node.image.cluster, JOBS_HAVE_CHILDREN)) return { children: [], next: null, total: 0 }
   const page = await served(schedule, context.jobs.tracked.ask('children', schedule, { body }))
   if (page === 'unknownJob') throw errorOf(unknownJob(body.id).error!)
   if (page === 'lockLost')

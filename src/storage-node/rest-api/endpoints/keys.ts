@@ -1,6 +1,5 @@
 import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { KEYS_CAN_BE_SEARCHED } from '../../../shared/metadata/features.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import { LIMIT_CONFIGS } from '../../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -15,7 +14,6 @@ import { directScheduleOf } from '../../delivery/job-store/statuses-of.ts'
 import { statusesNotServed } from '../../jobs/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireRights } from '../queues/acknowledge.ts'
-import { requireLevel } from '../queues/level.ts'
 import { requireStatuses } from '../queues/tracked-queue.ts'
 
 const SEARCH_MS = 5_000
@@ -40,13 +38,6 @@ export const handleListKeys = storageEndpoint(routes.listKeysAtStorage, async (c
   const access = context.security.accessOf(caller)
   const reading = onTopic('READ', schedule.name)
   if (asked.search !== undefined) requireRights(context, caller, [reading])
-  // A leader of 0.7 would ignore the text of a search, and does not know these orders.
-  if (asked.search !== undefined || asked.by === 'failures' || asked.by === 'full')
-    requireLevel(
-      context,
-      { since: KEYS_CAN_BE_SEARCHED },
-      'to search keys, or to list failing or full ones, needs',
-    )
   const end = context.clock.monotonic() + SEARCH_MS
   let list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
   for (

@@ -48,7 +48,7 @@ async function act(
   action: JobAction,
 ): Promise<ChangedJob> {
   const { body, caller } = call
-  const queue = await openToChange(context, call, action)
+  const queue = await openToChange(context, call)
   const access = context.security.accessOf(caller)
   const { found, isChanged } = await queue.act(
     body,

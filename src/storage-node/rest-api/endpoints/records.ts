@@ -1,6 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { ByteParts } from '../../../shared/http/answer.ts'
-import { KEYS_AND_TICKETS_HAVE_OWNERS, levelOf } from '../../../shared/metadata/features.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import type { LineOf } from '../../../shared/protocol/rest/lines.ts'
 import { LINES, type WrittenLine } from '../../../shared/protocol/rest/record-schemas.ts'
@@ -113,12 +112,8 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
   return written.map(line => `${JSON.stringify(line)}\n`).join('')
 })
 
-/** Below the level, a node of an earlier release may get the ticket, and would refuse one with a proof. */
-function ticketOwnerOf({ node, key }: StorageContext, caller: Caller): TicketOwner | null {
-  const level = levelOf(node.image.cluster)
-  return isAnonymous(caller) || level < KEYS_AND_TICKETS_HAVE_OWNERS
-    ? null
-    : { principal: caller.principal, key }
+function ticketOwnerOf({ key }: StorageContext, caller: Caller): TicketOwner | null {
+  return isAnonymous(caller) ? null : { principal: caller.principal, key }
 }
 
 async function writeAndPassTicket(

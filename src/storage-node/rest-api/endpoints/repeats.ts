@@ -1,12 +1,5 @@
 import { delayIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import {
-  CRON_NAMES_WEEKS,
-  JOBS_ARE_TRACKED,
-  QUEUES_OWN_THEIR_REPEATS,
-  SCHEDULES_KEEP_STATE,
-  supports,
-} from '../../../shared/metadata/features.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
@@ -26,7 +19,6 @@ import { longStepIn } from '../../delivery/schedule/times/cron.ts'
 import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../delivery/schedule/times/run-times.ts'
 import { noRoom, scheduleNotServed } from '../../jobs/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
-import { requireLevel } from '../queues/level.ts'
 import { otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
 import { removeJobScheduler } from '../queues/remove-job-scheduler.ts'
 import { scheduleOf } from './schedules.ts'
@@ -46,10 +38,8 @@ type Named = Call<
 export const handleListRepeats = storageEndpoint(routes.listRepeats, async (context, call) => {
   const { name, queue, after = -1, limit = LIMIT } = call.query
   const schedule = scheduleOf(context, call.params.topic)
-  const isKnown = supports(context.node.image.cluster, SCHEDULES_KEEP_STATE)
-  if (!isKnown) return { count: 0, repeats: [], next: null }
   const page = await listOf(context, schedule, { name, owner: ownerIn(schedule, queue), after, limit })
-  const list = { ...page, takesQueue: supports(context.node.image.cluster, QUEUES_OWN_THEIR_REPEATS) }
+  const list = { ...page, takesQueue: true }
   const read = onTopic('READ', schedule.name)
   if (!context.security.accessOf(call.caller).sees(read))
     return { ...list, repeats: list.repeats.map(one => ({ ...one, job: null })) }
@@ -123,7 +113,7 @@ async function isSchedulerMeant(
   owner: string | undefined,
 ): Promise<boolean> {
   const schedule = scheduleOf(context, params.topic)
-  if (owner || !supports(context.node.image.cluster, JOBS_ARE_TRACKED)) return false
+  if (owner) return false
   const [first] = (await listOf(context, schedule, { name, owner, after: -1, limit: 1 })).repeats
   return first?.isBullmq === true
 }
@@ -147,7 +137,6 @@ export const handleRunRepeat = storageEndpoint(routes.runRepeat, async (context,
 
 function pausing(route: typeof routes.pauseRepeat | typeof routes.resumeRepeat, action: 'pause' | 'resume') {
   return storageEndpoint(route, async (context, call) => {
-    requireLevel(context, messages.pauseRepeat, `to ${action} a repeating job needs`)
     if ((await change(context, call, { action })) !== 'missing') return { isPaused: action === 'pause' }
     throw await missing(context, call, `${action}d`)
   })
@@ -165,7 +154,6 @@ async function change(
 ): Promise<'changed' | 'unchanged' | 'missing'> {
   const { name, queue, version } = call.body
   const schedule = scheduleOf(context, call.params.topic)
-  requireLevel(context, messages.changeRepeat, 'repeating jobs need')
   const response = await askToChange(
     context,
     { topicId: schedule.id, name, owner: ownerIn(schedule, queue), version },
@@ -228,10 +216,8 @@ async function checkPattern(
   named: { readonly name: string; readonly owner: string | undefined },
   cron: string,
 ): Promise<void> {
-  if (/[#?]/.test(cron)) requireLevel(context, { since: CRON_NAMES_WEEKS }, 'cron patterns with # or ? need')
   const fault = longStepIn(cron)
   if (fault === null) return
-  requireLevel(context, messages.changeRepeat, 'repeating jobs need')
   // Release 0.5 took such patterns, and a program declares its own again at each start.
   const [stored] = (await listOf(context, schedule, { ...named, after: -1, limit: 1 })).repeats
   if (stored?.cron !== cron) throw new DmqError('INVALID_REQUEST', fault)

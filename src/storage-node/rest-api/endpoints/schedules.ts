@@ -1,7 +1,6 @@
 import { commandLine } from '../../../shared/base/command-line.ts'
 import { delayIn, dueTimeIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
@@ -58,7 +57,7 @@ export const handleMoveScheduledJob = storageEndpoint(
       topicId: topic.id,
       id: Buffer.from(body.id),
       dueAt,
-      version: versionOf(context, headers[SCHEDULE_VERSION]),
+      version: versionOf(headers[SCHEDULE_VERSION]),
     }
     const response = await context.peers.askSchedule(messages.moveScheduledJob, request, found =>
       found.result === UNKNOWN ? UNKNOWN : found,
@@ -79,9 +78,8 @@ export const handleMoveScheduledJob = storageEndpoint(
   },
 )
 
-/** A leader of an earlier release would ignore the version. */
-function versionOf({ node }: StorageContext, header: unknown): number {
-  if (header === undefined || !supports(node.image.cluster, SCHEDULES_KEEP_STATE)) return -1
+function versionOf(header: unknown): number {
+  if (header === undefined) return -1
   if (/^\d{1,15}$/.test(`${header}`)) return Number(header)
   throw new DmqError(
     'INVALID_REQUEST',

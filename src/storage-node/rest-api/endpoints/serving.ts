@@ -6,6 +6,6 @@ export function requireServing({ node }: StorageContext): void {
   if (!node.serves)
     throw new DmqError(
       'COORDINATOR_NOT_AVAILABLE',
-      'this node does not know the cluster yet; try again, or another node',
+      node.belowFloor ?? 'this node does not know the cluster yet; try again, or another node',
     )
 }

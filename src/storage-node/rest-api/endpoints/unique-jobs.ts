@@ -12,7 +12,6 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { noRoom } from '../../jobs/faults.ts'
 import { storageEndpoint } from '../context.ts'
 import { refuseIfDirect } from '../queues/direct-sends.ts'
-import { requireLevel } from '../queues/level.ts'
 import { type JobFault, otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
 import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
@@ -25,7 +24,6 @@ let sends = 0
 
 export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async (context, call) => {
   const schedule = scheduleOf(context, call.params.topic)
-  requireLevel(context, messages.putUniqueJobs, 'unique jobs need')
   refuseIfDirect(context, call, schedule.name)
   const client = context.client.as(call.caller)
   const { peers, node } = context

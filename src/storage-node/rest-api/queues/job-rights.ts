@@ -7,7 +7,6 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
-import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { groupIn, type NamesGroup } from '../../../shared/protocol/rest/named-path.ts'
 import { olderStateOf } from '../../../shared/protocol/rest/older-words.ts'
@@ -17,13 +16,11 @@ import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { jobNameOf } from '../../delivery/job-store/job-id.ts'
-import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import type { Found, QueueTopics } from '../../jobs/source.ts'
 import { onlyTopicOf } from '../../jobs/source.ts'
 import type { StorageContext } from '../context.ts'
 import { requireServing } from '../endpoints/serving.ts'
-import { requireLevel } from './level.ts'
 import { bareStatus } from './tracked-queue.ts'
 
 export type QueueCall = NamesGroup & { readonly caller: Caller }
@@ -48,14 +45,9 @@ export async function openToHandle(context: StorageContext, call: QueueCall): Pr
   return queue
 }
 
-export async function openToChange(
-  context: StorageContext,
-  call: QueueCall,
-  action: JobAction,
-): Promise<QueueJobs> {
+export async function openToChange(context: StorageContext, call: QueueCall): Promise<QueueJobs> {
   const queue = await openToHandle(context, call)
   const { name, config } = onlyTopicOf(queue.topics)
-  requireLevel(context, messages.changeJobs, `to ${action} a single job needs`)
   if (!config[COPY_OF]) return queue
   throw new DmqError(
     'INVALID_TOPIC',

@@ -4,18 +4,15 @@ import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
-import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { statusesOf } from '../../delivery/job-store/statuses-of.ts'
 import { unknownQueue } from '../../delivery/workers/receiver.ts'
 import type { StorageContext } from '../context.ts'
 import { requireServing } from '../endpoints/serving.ts'
-import { requireLevel } from './level.ts'
 
 /** Returns the schedule that has the statuses of a queue's jobs, or throws an error that says why there is none. */
 export function requireStatuses(context: StorageContext, queue: string): Topic {
   requireServing(context)
-  requireLevel(context, messages.changeTracked, 'tracked jobs need')
   const { image } = context.node
   const schedule = statusesOf(image, queue)
   if (schedule !== null) return schedule

@@ -251,7 +251,7 @@ test('a follower goes back to where a batch of its leader begins, although its d
   assert.deepEqual(await last(2), await last(1))
 })
 
-const echo = { ...messages.forwardKafka, name: 'echo' }
+const echo = { ...messages.forwardKafkaAs, name: 'echo', request: messages.forwardKafkaAs.response }
 
 test('storage nodes ask each other so much at a time as a session takes, and the rest in its turn', async () => {
   await using brokers = new Brokers()

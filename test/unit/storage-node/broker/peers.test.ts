@@ -17,7 +17,7 @@ function peersWith(
     clock: nodeClock,
     dialer,
     requestsMax: 1,
-    supports: (level: number) => level <= 17,
+    supports: (level: number) => level <= 21,
     hello: () => ({ brokerId: 1 }),
     url: () => '',
   } as any)
@@ -64,7 +64,7 @@ test('peers: a message is not sent below its level', async () => {
   assert.deepEqual(await peers.ask(2, messages.reopenJobs, { group: 'g', jobs: [] }), {
     results: ['deleted'],
   })
-  assert.equal(await peers.ask(2, messages.checkFinished, { group: 'g', jobs: [] }), null)
+  assert.equal(await peers.ask(2, { ...messages.checkFinished, since: 22 }, { group: 'g', jobs: [] }), null)
 })
 
 test('peers: results have the codes of release 0.5, and an unknown code counts as no response', async () => {

@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
-import {
-  baseOffsetOf,
-  headerOf,
-  isControl,
-  NO_PRODUCER,
-} from '../../../../src/shared/protocol/kafka/record-batch.ts'
+import { baseOffsetOf, headerOf, isControl } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../../src/shared/protocol/kafka/records.ts'
 import type { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
 import { Transactions } from '../../../../src/storage-node/records/producers/transactions.ts'
@@ -132,15 +127,6 @@ test('compaction: a new replica knows the epochs and last five batches of a live
   assert.deepEqual(fresh.log.producers.judge(headerOf(numbered(3))), { kind: 'duplicate', baseOffset: 6 })
   assert.deepEqual(fresh.log.producers.judge(headerOf(numbered(9))), { kind: 'outOfOrder', expected: 16 })
   assert.equal((await recordsOf(fresh.log)).filter(({ offset }) => offset < 18).length, 0)
-})
-
-test('compaction: no batch of records keeps its producer while a replica may run an older release', async () => {
-  const [one] = await replicas()
-  await one.write(inTransaction('k', 0), marker('commit'))
-  await one.compact({ keepsProducers: false })
-  const [first] = await contentOf(one.log)
-  assert.equal(headerOf(first!).producerId, NO_PRODUCER)
-  assert.deepEqual(await one.markers(), [1])
 })
 
 test('repair: aborted records stay hidden when they come back from a replica that has compacted less', async () => {

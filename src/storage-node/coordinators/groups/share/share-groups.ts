@@ -54,8 +54,6 @@ export type ShareGroupsParts = {
   readonly clock: Clock
   readonly topics: ClusterTopics
   readonly mayAdd: (id: string) => boolean
-  /** False below the level of `metadata.version` that has share groups: an older node would drop their records. */
-  readonly hasShareGroups: () => boolean
   readonly isConsumerGroup: (id: string) => boolean
   readonly shareEvents: {
     /** Called when a shard has states for the first time. */
@@ -257,7 +255,6 @@ export class ShareGroups {
   /** Returns why there cannot be a share group with this id; null: there is one, or may be. */
   creationFault(id: string): CreationError | null {
     if (this.#groups.has(id)) return null
-    if (!this.#parts.hasShareGroups()) return 'UNSUPPORTED_VERSION'
     if (this.#parts.isConsumerGroup(id)) return 'GROUP_ID_NOT_FOUND'
     return this.#parts.mayAdd(id) ? null : 'POLICY_VIOLATION'
   }

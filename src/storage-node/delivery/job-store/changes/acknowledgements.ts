@@ -1,6 +1,5 @@
 // What acknowledgements do to the statuses of their jobs.
 
-import { RESULT_ERRORS_ARE_STORED, supports } from '../../../../shared/metadata/features.ts'
 import type { Changed, Ending, FollowUp } from '../../../../shared/protocol/peers/tracked-messages.ts'
 import { unstoredResultReason } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
@@ -67,13 +66,12 @@ function endOne(
   if (status === undefined) return refusal('UNKNOWN_JOB', '')
   if (renews) return renew(transaction, status, attempt)
   const asked = holdsQueue ? { ...given, holdsQueue } : given
-  const own = resultError === undefined ? asked : withoutResult(transaction, status, resultError)
+  const own = resultError === undefined ? asked : withoutResult(status, resultError)
   return end(transaction, status, attempt, status.children === undefined ? own : { ...own, hasReceipt: true })
 }
 
 /** A parent needs the result of its child. Any other job has done its work, and a redrive would do that work again. */
-function withoutResult({ store }: Transaction, { parent }: Status, why: string): End {
+function withoutResult({ parent }: Status, why: string): End {
   if (parent !== undefined) return { outcome: 'failed', reason: unstoredResultReason(why) }
-  const isStored = supports(store.broker.clusterView.image.cluster, RESULT_ERRORS_ARE_STORED)
-  return { outcome: 'completed', ...(isStored && { resultError: why }) }
+  return { outcome: 'completed', resultError: why }
 }

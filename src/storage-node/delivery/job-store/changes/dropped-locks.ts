@@ -1,6 +1,5 @@
 // A job that is removed while it runs keeps its slot until its worker has ended it. A row tells that to the next leader, and expires with the lock.
 
-import { DROPPED_LOCKS_ARE_STORED } from '../../../../shared/metadata/features.ts'
 import type { Row, StatusTable } from '../../../queues/table/status-table.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { unlessNotReady } from '../../schedule/not-ready.ts'
@@ -19,8 +18,8 @@ export type DroppedLock = {
 const MARK = 1
 
 export function keepDroppedLock(transaction: Transaction, { claim, keyHash = 0, worker = '' }: Status): void {
-  const { schedule, rules, keys } = transaction.store
-  if (!(rules.runningMax > 0 || keys.canStopJobs) || !schedule.supports(DROPPED_LOCKS_ARE_STORED)) return
+  const { rules, keys } = transaction.store
+  if (!(rules.runningMax > 0 || keys.canStopJobs)) return
   const dropped: DroppedLock = { lock: claim!.lock, keyHash, worker, until: claim!.until!, ms: claim!.ms! }
   transaction.setRow('droppedLock', dropped.lock, dropped, {
     list: 'notes',

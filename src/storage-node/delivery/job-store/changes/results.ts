@@ -1,6 +1,5 @@
 // A large result has a record of its own. The status and the event of its job name that, so it is written once.
 
-import { RESULTS_HAVE_RECORDS, supports } from '../../../../shared/metadata/features.ts'
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import type { Step } from '../../../queues/tracked/step.ts'
@@ -22,7 +21,6 @@ export function withResultApart(transaction: Transaction, step: Step): Stored {
   }
   const lengthMax = isKept ? INLINE_LENGTH_MAX : TRACKED_LIMITS.inlineResultLength
   if (!events.some(({ result }) => result !== undefined && result.length > lengthMax)) return step
-  if (!supports(transaction.store.broker.clusterView.image.cluster, RESULTS_HAVE_RECORDS)) return step
 
   const result = status.result!
   const placing = { list: 'notes', sortKey: transaction.now + EVENTS_MS } as const

@@ -1,6 +1,5 @@
 // A new job may take the id of a dead one. If no dead letter can bring the dead job back, its status moves to another id.
 
-import { DEAD_FLOWS_ARE_SET_ASIDE } from '../../../../shared/metadata/features.ts'
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { countLinks } from '../../../queues/table/link-rows.ts'
@@ -25,12 +24,11 @@ export function idsForLetter({ id, position, turn }: Status): [string, string] {
 
 /** Frees the id of a job for a new one. A dead child need not stay, since its parent's link can add it again. */
 export function replace(transaction: Transaction, known: Status): void {
-  const isDeadRoot =
+  const keepsFlow =
     known.list === 'failed' &&
     known.children !== undefined &&
     known.parent === undefined &&
     isDirect(known.position)
-  const keepsFlow = isDeadRoot && transaction.store.schedule.supports(DEAD_FLOWS_ARE_SET_ASIDE)
   const isAside = (keepsFlow || known.isLetterDue) && setAside(transaction, known as Finished, keepsFlow)
   if (!isAside) strandLetter(transaction, known)
   const rest = isAside && keepsFlow ? { ...known, children: undefined } : known

@@ -60,7 +60,6 @@ export class Coordinator {
     const isCurrent = ({ topic }: TopicPartition) => !this.deletedTopics.has(topic)
     return new GroupShard({
       mayAdd: () => true,
-      hasShareGroups: () => true,
       shareEvents: { statesAppeared() {}, replaced: async () => {} },
       log,
       clock: this.clock,

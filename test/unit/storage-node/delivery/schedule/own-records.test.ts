@@ -19,8 +19,7 @@ const withJson = (json: string) => ({
   ...record,
   headers: [{ name: 'dmq-schedule-state', value: Buffer.from(json) }],
 })
-const jsonOf = (state: OwnState, namesKind: boolean) =>
-  withState(record, state, namesKind).headers![0]!.value!.toString()
+const jsonOf = (state: OwnState) => withState(record, state).headers![0]!.value!.toString()
 
 const OF_LEVEL_18 = {
   unique: '{"sendId":"s","forMs":null}',
@@ -28,13 +27,12 @@ const OF_LEVEL_18 = {
   repeat: '{"skipped":0,"skippedInARow":0,"timing":{"everyMs":1000},"overlap":"skip","nextAt":5}',
 }
 
-test('a state of level 18 is read, is written as it was below level 19, and names its kind and version from there on', () => {
+test('a state of level 18 is read, and is written with its kind and version', () => {
   for (const [kind, json] of Object.entries(OF_LEVEL_18)) {
     const state = stateIn(withJson(json))!
     assert.deepEqual(state, { ...JSON.parse(json), kind })
-    assert.equal(jsonOf(state, false), json)
-    assert.deepEqual(JSON.parse(jsonOf(state, true)), { ...state, version: 1 })
-    assert.deepEqual(stateIn(withJson(jsonOf(state, true))), state)
+    assert.deepEqual(JSON.parse(jsonOf(state)), { ...state, version: 1 })
+    assert.deepEqual(stateIn(withJson(jsonOf(state))), state)
   }
 })
 

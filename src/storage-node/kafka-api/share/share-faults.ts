@@ -1,30 +1,11 @@
 import { commandLine } from '../../../shared/base/command-line.ts'
-import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import type { AnyApi, ApiError, ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'
+import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import { refusal } from '../admin/controller-change.ts'
-import { handler, type KafkaHandler } from '../handler.ts'
-
-const TOO_EARLY = refusal(
-  'UNSUPPORTED_VERSION',
-  `share groups need metadata.version ${TOPICS_ARE_QUEUES}; run dmq features upgrade`,
-)
 
 /** Kafka's limit: the length of a UUID. The id is stored with each lock. */
 const MEMBER_ID_LENGTH_MAX = 36
-
-/** Makes the handler of an API of share groups. Below their level it refuses all, as a Kafka whose `share.version` is 0. */
-export function shareHandler<A extends AnyApi>(...parts: Parameters<typeof handler<A>>): KafkaHandler<A> {
-  const served = handler<A>(...parts)
-  return {
-    ...served,
-    answer: (context, request, call) =>
-      supports(context.broker.clusterView.image.cluster, TOPICS_ARE_QUEUES)
-        ? served.answer(context, request, call)
-        : (served.api.refuse(request, TOO_EARLY, call.version) as ResponseOf<A>),
-  }
-}
 
 /** Null: the ids are valid. */
 export function idsFault(groupId: string | null, memberId: string | null): ApiError | null {
