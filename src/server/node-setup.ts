@@ -10,7 +10,7 @@ import { withHome } from '../shared/io/text-file.ts'
 import type { World } from '../shared/io/world.ts'
 import { type Identity, openIdentity } from './identity.ts'
 import { createLogger, type Log } from './log/logger.ts'
-import { requireClusterKey, warnOfCommentProofs } from './options/cluster-key.ts'
+import { requireClusterKey } from './options/cluster-key.ts'
 import type { Options } from './options/options.ts'
 
 /** Parts that every node has before it does anything: its identity, its cluster, and a data directory of its own. */
@@ -40,7 +40,6 @@ export function setUpNode(
   const key = requireClusterKey(options.clusterKeyFile, options.clusterKey)
   const name = `${kind}-${self.id}`
   const log = createLogger({ node: name, level: options.logLevel!, format: options.logFormat! })
-  warnOfCommentProofs(key, log)
 
   const folder = withHome(options.dataDir ?? join('.dmq', name))
   const lock = LockFile.acquire(disk, folder)

@@ -37,7 +37,7 @@ test('a level is raised when every node supports it; a rebalance then outlives t
     return levels.every(level => level === NEWEST)
   })
 
-  const [raised] = (await cluster.controller()).logged('features.raised')
+  const raised = (await cluster.controller()).logged('features.raised').at(-1)
   assert.deepEqual(raised.levels, { 'metadata.version': NEWEST })
 
   const plan = JSON.parse(await cluster.dmq('rebalance', '--json'))
@@ -75,7 +75,7 @@ test('below the level of the last release storage nodes serve nothing, no roll b
   for (const node of cluster.all) node.start()
   for (const node of cluster.storage) await namesTheRemedy(node, 20)
   await cluster.write('POST', '/topics', { topicName: 'orders', assignments: [[101]] })
-  const write = () => ask('POST', `${staying!.url}/api/v1/storage/records/orders`, { value: '1' })
+  const write = () => ask('POST', `${staying!.url}/api/v1/storage/queues/orders/receive`, { worker: 'w' })
   assert.match(JSON.stringify((await write()).body), /metadata.version is 20.*dmq features upgrade/)
   await assert.rejects(
     cluster.dmq('wait', 'safe-to-roll'),

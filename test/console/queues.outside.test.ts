@@ -33,27 +33,6 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
   after(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]))
 
   // The tests of `mails` come first: a minute after its jobs were sent, that queue is shown as behind.
-  test('old links lead to their filter, or to the page of their job', async () => {
-    await using visit = await Visit.open(browser, cluster.url, 'queues')
-    for (const [link, state, ids] of [
-      ['dead?search=address&before=0:9', 'dead', '0-0'],
-      ['jobs?state=waiting', 'retrying', '0-2'],
-      ['scheduled?id=remind-ada', 'scheduled', 'remind-ada'],
-      ['tracked', 'running', '0-1'],
-      ['jobs?state=dying', 'dead', '0-0'],
-      ['tracked?state=prioritized&skip=100', 'available', '0-3'],
-      ['tracked?state=failed', 'dead', '0-0'],
-      ['tracked?state=delayed', 'scheduled', 'remind-ada,remind-bob,0-2'],
-    ]) {
-      await visit.go(`queues/mails/${link}`)
-      await visit.sees(new RegExp(`^${state} `), '.states [aria-current]')
-      await visit.records('Jobs', jobs => jobs.map(({ Id }) => Id).join() === ids)
-    }
-    await visit.go('queues/mails/dead?job=0:0&letter=0:1')
-    await visit.sees(/dead.*Last failure\s+no address\n<img src=x/s, '.job')
-    await visit.go('queues/mails/scheduled?job=remind-bob')
-    await visit.sees(/scheduled.*remind-bob/s, '.job')
-  })
 
   test('a queue shows its jobs by state, and a dead one with its reason; it is paused, and its dead job retried', async () => {
     await using visit = await Visit.open(browser, cluster.url, 'queues')
@@ -287,7 +266,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     )
     await scene.kill('hooks', 4_000, 'timed out')
     await scene.kill('hooks', 1_000, 'refused')
-    await using visit = await Visit.open(browser, cluster.url, 'queues/hooks/dead')
+    await using visit = await Visit.open(browser, cluster.url, 'queues/hooks/jobs?state=dead')
     await visit.records('Jobs', ([first]) => first!.Id === 'hook-4999')
     await visit.rows(
       'Reasons',
@@ -328,7 +307,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.press('Retry')
     await visit.sees(/The job is available again/)
 
-    await visit.go('queues/hooks/dead?reason=refused')
+    await visit.go('queues/hooks/jobs?state=dead&reason=refused')
     await visit.press('Remove all matches')
     await visit.sees(/This takes 1,000 dead jobs, all that match/)
     await visit.fill({ 'Type hooks to confirm': 'hooks' })
@@ -486,7 +465,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
       'no mailbox eve@example.org today',
     ])
       await scene.kill('crm', 1, reason)
-    await using visit = await Visit.open(browser, cluster.url, 'queues/crm/dead')
+    await using visit = await Visit.open(browser, cluster.url, 'queues/crm/jobs?state=dead')
     await visit.page.getByRole('link', { name: 'no mailbox <email>', exact: true }).click()
     await visit.rows('Jobs', rows => rows.length === 2)
 

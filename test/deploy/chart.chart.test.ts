@@ -156,7 +156,7 @@ function applyExamples({ kubectl }: ApiServer): void {
 function upgradeOldRelease({ kubectl, helm }: ApiServer, program: string, namespace: string): void {
   using folder = scratch()
   const values = join(folder.path, 'values.yaml')
-  // Earlier charts gave this size with an exponent, and a claim template cannot be changed.
+  // Helm may write this size with an exponent, and a claim template cannot be changed.
   writeFileSync(values, 'storage: { size: 107374182400 }')
   const old = unpack(OLD_RELEASE)
   assert.ok(old !== null, `this clone has no commit ${OLD_RELEASE}`)
@@ -275,7 +275,7 @@ test('a value that would have no effect is refused', () => {
   for (const half of BACKUP) assert.throws(() => rendered([half]), /a backup needs both/)
 })
 
-test('the values of 0.3, which --reuse-values puts in the place of the defaults, give the same objects', () => {
+test('the values of the last release, which --reuse-values puts in the place of the defaults, give the same objects', () => {
   using folder = scratch()
   cpSync(CHART, folder.path, { recursive: true })
   const old = output('git', ['show', `${OLD_RELEASE}:deploy/helm/dmq/values.yaml`], { cwd: root })

@@ -10,9 +10,7 @@ import { Deployed } from './deployed.ts'
 import type { Machine } from './machines.ts'
 import { Page } from './page.ts'
 import { olderRelease, thisRelease } from './releases.ts'
-import { scratch } from './tools.ts'
-
-const RELEASE_0_3 = '1bce9ae1'
+import { OLD_RELEASE, scratch } from './tools.ts'
 
 const folder = scratch()
 after(() => folder[Symbol.dispose]())
@@ -253,15 +251,13 @@ describe('the cluster of the deploy page', () => {
   })
 })
 
-test('upgrading: a cluster of 0.3, made by its own page, gets the new release, its unit and its level', async () => {
-  await using cluster = new Deployed(olderRelease(join(folder.path, 'older'), RELEASE_0_3))
+test('upgrading: a cluster of the last release, made by its own page, gets the new release, its unit and its level', async () => {
+  await using cluster = new Deployed(olderRelease(join(folder.path, 'older'), OLD_RELEASE))
   await cluster.bootAll()
   await cluster.deploy()
   await cluster.checkRecords()
   const steps = new Page('upgrading').blocks('A rolling upgrade', 'install', 'roll', 'raise')
   const { laptop } = cluster
-  const first = cluster.hosts[0]!
-  await first.run('cp /etc/systemd/system/dmq.service old.service')
 
   cpSync(release.file, laptop.file(`/root/${basename(release.file)}`))
   await cluster.asAdmin(steps.install)
@@ -270,12 +266,7 @@ test('upgrading: a cluster of 0.3, made by its own page, gets the new release, i
   const { supported, finalized } = (await cluster.ask('dmq features list')).find(
     ({ feature }: any) => feature === 'metadata.version',
   )
-  assert.ok(finalized > 16)
+  assert.ok(finalized > 21)
   assert.equal(finalized, supported.max)
   await checkRenewal(cluster)
-
-  // The page promises that the old unit runs the new release too.
-  await first.run('cp old.service /etc/systemd/system/dmq.service; systemctl daemon-reload')
-  await first.run('systemctl restart dmq; dmq wait in-sync --timeout 4m')
-  await cluster.checkRecords()
 })

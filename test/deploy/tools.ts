@@ -6,8 +6,8 @@ import { parseAllDocuments } from 'yaml'
 import { root } from '../../harness/program.ts'
 
 export const CHART = join(root, 'deploy', 'helm', 'dmq')
-/** Release 0.3, from whose image and chart the tests upgrade. */
-export const OLD_RELEASE = '1bce9ae1'
+/** The last release, from whose image and chart the tests upgrade. */
+export const OLD_RELEASE = '20f4d7e0'
 export const REQUIRED = ['image=dmq:test', 'keySecret=dmq-key', 'insecure=true']
 
 /** Returns the path of a program that `.ci/deploy-tools` has installed. */

@@ -37,10 +37,7 @@ test('laws: some step has each method of a queue and of a worker of dmq-queue', 
   const types = read('src/clients/queue-library/types.ts')
   const methodsOf = (name: string): string[] => {
     const body = new RegExp(`^export interface ${name}\\b.*?^}`, 'ms').exec(types)![0]
-    return Array.from(
-      body.matchAll(/^ {2}(\w+)[<(]/gm),
-      ([, method]) => `${name}.${method}`,
-    )
+    return Array.from(body.matchAll(/^ {2}(\w+)[<(]/gm), ([, method]) => `${name}.${method}`)
   }
   assert.deepEqual(lacking([...methodsOf('Queue'), ...methodsOf('Worker')], ['Worker.status']), [])
 })

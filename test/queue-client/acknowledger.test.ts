@@ -9,8 +9,7 @@ test('the hold of a key that a queue refuses costs no job its acknowledgement', 
   const errors: string[] = []
   async function askAboutJobs({ body }: { body: unknown }) {
     const text = typeof body === 'string' ? body : JSON.stringify(body)
-    if (text.includes('holdsKey'))
-      throw new RequestFailed('INVALID_REQUEST', 'holdsKey needs a direct queue')
+    if (text.includes('holdsKey')) throw new RequestFailed('INVALID_REQUEST', 'holdsKey needs a direct queue')
     confirmed.push(JSON.parse(text))
     return { body: { lost: [] } }
   }
@@ -31,8 +30,6 @@ test('the hold of a key that a queue refuses costs no job its acknowledgement', 
   acknowledger.flush()
   await until('both are confirmed', async () => acknowledger.unconfirmed === 0)
   assert.deepEqual(confirmed, [{ accept: ['a'], release: [{ receipt: 'b', delayMs: 5 }] }])
-  assert.deepEqual(errors, [
-    'the key is not held, and only the job waits: holdsKey needs a direct queue',
-  ])
+  assert.deepEqual(errors, ['the key is not held, and only the job waits: holdsKey needs a direct queue'])
   assert.equal(acknowledger.hasApart, false)
 })

@@ -30,7 +30,7 @@ const metadata = (method: string, path: string, body?: object) =>
 const isIn = (queue: Queue<unknown>, which: WhichJob, state: string) =>
   until(`a job is ${state}`, async () => {
     const job = await queue.job(which)
-    return job?.phase === state ? job : null
+    return job?.phase === state && (state !== 'dead' || job.diedAt !== null) ? job : null
   })
 /** The partitions of a queue on a topic reach a limit one by one. */
 const isWhollyLimited = ({ limitedBy, partitions }: any, by: string): boolean =>
@@ -49,16 +49,17 @@ describe('one job', () => {
       running: () => new Promise(() => {}),
     }
     queue.work(({ value }) => outcomes[value]!(), { name: 'mailer', ...QUIETLY })
-    const phases = [byKind({ direct: 'completed', plain: 'done', tracked: 'completed' }), 'retrying', 'dead', 'running']
+    const phases = [
+      byKind({ direct: 'completed', plain: 'done', tracked: 'completed' }),
+      'retrying',
+      'dead',
+      'running',
+    ]
     const found = await Promise.all(phases.map((phase, i) => isIn(queue, ids[i]!, phase)))
     assert.deepEqual(
       found.map(({ value, attempts, reason }) => [value, attempts, reason]),
       [
-        [
-          'done',
-          byKind({ direct: 1, plain: null, tracked: 1 }),
-          null,
-        ],
+        ['done', byKind({ direct: 1, plain: null, tracked: 1 }), null],
         ['waiting', 1, 'busy'],
         ['dead', 1, 'no address'],
         ['running', 1, null],

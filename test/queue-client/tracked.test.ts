@@ -79,7 +79,10 @@ test('a tracked job has progress, a log, new data, its failures and a result; it
     'added,waiting,active,progress,waiting,active,progress,completed,drained',
   )
   assert.deepEqual(await eventsUntil(await queue.events({ after: all[5]!.cursor }), 'drained'), all.slice(6))
-  assert.deepEqual([(await queue.job(id))?.phase, (await queue.counts()).tracked?.completed], ['completed', 1])
+  assert.deepEqual(
+    [(await queue.job(id))?.phase, (await queue.counts()).tracked?.completed],
+    ['completed', 1],
+  )
 })
 
 test('jobs run by priority, those without one first; an urgent job passes a backlog', async () => {

@@ -71,20 +71,6 @@ test('a child whose result cannot be stored fails once, and so does its parent',
   assert.deepEqual(ran, Object.keys(results))
 })
 
-test('a node that cannot be told why a result is missing still completes the job', async () => {
-  const name = await scene.newQueue({ direct: true })
-  const relay = await scene.relay()
-  // As a node of 0.7 does, this one refuses the request for a field that it does not know.
-  relay.fate = exchange => {
-    Object.assign(exchange, { body: exchange.body.replace('"resultError"', '"resultOther"') })
-    return 'pass'
-  }
-  const queue = scene.connect().queue(name)
-  scene.connect({ urls: relay.url }).queue(name).work(circular, QUIETLY)
-  for (const value of [1, 2]) assert.equal(await queue.result(await queue.send(value)), undefined)
-  assert.equal(relay.seen.filter(({ body }) => body.includes('resultOther')).length, 2)
-})
-
 test('an acknowledgement with both a result and why there is none, or with neither, is refused', async () => {
   const name = await scene.newQueue({ direct: true })
   const queue = scene.connect().queue(name)

@@ -6,7 +6,6 @@ import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { ScheduleSource } from '../../src/storage-node/jobs/sources/schedule-source.ts'
-import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
 import { DeliveryScene, sharedScene } from './delivery-scene.ts'
 import { afterFirstRead, type Kind, named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -28,17 +27,6 @@ describe('the report of a change of many jobs', () => {
       await shared.scene.schedule(queue.name, 'later', HOUR_MS)
     })
     assert.deepEqual([changed, await queue.list({})], [600, ['later']])
-  })
-
-  test('a leader of an older release is not asked to select jobs', async t => {
-    const queue = await newQueue('direct')
-    await queue.send(['a'], 'gone')
-    const { facts } = StatusSource.prototype
-    t.mock.method(StatusSource.prototype, 'facts', async function (this: StatusSource) {
-      const told = await facts.call(this)
-      return { ...told, leader: { ...told.leader!, selectsJobs: false } }
-    })
-    await assert.rejects(queue.ask(OF_KEY), /runs an older release/)
   })
 
   test('a purge of the running jobs leaves one that begins behind it', async t => {

@@ -222,20 +222,20 @@ test('senders add, workers tell of their own jobs, and only --manage reads resul
 test('the command line sends a tracked job, and shows its status, log, result and events as text', async () => {
   await using cluster = await InnerCluster.start()
   await using connection = connectTo(cluster)
-  const dmq = (line: string) => cluster.dmq('queue', ...line.split(' '))
-  await dmq('create reports --track --history 1d')
-  assert.match(await dmq('send reports --value 5 --id may --job-name monthly --priority 2'), /1 job sent/)
-  assert.match(await dmq('tracked reports --state prioritized'), /1 prioritized.*may +monthly +2 /s)
+  const dmq = (line: string) => cluster.dmq(...line.split(' '))
+  await dmq('queue create reports --track --history 1d')
+  assert.match(await dmq('job send reports --value 5 --id may --job-name monthly --priority 2'), /1 job sent/)
+  assert.match(await dmq('job list reports --state available'), /may +monthly +available /)
   connection.queue('reports').work(job => job.log('\x1b[2Jpage 1').then(() => ({ pages: 1 })))
-  assert.match(await dmq('result reports may --wait 2m'), /^\{"pages":1\}/)
-  assert.match(await dmq('job reports may'), /name +monthly.*state +completed.*result +\{"pages":1\}/s)
-  assert.match(await dmq('log reports may'), /^\\\w+\[2Jpage 1/)
+  assert.match(await dmq('job wait reports may --wait 2m'), /^\{"pages":1\}/)
+  assert.match(await dmq('job show reports may'), /name +monthly.*state +completed.*result +\{"pages":1\}/s)
+  assert.match(await dmq('job log reports may'), /^\\\w+\[2Jpage 1/)
   assert.match(
-    await dmq('events reports --after 0 --no-follow'),
+    await dmq('job events reports --after 0 --no-follow'),
     /added +may +monthly.*active +may.*completed +may/s,
   )
-  assert.match(await dmq('describe reports'), /\ncompleted +1\n.*tracks +all jobs/s)
-  assert.match(await dmq('remove reports may'), /had completed, and is removed/)
+  assert.match(await dmq('queue describe reports'), /\ncompleted +1\n.*tracks +all jobs/s)
+  assert.match(await dmq('job remove reports may'), /had completed, and is removed/)
 })
 
 test('a disk that is nearly full takes no new job, but lets a scheduler go on, and a queue be emptied', async t => {

@@ -159,7 +159,7 @@ describe('the audit log', () => {
     for (const words of [
       'queue create bills',
       'job send bills --value 1 --id bill-7 --track',
-      'job list bills',
+      'job log bills bill-7',
     ])
       assert.equal((await cluster.dmq(words.split(' '), cluster.admin)).code, 0, words)
     for (const type of ['write', 'read'] as const)
@@ -184,7 +184,7 @@ describe('the audit log', () => {
     const cancellation = { action: 'cancel delayed jobs', resourceName: schedule, principal: 'User:admin' }
     await eventLike({ type: 'write', resourceName: schedule })
     assert.ok(!(await allEvents()).some(({ action }) => action === cancellation.action))
-    await run(`produce ${schedule} --json --value {"key":"salary-7","value":null}`)
+    await cluster.dmq(['produce', schedule, '--json'], cluster.admin, {}, '{"key":"salary-7","value":null}')
     await eventLike(cancellation)
     await run('queue delete pay --yes')
     await eventLike({ action: 'DELETE /queues/:groupId', resourceType: 'TOPIC', resourceName: schedule })

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { connect } from '../../src/clients/queue-library/index.ts'
 import type { FoundJob } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import { allowing, applicationAcls } from '../../src/shared/security/application-acls.ts'
 
@@ -130,15 +129,6 @@ describe('rights on the list of all jobs, and on changes of many', () => {
     }
     assert.deepEqual(await shown('worker', 'search=value'), partsOf('next'))
     assert.deepEqual(await shown('manager', 'search=plain'), ['plain/id', 'plain/value'])
-  })
-
-  test('deadJobs: is refused without READ on the dead-letter queue', async () => {
-    const deadIds = async (user: string): Promise<unknown[]> => {
-      await using dmq = connect({ urls: [cluster.storage[0]!.url], user, password: 'pw' })
-      return (await Array.fromAsync(dmq.queue('mails').jobs({ state: 'dead' }))).map(({ id }) => id)
-    }
-    for (const user of ['worker', 'both', 'operator']) await assert.rejects(deadIds(user), /READ.*dlq.mails/)
-    assert.deepEqual(await deadIds('reader'), ['letter/id'])
   })
 
   test('the keys of a direct queue are shown only to a user who may read its schedule', async () => {

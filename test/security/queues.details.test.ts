@@ -70,7 +70,7 @@ describe('rights on queues', () => {
     await lacks(/WRITE/, 'worker', 'POST', '/storage/records/mails', '{"value":"x"}')
     await lacks(/ALTER_CONFIGS/, 'worker', 'POST', '/queues/mails/pause')
     await lacks(/DELETE/, 'worker', 'DELETE', '/queues/mails')
-    for (const state of [undefined, 'available', 'waiting', 'scheduled'])
+    for (const state of [undefined, 'available', 'retrying', 'scheduled'])
       await lacks(/WRITE.*mails.scheduled/, 'worker', 'POST', '/queues/mails/purge', { state })
     await lacks(/READ.*dlq.mails/, 'worker', 'POST', '/queues/mails/redrive', {})
     await lacks(/READ.*dlq.mails/, 'worker', 'POST', '/queues/mails/purge', { dead: true })

@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { backoffMs } from '../../shared/base/backoff.ts'
 import type { AcknowledgeAnswer, ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -184,7 +185,7 @@ export class Poller {
 }
 
 function refusedMs(failures: number): number {
-  return Math.min(REFUSED_MS.max, REFUSED_MS.first * 2 ** (failures - 1))
+  return backoffMs(REFUSED_MS, failures - 1)
 }
 
 function isOfOneQueue(error: unknown): boolean {

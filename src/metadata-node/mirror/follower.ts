@@ -1,3 +1,4 @@
+import { backoffMs } from '../../shared/base/backoff.ts'
 import { deferred } from '../../shared/base/deferred.ts'
 import { messageOf } from '../../shared/base/errors.ts'
 import type { Clock } from '../../shared/io/clock.ts'
@@ -217,7 +218,7 @@ export class Follower {
 
   #retryMs(): number {
     return Number.isFinite(this.#failures)
-      ? Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures)
+      ? backoffMs({ first: RETRY_MS_MIN, max: RETRY_MS_MAX }, this.#failures)
       : REFUSED_RETRY_MS
   }
 

@@ -27,16 +27,6 @@ export function keysText({ count }: ClusterKey): string {
   return counted(count, 'cluster key')
 }
 
-/** Says in the log when a node of an older release proves with a comment line of the key file. */
-export function warnOfCommentProofs(key: ClusterKey, log: Log): void {
-  key.onCommentProof = () =>
-    log(
-      'error',
-      'key.comment',
-      'another node proves with a comment line of the key file, and is refused. Release 0.2 takes the first line for the key: put the real key first in its file, and send it SIGHUP',
-    )
-}
-
 /** Handles SIGHUP at a running node: reads the key anew, and keeps the old one if that fails. */
 export function reloadClusterKey(
   key: ClusterKey,

@@ -226,11 +226,6 @@ export const LOG_EVENTS = {
     'A Kafka listener can be reached from other machines, and needs no login.',
   ),
   'kafka.started': event('info', 'storage', 'A Kafka listener is open.'),
-  'key.comment': event(
-    'error',
-    'both',
-    'A node of an older release proves with a comment line of the key file. Put the real key first in its file.',
-  ),
   'key.other': event('error', 'storage', 'This node has another cluster key than the controller.'),
   'key.reloaded': event(
     'info, error',

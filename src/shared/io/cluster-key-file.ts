@@ -73,7 +73,7 @@ function checked(text: string, what: string, isComment: (line: string) => boolea
   for (const secret of secrets) refusePlaceholder(secret, what)
 
   const shortest = Math.min(text.trim().length, ...secrets.map(secret => secret.length))
-  if (shortest >= CHARACTERS_MIN) return new ClusterKey(...secrets).withComments(lines.filter(isComment))
+  if (shortest >= CHARACTERS_MIN) return new ClusterKey(...secrets)
   throw new FatalError(
     `${what} has ${counted(shortest, 'character')}; at least ${CHARACTERS_MIN} are needed in each line`,
   )

@@ -10,18 +10,9 @@ type Part = string | Uint8Array
  */
 export class ClusterKey {
   #secrets: readonly string[]
-  /** Comment lines beside the keys. Release 86b3d80 takes them for keys. */
-  #comments: readonly string[] = []
-  /** Called once if another node proves with a comment line. Such a proof is refused. */
-  onCommentProof: () => void = () => {}
 
   constructor(...secrets: readonly string[]) {
     this.#secrets = secrets
-  }
-
-  withComments(comments: readonly string[]): this {
-    this.#comments = comments
-    return this
   }
 
   /** Number of secrets. */
@@ -32,7 +23,6 @@ export class ClusterKey {
   /** Takes over the secrets of another key, for all users of this object. */
   become(other: ClusterKey): void {
     this.#secrets = other.#secrets
-    this.#comments = other.#comments
   }
 
   prove(...parts: readonly Part[]): string {
@@ -45,13 +35,7 @@ export class ClusterKey {
       const expected = Buffer.from(proofOf(secret, parts))
       return given.length === expected.length && timingSafeEqual(given, expected)
     }
-    if (this.#secrets.some(proves)) return true
-
-    if (this.#comments.some(proves)) {
-      this.#comments = []
-      this.onCommentProof()
-    }
-    return false
+    return this.#secrets.some(proves)
   }
 
   static nonce(): string {

@@ -1,3 +1,4 @@
+import { backoffMs } from '../base/backoff.ts'
 import { BoundedMap } from '../base/bounded-map.ts'
 import { LoginBusy } from './scram.ts'
 import type { SecurityClock } from './security.ts'
@@ -55,8 +56,10 @@ export class LoginBrake {
     // A client that repeats an outdated password is not guessing.
     if (wrong === lane.lastWrong && wrong !== '') return
     const pauseMs =
-      ++lane.failures <= FREE_FAILURES ? 0 : FIRST_PAUSE_MS * 2 ** (lane.failures - FREE_FAILURES - 1)
-    lane.freeAt = Math.max(now, lane.freeAt) + Math.min(pauseMs, PAUSE_MS_MAX)
+      ++lane.failures <= FREE_FAILURES
+        ? 0
+        : backoffMs({ first: FIRST_PAUSE_MS, max: PAUSE_MS_MAX }, lane.failures - FREE_FAILURES - 1)
+    lane.freeAt = Math.max(now, lane.freeAt) + pauseMs
     lane.failedAt = now
     lane.lastWrong = wrong
     this.#lanes.setNewest(key, lane)

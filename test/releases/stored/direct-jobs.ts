@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { countDying } from '../../../harness/statuses.ts'
 import { until, within } from '../../../harness/until.ts'
 import { type JobPhase, type Queue, Reject, Retry } from '../../../src/clients/queue-library/index.ts'
+import { askQueue, infoOf } from '../../../src/clients/queue-library/job-info.ts'
 import { QUEUES_CAN_BE_DIRECT, QUEUES_CAN_BE_FAIR } from '../../../src/shared/metadata/features.ts'
+import * as routes from '../../../src/shared/protocol/rest/routes.ts'
 import { configsOf, connectTo, HOUR_MS, take } from './jobs.ts'
 import { produce } from './records.ts'
 import type { Subject } from './scene.ts'
@@ -22,8 +24,10 @@ export async function reaches(queue: Queue<string>, id: string, phase: JobPhase)
 
 /** Returns each job by its id, since a later release may list them in another order. */
 export async function jobsOf(queue: Queue<string>): Promise<Record<string, unknown>> {
-  const jobs = await queue.jobs({ state: 'all' })
-  return Object.fromEntries(jobs.map(job => [job.id, job]))
+  const query = { state: 'all', limit: 100 } as const
+  const { jobs } = await askQueue(queue as never, routes.searchJobsAtStorage, { query })
+  // The libraries up to 0.8 have recorded the `state` of the route too.
+  return Object.fromEntries(jobs.map(job => [job.id, { ...infoOf(job), state: job.state }]))
 }
 
 /** A direct queue with jobs in every state, of senders, of a Kafka producer and of cron. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { needsPosix } from '../../../harness/platform.ts'
-import { reloadClusterKey, warnOfCommentProofs } from '../../../src/server/options/cluster-key.ts'
+import { reloadClusterKey } from '../../../src/server/options/cluster-key.ts'
 import { authorize, ClusterKey } from '../../../src/shared/io/cluster-key.ts'
 import { readClusterKey } from '../../../src/shared/io/cluster-key-file.ts'
 
@@ -55,17 +55,13 @@ test('a node says how many keys it has read again', () => {
   assert.match(reloadWith(OLD + NEW), /^key\.reloaded .*: 1 cluster key$/)
 })
 
-test('cluster key: comments and blank lines are no keys, and a proof by a comment is refused and told', () => {
+test('cluster key: comments and blank lines are no keys, and a proof by a comment is refused', () => {
   const comment = '# DMQ cluster key, production'
   writeFileSync(file, `${comment}\n${' '.repeat(20)}\n${NEW}\n`)
   const key = readClusterKey(file, null)!
   assert.deepEqual([key.count, key.prove('x')], [1, new ClusterKey(NEW).prove('x')])
 
-  const events: string[] = []
-  warnOfCommentProofs(key, (_, event, text) => events.push(`${event}: ${text}`))
-  for (let i = 0; i < 2; i++) assert.equal(key.verify(new ClusterKey(comment).prove('x'), 'x'), false)
-  assert.equal(events.length, 1)
-  assert.match(events[0]!, /^key\.comment: .*put the real key first/)
+  assert.equal(key.verify(new ClusterKey(comment).prove('x'), 'x'), false)
 
   writeFileSync(file, comment)
   assert.throws(() => readClusterKey(file, null), /has only comments/)

@@ -1,5 +1,6 @@
 // The children of a job: as they are sent, and as they are read.
 
+import { backoffMs } from '../../../shared/base/backoff.ts'
 import { FLOW_LIMITS, flowFault, needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
 import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
@@ -147,7 +148,7 @@ export class OwnChildren {
     if (result.error === undefined) return result
     const cause = new QueueError(result.error.code, result.error.message)
     if (cause.code === 'NO_ROOM_FOR_CHILDREN') throw new Reject(cause.message, { cause })
-    const delayMs = Math.min(FULL_MS.first * 2 ** (result.count ?? 0), FULL_MS.max)
+    const delayMs = backoffMs(FULL_MS, result.count ?? 0)
     // The job is not at fault, and must free its slot for those whose ends make room.
     const isFull = cause.code === 'KAFKA_STORAGE_ERROR' || cause.code === 'SCHEDULE_FULL'
     throw isFull ? new Retry(cause.message, { delayMs, counts: false, cause }) : cause

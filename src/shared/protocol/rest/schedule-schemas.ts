@@ -82,7 +82,7 @@ export const RepeatBody = Type.Object(
     ...named,
     ...job,
     queue: Queue,
-    cron: Type.Optional(text('five fields, such as 30 2 * * mon-fri', 500)),
+    cron: Type.Optional(text('five fields, such as 30 2 * * mon-fri, or six with the second first', 500)),
     zone: Type.Optional(text('of the pattern, such as Europe/Berlin. Left out: UTC', 100)),
     every: Type.Optional(Duration('in the place of cron: milliseconds, or such as 5m')),
     overlap: Type.Optional(Overlap),

@@ -1,5 +1,6 @@
 import { delayIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
+import { CRON_HAS_SECONDS, requireSupport } from '../../../shared/metadata/features.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
@@ -15,7 +16,7 @@ import { type Need, onTopic } from '../../../shared/security/acl.ts'
 import { detailOf, resourceOf } from '../../../shared/security/audit-event.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { statusesOf } from '../../delivery/job-store/statuses-of.ts'
-import { longStepIn } from '../../delivery/schedule/times/cron.ts'
+import { hasSeconds, longStepIn } from '../../delivery/schedule/times/cron.ts'
 import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../delivery/schedule/times/run-times.ts'
 import { noRoom, scheduleNotServed } from '../../jobs/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
@@ -216,6 +217,8 @@ async function checkPattern(
   named: { readonly name: string; readonly owner: string | undefined },
   cron: string,
 ): Promise<void> {
+  if (hasSeconds(cron))
+    requireSupport(context.node.image.cluster, CRON_HAS_SECONDS, 'cron patterns with seconds need')
   const fault = longStepIn(cron)
   if (fault === null) return
   // Release 0.5 took such patterns, and a program declares its own again at each start.

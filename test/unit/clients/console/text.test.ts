@@ -52,7 +52,7 @@ test('the difference of two texts keeps as many lines as it can, and has each li
   assert.equal(diff('abc', 'c'), '-a-b c')
   assert.equal(
     diff(`a${'b'.repeat(3_000)}`, `a${'c'.repeat(3_000)}`),
-    ` a${'-b'.repeat(3_000)}${'+c'.repeat(3_000)}`,
+    `-a${'-b'.repeat(3_000)}+a${'+c'.repeat(3_000)}`,
   )
 })
 

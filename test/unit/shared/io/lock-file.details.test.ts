@@ -84,12 +84,6 @@ function leftBy(holder: object): string {
   return folder
 }
 
-/** The name of a process, as release 0.1 wrote it. */
-function oldNameOf(pid: number) {
-  const { host: _, ...name } = nameOfProcess(pid)
-  return name
-}
-
 test('a holder that took the lock of the system has ended if that is free, whoever has its pid', () => {
   const living = nameOfProcess(process.ppid)
   assertFree(leftBy({ ...living, startedAt: '1' }))
@@ -105,9 +99,9 @@ test('a holder that certainly runs keeps its folder, although somebody has delet
   )
 })
 
-test('a holder of 0.1 has ended if the boot or the start time differs, also if another user has its pid', t => {
+test('a holder has ended if the boot or the start time differs, also if another user has its pid', t => {
   if (process.platform !== 'linux') return t.skip('only Linux tells when a process started')
-  const holder = oldNameOf(process.ppid)
+  const holder = nameOfProcess(process.ppid)
   const earlier = [{ startedAt: `${Number(holder.startedAt) - 1}` }, { bootId: 'an earlier boot' }]
   for (const change of earlier) assertFree(leftBy({ ...holder, ...change }))
 
@@ -115,12 +109,7 @@ test('a holder of 0.1 has ended if the boot or the start time differs, also if a
     throw Object.assign(new Error('kill EPERM'), { code: 'EPERM' })
   })
   for (const change of earlier) assertFree(leftBy({ ...holder, ...change }))
-  assert.throws(() => LockFile.acquire(nodeDisk, leftBy(holder)), /in use by process \d+, of DMQ 0\.1/)
-})
-
-test('a holder of 0.1 of which only the pid is known is respected, and the error says how to tell', () => {
-  const folder = leftBy({ pid: process.ppid, bootId: 'unknown', startedAt: 'unknown' })
-  assert.throws(() => LockFile.acquire(nodeDisk, folder), /is another program, .*: delete this file/)
+  assert.throws(() => LockFile.acquire(nodeDisk, leftBy(holder)), /in use by process \d+ on/)
 })
 
 test('a lock file of garbage is taken over', () => {
@@ -170,13 +159,5 @@ test('a process in another container is refused, and told where the first one is
   const second = await start(folder, container('pod-2'))
   assert.match(second.output, /in use by process 1 on host pod-1/)
   await end(first.child, 'release')
-  assertFree(folder)
-})
-
-test('a process of 0.1, which holds no lock of the system, is respected', async () => {
-  const { child } = await start(newFolder())
-  const folder = leftBy(oldNameOf(child.pid!))
-  assert.throws(() => LockFile.acquire(nodeDisk, folder), new RegExp(`in use by process ${child.pid}`))
-  await end(child, 'kill')
   assertFree(folder)
 })

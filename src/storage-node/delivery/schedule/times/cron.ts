@@ -1,6 +1,6 @@
 // The patterns of cron, as Debian's reads them. Times here are *wall times*: what a clock on the wall shows, written as if it were UTC.
 
-const MINUTE_MS = 60_000
+const SECOND_MS = 1_000
 const DAY_MS = 86_400_000
 /** The year 2100 has no 29 February, so that day may be eight years away. */
 export const SEARCH_MS = 9 * 366 * DAY_MS
@@ -23,6 +23,7 @@ type Field = {
 }
 
 const FIELDS: readonly Field[] = [
+  { name: 'second', min: 0, max: 59 },
   { name: 'minute', min: 0, max: 59 },
   { name: 'hour', min: 0, max: 23 },
   { name: 'day', min: 1, max: 31 },
@@ -36,6 +37,7 @@ const LAST = 100
 const NTH = 10
 
 export type Cron = {
+  readonly seconds: ReadonlySet<number>
   readonly minutes: ReadonlySet<number>
   readonly hours: ReadonlySet<number>
   readonly days: ReadonlySet<number>
@@ -51,26 +53,24 @@ export type Cron = {
 /** Returns a pattern, or a text that says what is wrong with it. */
 export function cronIn(given: string): Cron | string {
   const wrong = (why: string): string =>
-    `the cron pattern ${JSON.stringify(given.slice(0, 100))} ${why}. Expected minute, hour, day, month and weekday, such as "30 2 * * mon-fri", or @daily`
+    `the cron pattern ${JSON.stringify(given.slice(0, 100))} ${why}. Expected minute, hour, day, month and weekday, such as "30 2 * * mon-fri", or @daily. A field for seconds may come first`
   const parts = partsOf(given)
-  if (parts.length === 6)
-    return wrong(
-      'has 6 fields, and there is none for seconds: leave out the first, or give an interval such as every 10s',
-    )
-  if (parts.length !== 5) return wrong(`has ${parts.length} ${parts.length === 1 ? 'field' : 'fields'}`)
+  if (parts.length !== FIELDS.length)
+    return wrong(`has ${parts.length} ${parts.length === 1 ? 'field' : 'fields'}`)
 
   const sets = parts.map((part, i) => valuesIn(part, FIELDS[i]!))
   const fault = sets.find(one => typeof one === 'string')
   if (fault !== undefined) return wrong(fault)
-  const [minute, hour, day, , weekday] = parts as [string, string, string, string, string]
+  const [, minute, hour, day, , weekday] = parts as [string, string, string, string, string, string]
   if (day !== '*' && weekday !== '*' && (day.startsWith('*') || weekday.startsWith('*')))
     return wrong(
       'has a day and a weekday, one of them with a step after *. Crons differ in what that means, so list the days',
     )
 
-  const [minutes, hours, days, months, weekdays] = sets as Set<number>[]
+  const [seconds, minutes, hours, days, months, weekdays] = sets as Set<number>[]
   for (const sunday of [7, LAST + 7]) if (weekdays!.delete(sunday)) weekdays!.add(sunday - 7)
   return {
+    seconds: seconds!,
     minutes: minutes!,
     hours: hours!,
     days: days!,
@@ -81,17 +81,23 @@ export function cronIn(given: string): Cron | string {
   }
 }
 
-/** Quartz and BullMQ write `?` for any day or weekday. */
+export function hasSeconds(pattern: string): boolean {
+  return pattern.trim().split(/\s+/).length === FIELDS.length
+}
+
+/** Five fields get a second of 0 before them. Quartz and BullMQ write `?` for any day or weekday. */
 function partsOf(pattern: string): string[] {
   const text = pattern.trim().toLowerCase()
-  const parts = (Object.hasOwn(ALIASES, text) ? ALIASES[text]! : text).split(/\s+/)
+  const given = (Object.hasOwn(ALIASES, text) ? ALIASES[text]! : text).split(/\s+/)
+  const parts = given.length === 5 ? ['0', ...given] : given
   return parts.map((part, i) => (part === '?' && /day/.test(FIELDS[i]?.name ?? '') ? '*' : part))
 }
 
 /** Says why a valid pattern would run more often than it seems to: a step begins anew where its field does. Null: it would not. */
 export function longStepIn(pattern: string): string | null {
   for (const [i, part] of partsOf(pattern).entries()) {
-    const { name, min, max, words } = FIELDS[i]!
+    if (FIELDS[i] === undefined) break
+    const { name, min, max, words } = FIELDS[i]
     const count = words?.length ?? max - min + 1
     const step = Math.max(...part.split(',').map(item => Number(item.split('/')[1] ?? 1)))
     if (step > count)
@@ -139,12 +145,13 @@ function itemIn(item: string, { name, min, max, words = [] }: Field): number[] |
 
 /** Returns the first wall time after this one that a pattern matches. Null: there is none up to `end`. */
 export function nextWallTime(cron: Cron, after: number, end: number): number | null {
-  const first = (Math.floor(after / MINUTE_MS) + 1) * MINUTE_MS
+  const first = (Math.floor(after / SECOND_MS) + 1) * SECOND_MS
   for (let day = Math.floor(first / DAY_MS) * DAY_MS; day <= end; day += DAY_MS) {
     if (!matchesDay(cron, new Date(day))) continue
-    for (let minute = Math.max(0, (first - day) / MINUTE_MS); minute < 24 * 60; minute++)
-      if (!cron.hours.has(Math.floor(minute / 60))) minute += 59 - (minute % 60)
-      else if (cron.minutes.has(minute % 60)) return day + minute * MINUTE_MS
+    for (let second = Math.max(0, (first - day) / SECOND_MS); second < DAY_MS / SECOND_MS; second++)
+      if (!cron.hours.has(Math.floor(second / 3_600))) second += 3_599 - (second % 3_600)
+      else if (!cron.minutes.has(Math.floor(second / 60) % 60)) second += 59 - (second % 60)
+      else if (cron.seconds.has(second % 60)) return day + second * SECOND_MS
   }
   return null
 }

@@ -64,7 +64,8 @@ test('an interval runs at its multiples since 1970', () => {
 
 test('a bad pattern or zone gets an error that shows a right one', () => {
   for (const [cron, zone, expected] of [
-    ['0 30 2 * * *', 'UTC', /6 fields.*every 10s.*"30 2 \* \* mon-fri"/],
+    ['60 30 2 * * *', 'UTC', /"60" for the second/],
+    ['0 0 30 2 * * *', 'UTC', /7 fields.*"30 2 \* \* mon-fri"/],
     ['daily', 'UTC', /has 1 field\. Expected.*@daily/],
     ['60 * * * *', 'UTC', /"60" for the minute.*0 to 59/],
     ['0 22-2 * * *', 'UTC', /"22-2" for the hour.*rising ranges/],
@@ -166,3 +167,23 @@ test(
     ])
   },
 )
+
+test('a sixth field, which comes first, gives the seconds, also when clocks change', () => {
+  const times = (cron: string, zone: string, after: string, count: number) =>
+    runsAfter({ cron, zone }, Date.parse(after), count).map(time => new Date(time).toISOString().slice(8, 19))
+  assert.deepEqual(times('*/20 * * * * ?', 'UTC', '2027-01-01T23:59:20Z', 3), [
+    '01T23:59:40',
+    '02T00:00:00',
+    '02T00:00:20',
+  ])
+  assert.deepEqual(times('5,10 30 2 * * *', 'Europe/Berlin', '2027-03-27T01:30:05Z', 3), [
+    '27T01:30:10',
+    '28T01:00:00',
+    '29T00:30:05',
+  ])
+  assert.deepEqual(times('5 30 2 * * *', 'Europe/Berlin', '2027-10-31T00:00:00Z', 2), [
+    '31T00:30:05',
+    '01T01:30:05',
+  ])
+  assert.match(longStepIn('*/90 * * * * *')!, /a step of 90 for the second/)
+})
