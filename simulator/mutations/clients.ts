@@ -144,7 +144,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
       {
         file: 'src/storage-node/records/compaction/compaction.ts',
         find: 'keepsHeader: this.#last.has(',
-        replace: 'keepsHeader: !isControl(batch) && this.#last.has(',
+        replace: 'keepsHeader: (batch.readInt16BE(21) & 0x20) === 0 && this.#last.has(',
       },
     ],
   },
@@ -152,7 +152,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'compaction removes the last batch of a live producer',
     'src/storage-node/records/compaction/compaction.ts',
     'keepsHeader: this.#last.has(',
-    'keepsHeader: isControl(batch) && this.#last.has(',
+    'keepsHeader: (batch.readInt16BE(21) & 0x20) !== 0 && this.#last.has(',
   ),
   mutation(
     'a repair leaves transactions as they were known before',

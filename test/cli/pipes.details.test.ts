@@ -43,3 +43,10 @@ test('job send: --json changes only the output, and a JSON array is not taken fo
   await piped('[5,6]', 'job', 'send', 'mails', '--text')
   assert.equal(`${await valuesOf('mails')}`, '{"value":1}\n2\n[5,6]\n')
 })
+
+test('job wait finds a job whose id has a tab', async () => {
+  await cluster.dmq('queue', 'create', 'tabs', '--direct')
+  await piped('', 'job', 'send', 'tabs', '--value', '1', '--id', 'a\tb')
+  await piped('', 'queue', 'receive', 'tabs', '--wait', '60s', '--accept')
+  assert.match(await piped('', 'job', 'wait', 'tabs', 'a\tb'), /has completed/)
+})

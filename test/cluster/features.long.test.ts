@@ -81,6 +81,8 @@ test('below the level of the last release storage nodes serve nothing, no roll b
     cluster.dmq('wait', 'safe-to-roll'),
     /needs metadata.version 21, and the cluster has 20. First run: dmq features upgrade/,
   )
+  await assert.rejects(cluster.dmq('queue', 'list'), /dmq features upgrade/)
+  assert.equal((await cluster.read('/explain')).body.verdict, 'Nothing is served')
 
   await away!.end('SIGKILL')
   await cluster.dmq('features', 'upgrade')

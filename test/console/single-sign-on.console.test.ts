@@ -78,9 +78,10 @@ describe('single sign-on, with a real issuer', unlessInstalled(CHROMIUM), () => 
     await again.page.getByText('the user carol is disabled').waitFor()
   })
 
-  test("console: the issuer's admin is not the cluster's, and a refusal of the issuer is shown", async () => {
+  test("console: the issuer's admin is not the cluster's, an account that no rule names is refused, and a refusal of the issuer is shown", async () => {
     for (const [name, said] of [
       ['admin', /has a password of its own/],
+      ['nobody', /has no role/],
       ['', /the issuer refuses: access_denied/],
     ] as const) {
       await using visit = await signedOn(name)

@@ -100,6 +100,7 @@ describe('dmq copy with a bucket', unlessInstalled(SEAWEEDFS), () => {
     assert.match(await copy(backUp, loginAt(source)), /is held by process/)
     assert.equal(await bucket.get('lock'), null)
     const folder = join(source.nodes.home, 'folder')
+    assert.match(await refusedCopy(`${from} --to ${folder}`), /lacks the users and ACLs of its source/)
     await copy(`${from} --to ${folder} --without-users`)
     const name = 'orders-0/00000000000000000000.log'
     const { content } = (await bucket.get(name))!

@@ -239,7 +239,11 @@ export class Copy {
       ? await this.outages.attempt(subject, () => this.source.settings())
       : undefined
     const facts = withGroups && !this.target.isCluster ? await this.#backupFacts() : null
-    await this.#commitState({ whole: state, ...(settings && { settings }), ...(facts && { facts }) })
+    await this.#commitState({
+      whole: state,
+      ...(settings && { settings }),
+      ...(facts && { facts, shown: this.topics.map(({ source }) => source) }),
+    })
 
     this.#schedules.endRound(this.#roundBeganAt)
     for (const { source, partitions } of whole) {

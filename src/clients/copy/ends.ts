@@ -180,6 +180,8 @@ export type WholeTopic = Moments & { readonly name: string; readonly starts: rea
 export type Commit = {
   readonly settings?: readonly string[]
   readonly facts?: BackupFacts
+  /** With `facts`: the topics that the source has shown in this round. */
+  readonly shown?: readonly SourceTopic[]
   readonly whole?: readonly WholeTopic[]
 }
 

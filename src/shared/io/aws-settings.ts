@@ -62,14 +62,14 @@ function profileIn(text: string, profile: string): Map<string, string> {
   const values = new Map<string, string>()
   let isOwn = false
   let block = ''
-  for (const line of text.split(/\r?\n/)) {
+  for (const line of text.split(/[\r\n]+/)) {
     const section = /^\s*\[\s*(?:profile\s+)?["']?(.*?)["']?\s*\]/.exec(line)
     if (section !== null) [isOwn, block] = [section[1] === profile, '']
-    const [, indent, key, value] = /^(\s*)([\w.-]+)\s*=(.*)$/.exec(line) ?? []
+    const [, indent, key, value] = /^(\s*)([\w.-]+)\s*=(.*?)(?:\s[#;].*)?$/.exec(line) ?? []
     if (!isOwn || key === undefined) continue
     if (indent === '') block = ''
     if (value!.trim() === '') block = `${key}.`
-    else values.set(`${block}${key}`, value!.trim())
+    else values.set(`${block}${key}`.toLowerCase(), value!.trim())
   }
   return values
 }

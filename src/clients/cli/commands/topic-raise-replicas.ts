@@ -27,16 +27,17 @@ export function raiseReplicas(group: Command): void {
           if (results.length === 0) return `no topic has fewer than ${counted(replicationFactor, 'replica')}`
           const done = `${dryRun ? 'would get' : 'gets'} ${replicationFactor}`
           const rows = results.map(one => [one.topicName, one.replicationFactor, one.error ?? done])
-          const next = dryRun
-            ? ''
-            : '\n\nA new replica counts once it has caught up: dmq reassign list shows the progress.'
+          const next =
+            dryRun || results.every(({ error }) => error !== null)
+              ? ''
+              : '\n\nA new replica counts once it has caught up: dmq reassign list shows the progress.'
           return `${table(['TOPIC', 'REPLICAS', 'RESULT'], rows)}${next}`
         })
         const failed = results.filter(({ error }) => error !== null).length
         if (failed > 0)
           throw new RequestFailed(
             'INCOMPLETE',
-            `${counted(failed, 'topic')} not raised. Fix the cause, and run this again`,
+            `${counted(failed, 'topic')} not raised. Run this again when all brokers are online, and none of these topics is being moved`,
           )
       }),
     )

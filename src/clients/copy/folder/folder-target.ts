@@ -50,7 +50,7 @@ import {
   type SavedTopic,
 } from './manifest.ts'
 import { assertNotMixedUp, folderOf, logName, PartitionFolders } from './partition-folders.ts'
-import { savedDeletions } from './saved-deletions.ts'
+import { savedDeletions, withoutUndone } from './saved-deletions.ts'
 import { ScheduleCompaction } from './schedule-compaction.ts'
 
 export type FolderOptions = KeepRules &
@@ -342,7 +342,7 @@ export class FolderTarget implements Target {
     return [...this.#groups.values()]
   }
 
-  async commit({ settings, facts, whole = [] }: Commit): Promise<void> {
+  async commit({ settings, facts, shown = [], whole = [] }: Commit): Promise<void> {
     await this.#sync().catch(error => {
       if (!(error instanceof Later)) throw error
     })
@@ -357,7 +357,11 @@ export class FolderTarget implements Target {
       this.#facts = {
         // A source whose settings are not saved may be a new, open cluster.
         isSecured: facts.isSecured || (settings === undefined && this.#facts?.isSecured === true),
-        deletions: savedDeletions(this.#facts?.deletions ?? [], facts.deletions, content),
+        deletions: savedDeletions(
+          withoutUndone(this.#facts?.deletions ?? [], facts.deletions, shown),
+          facts.deletions,
+          content,
+        ),
       }
     }
     let hasMore = await this.#expire(whole)

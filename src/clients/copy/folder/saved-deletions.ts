@@ -1,5 +1,5 @@
 import { type DeletedRecords, type Deletion, joinedTo } from '../../../shared/metadata/deletions.ts'
-import type { CopiedShareGroup } from '../ends.ts'
+import type { CopiedShareGroup, SourceTopic } from '../ends.ts'
 import { type SavedTopic, startOf } from './manifest.ts'
 
 /** Of one partition. Older ones are joined, so `--until` tells them apart no longer. */
@@ -49,4 +49,29 @@ function withRange(
   const from = Math.min(next.to, Math.max(next.from, last?.to ?? 0))
   const saved = known.filter(one => one.to > Math.max(start, one.from))
   return joinedTo(RANGES_MAX, [...saved, { ...next, from }])
+}
+
+/**
+ * Takes back what the source has again, and no longer calls deleted: its metadata or its disks were set back. A deletion that it
+ * still tells may be younger than the look at its topics.
+ */
+export function withoutUndone(
+  saved: readonly Deletion[],
+  told: readonly Deletion[],
+  shown: readonly SourceTopic[],
+): Deletion[] {
+  const byId = new Map(shown.map(topic => [topicIdOf(topic), topic]))
+  const toldAt = new Map(told.map(one => [subjectOf(one), one.at]))
+  return saved.flatMap((one): Deletion[] => {
+    const topic = 'queue' in one ? undefined : byId.get(one.topicId)
+    if (topic === undefined || (toldAt.get(subjectOf(one)) ?? 0) >= one.at) return [one]
+    if (!('partition' in one)) return []
+    const log = topic.partitions[one.partition]
+    if (log === undefined || log.away !== undefined) return [one]
+    return [{ ...one, from: Math.min(one.from, log.start), to: Math.min(one.to, log.start) }]
+  })
+}
+
+function subjectOf(one: Deletion): string {
+  return 'queue' in one ? `queue ${one.queue}` : `${one.topicId} ${'partition' in one ? one.partition : ''}`
 }

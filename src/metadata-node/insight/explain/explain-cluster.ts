@@ -1,6 +1,7 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import type { Service } from '../../../shared/io/services.ts'
+import { levelOf, SERVED_FROM, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import type { Trouble } from '../../../shared/metadata/table/partition-scan.ts'
@@ -67,6 +68,7 @@ export type Verdict = Judged & { readonly cluster: Judged; readonly findings: re
 /** Says in one sentence whether everything is served, and ranks all that is not as it should be. */
 export function explainCluster(facts: ClusterFacts): Verdict {
   const findings = [
+    ...levelFindings(facts),
     ...partitionsWith('leaderless', facts),
     ...missingRecords(facts),
     ...partitionsWith('underMinIsr', facts),
@@ -117,6 +119,14 @@ function ranked(
   found: Finding,
 ): Ranked {
   return { ...found, state, about: name === null ? { kind } : { kind, name: String(name) } }
+}
+
+function levelFindings({ image }: ClusterFacts): Ranked[] {
+  const hasStorageNodes = image.brokers().some(({ incarnationId }) => incarnationId !== null)
+  if (!hasStorageNodes || supports(image.cluster, SERVED_FROM)) return []
+  const what = `nothing is served: metadata.version is ${levelOf(image.cluster)}, and storage nodes serve from ${SERVED_FROM} on`
+  const remedy = advice`start all nodes with this release, then run ${dmq('features upgrade')}`
+  return [ranked('BROKEN', 'broker', null, finding('LEVEL_TOO_LOW', what, { remedy }))]
 }
 
 const TOLD = {

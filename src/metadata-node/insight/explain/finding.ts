@@ -35,6 +35,7 @@ export type FindingCode =
   | 'HOST_SHARED'
   | 'BROKER_LATE'
   | 'BROKER_DRAINS'
+  | 'LEVEL_TOO_LOW'
   | 'NOT_DRAINED'
   | 'DRAINED'
   | 'WITHOUT_LEADER'

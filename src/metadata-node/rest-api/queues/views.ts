@@ -1,4 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { requireSupport, SERVED_FROM } from '../../../shared/metadata/features.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { type RestRequest, requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -14,6 +15,7 @@ import { type Context, metadataEndpoint } from '../context.ts'
 export const QUEUE_MS_MAX = 30_000
 
 export const handleListQueues = metadataEndpoint(routes.listQueues, async (context, { caller }) => {
+  requireSupport(context.metadata.image.cluster, SERVED_FROM, 'queues need')
   const { answers, silent } = await askAll(context, requestOf(routes.listCoordinatedQueues))
   const access = context.security.accessOf(caller)
   const queues = answers
