@@ -7,7 +7,8 @@ const CHANGES_MAX = 2_000
 
 /** Returns the lines of both texts in order, with as many as possible the same. */
 export function lineDiff(before: string, after: string): DiffLine[] {
-  const [old, next] = [before.split('\n'), after.split('\n')]
+  const old = before.split('\n')
+  const next = after.split('\n')
   const parts = diffArrays(old, next, { maxEditLength: CHANGES_MAX }) ?? [
     { added: false, removed: true, value: old },
     { added: true, removed: false, value: next },
