@@ -280,7 +280,9 @@ test('the values of the last release, which --reuse-values puts in the place of 
   cpSync(CHART, folder.path, { recursive: true })
   const old = output('git', ['show', `${OLD_RELEASE}:deploy/helm/dmq/values.yaml`], { cwd: root })
   writeFileSync(join(folder.path, 'values.yaml'), old)
-  for (const values of [SECURE, BACKUP]) assert.equal(rendered(values, [], folder.path), rendered(values))
+  // Its default lets servers share a node, and such pods must still find one.
+  for (const values of [SECURE, BACKUP])
+    assert.equal(rendered(values, [], folder.path), rendered([...values, 'onePerNode=false']))
 })
 
 test('upgrades and rollbacks are checked first, except for a recovery, and on request', () => {
