@@ -3,9 +3,9 @@
 // A light client writes batches of 16 KB of JSON to a topic of DMQ that checks them, to one that leaves compressed batches closed, and to
 // Apache Kafka, which always checks. Each table also has the time of the check alone. Needs Java 17 and Maven.
 
-import { batchFor, type Load, writeLightly } from '../harness/kafka/light-producer.ts'
 import { BatchScan, Turn } from '../src/shared/protocol/kafka/batch-content.ts'
 import { CODECS } from '../src/shared/protocol/kafka/compression.ts'
+import { batchFor, type Load, writeLightly } from '../test/harness/kafka/light-producer.ts'
 import {
   BESIDE,
   createTopic,

@@ -6,8 +6,8 @@
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Listening } from '../harness/server-process.ts'
-import { until } from '../harness/until.ts'
+import type { Listening } from '../test/harness/server-process.ts'
+import { until } from '../test/harness/until.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { request, startDmq } from './lib/servers.ts'

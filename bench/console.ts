@@ -8,14 +8,14 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser } from 'playwright-core'
-import type { Cluster } from '../harness/cluster.ts'
-import { launch, Visit } from '../harness/console/browser.ts'
-import { produce } from '../harness/console/scene.ts'
-import { ask } from '../harness/http.ts'
-import { createTopic, startKafkaCluster } from '../harness/kafka-cluster.ts'
-import type { NodeProcess } from '../harness/node-process.ts'
 import { bundleProgram, writeConsole } from '../scripts/bundle.ts'
 import { table } from '../src/clients/cli/table.ts'
+import type { Cluster } from '../test/harness/cluster.ts'
+import { launch, Visit } from '../test/harness/console/browser.ts'
+import { produce } from '../test/harness/console/scene.ts'
+import { ask } from '../test/harness/http.ts'
+import { createTopic, startKafkaCluster } from '../test/harness/kafka-cluster.ts'
+import type { NodeProcess } from '../test/harness/node-process.ts'
 import { liveTimes } from './lib/console-live.ts'
 import { cpuSeconds, machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
@@ -89,7 +89,7 @@ async function measure(browser: Browser, count: number): Promise<Record<string, 
   await node.end('SIGTERM')
   Object.assign(process.env, {
     STALLS: stalls,
-    NODE_OPTIONS: `--import=${import.meta.resolve('../harness/stall-watch.ts')}`,
+    NODE_OPTIONS: `--import=${import.meta.resolve('../test/harness/stall-watch.ts')}`,
   })
   node.start()
   delete process.env.NODE_OPTIONS

@@ -3,8 +3,8 @@
 // Light clients read the topic again and again, when Kafka is warm. The last row is the limit: from memory, the processor time that
 // `sendfile` needs to send a file; from the disk, what dd reads. Needs Java 17, Maven and Python, and root for the disk.
 
-import { readLightly } from '../harness/kafka/light-consumer.ts'
-import { writeLightly } from '../harness/kafka/light-producer.ts'
+import { readLightly } from '../test/harness/kafka/light-consumer.ts'
+import { writeLightly } from '../test/harness/kafka/light-producer.ts'
 import { BESIDE, cpuOf, inTurns, type Target, withDefaults, withTargets } from './lib/kafka-targets.ts'
 import { diskReadRate, forgetFiles, sendfileUs } from './lib/limits.ts'
 import { machineLine } from './lib/machine.ts'

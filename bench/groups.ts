@@ -3,7 +3,7 @@
 // One broker each, and both protocols: the classic one, and that of KIP-848. Members read nothing. They send a heartbeat every 3 s; members whose changes
 // are timed send one every 100 ms. Commits and idle groups are measured when Kafka is warm.
 import { setTimeout as pause } from 'node:timers/promises'
-import { numberIn } from '../harness/proc.ts'
+import { numberIn } from '../test/harness/proc.ts'
 import { commits, coordinates, GroupMember, SESSION_MS } from './lib/group-member.ts'
 import { type Target, withDefaults, withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'

@@ -7,14 +7,14 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { Link } from '../harness/kafka/link.ts'
-import { numberIn } from '../harness/proc.ts'
-import { untilSteadily } from '../harness/until.ts'
 import { table } from '../src/clients/cli/table.ts'
 import { fetch as fetchApi } from '../src/shared/protocol/kafka/apis/fetch.ts'
 import { LATEST, listOffsets } from '../src/shared/protocol/kafka/apis/list-offsets.ts'
 import { errorNameOf } from '../src/shared/protocol/kafka/error-codes.ts'
 import { encodeRequest } from '../src/shared/protocol/kafka/headers.ts'
+import { Link } from '../test/harness/kafka/link.ts'
+import { numberIn } from '../test/harness/proc.ts'
+import { untilSteadily } from '../test/harness/until.ts'
 import {
   addAborts,
   addGroups,

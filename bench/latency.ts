@@ -5,13 +5,13 @@
 //
 // In the second table, others write records of 1 KB to another topic meanwhile. In the third, the consumer reads 500 partitions of one broker, of which one gets the records.
 import { setTimeout } from 'node:timers/promises'
-import { Session } from '../harness/kafka/light-consumer.ts'
-import { writeLightly } from '../harness/kafka/light-producer.ts'
-import { Link, partitionsByPort } from '../harness/kafka/link.ts'
 import { listOffsets } from '../src/shared/protocol/kafka/apis/list-offsets.ts'
 import { produce } from '../src/shared/protocol/kafka/apis/produce.ts'
 import { encodeRequest } from '../src/shared/protocol/kafka/headers.ts'
 import { batchWith } from '../src/shared/protocol/kafka/records.ts'
+import { Session } from '../test/harness/kafka/light-consumer.ts'
+import { writeLightly } from '../test/harness/kafka/light-producer.ts'
+import { Link, partitionsByPort } from '../test/harness/kafka/link.ts'
 import { createTopic, type Target, untilServed, withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'

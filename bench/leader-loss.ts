@@ -5,7 +5,7 @@
 // played by a process that stands still (SIGSTOP). Needs Java 17 and Maven.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { until } from '../harness/until.ts'
+import { until } from '../test/harness/until.ts'
 import { type Target, withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'
 import { isWritten, leaderOf } from './lib/one-by-one.ts'

@@ -7,7 +7,7 @@
 // Each rate stands twice: as acknowledged, and until the bytes are on the disk. A few seconds of Kafka fit into its page cache.
 // The last table is about one client that waits for each acknowledgement. Its limit is one synced write and two round trips.
 
-import { type Load, writeLightly } from '../harness/kafka/light-producer.ts'
+import { type Load, writeLightly } from '../test/harness/kafka/light-producer.ts'
 import {
   BESIDE,
   inTurns,

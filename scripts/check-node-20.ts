@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { root } from '../harness/program.ts'
+import { root } from '../test/harness/program.ts'
 import { bundleBullMq, bundleQueue } from './bundle.ts'
 import { PROGRAMS } from './run.ts'
 

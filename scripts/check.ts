@@ -1,4 +1,4 @@
-// npm run check: types, lint and format. npm run format mends what can be mended.
+// npm run check: types, lint and format. npm run format fixes what it can.
 import { runAll } from './run.ts'
 
 const write = process.argv.includes('--write')

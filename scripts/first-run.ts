@@ -1,4 +1,4 @@
-// npm run first-run: the first minutes of a user, on any system. It runs `npm start` and the README's first sample, and then ends npm
+// The first minutes of a user, on any system. It runs `npm start` and the README's first sample, and then ends npm
 // alone, as the stop button of an editor does. The cluster must stop in order. Arguments go to `npm start`.
 
 import assert from 'node:assert/strict'
@@ -7,10 +7,10 @@ import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { freePortsInRow } from '../harness/ports.ts'
-import { root } from '../harness/program.ts'
-import { endWithUs } from '../harness/server-process.ts'
-import { until, within } from '../harness/until.ts'
+import { freePortsInRow } from '../test/harness/ports.ts'
+import { root } from '../test/harness/program.ts'
+import { endWithUs } from '../test/harness/server-process.ts'
+import { until, within } from '../test/harness/until.ts'
 
 // The sample finds the library only inside the clone.
 mkdirSync(join(root, '.dmq'), { recursive: true })

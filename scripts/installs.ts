@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
-import { freePorts } from '../harness/ports.ts'
-import { until } from '../harness/until.ts'
+import { freePorts } from '../test/harness/ports.ts'
+import { until } from '../test/harness/until.ts'
 import { tryReadme } from './readme-samples.ts'
 
 const root = dirname(import.meta.dirname)

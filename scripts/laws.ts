@@ -1,6 +1,6 @@
-// npm run laws: runs laws/main.ts with the cluster and the commands as they are published.
+// npm run laws: runs test/laws/main.ts with the cluster and the commands as they are published.
 import { runAll } from './run.ts'
 import { useBundles } from './use-bundles.ts'
 
 await useBundles()
-runAll([['node', 'laws/main.ts', ...process.argv.slice(2)]])
+runAll([['node', 'test/laws/main.ts', ...process.argv.slice(2)]])

@@ -4,8 +4,8 @@ import { execFile, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { freePortsInRow } from '../harness/ports.ts'
-import { until } from '../harness/until.ts'
+import { freePortsInRow } from '../test/harness/ports.ts'
+import { until } from '../test/harness/until.ts'
 
 /** What each sample prints, in the order of the page. */
 const PRINTS = [/sent a receipt to ada@example.com/, /the result is 42/]

@@ -2,8 +2,8 @@
 // Run it at a release, and commit the files. With the commit of an earlier release as argument, it saves only the data of that one.
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
-import { install } from '../harness/old-release.ts'
-import { main } from '../harness/program.ts'
+import { install } from '../test/harness/old-release.ts'
+import { main } from '../test/harness/program.ts'
 import { archiveOf, recordOf } from '../test/releases/stored/archive.ts'
 import { recordData } from '../test/releases/stored/record.ts'
 import { NAMES_FILE, surface } from '../test/releases/surface.ts'

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../harness/program.ts'
+import { root } from '../test/harness/program.ts'
 import { PAGES } from './reference/pages.ts'
 
 for (const [path, textOf] of Object.entries(PAGES)) {

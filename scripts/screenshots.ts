@@ -4,10 +4,10 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Partitioners } from 'kafkajs'
-import { launch, Visit } from '../harness/console/browser.ts'
-import { patientClient } from '../harness/kafka/kafkajs.ts'
-import { createTopic, startKafkaCluster } from '../harness/kafka-cluster.ts'
 import { connect } from '../src/clients/queue-library/index.ts'
+import { launch, Visit } from '../test/harness/console/browser.ts'
+import { patientClient } from '../test/harness/kafka/kafkajs.ts'
+import { createTopic, startKafkaCluster } from '../test/harness/kafka-cluster.ts'
 
 const [everyPageIn] = process.argv.slice(2)
 const folder = everyPageIn ?? join('docs', 'images')

@@ -4,18 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-const UNIT = 'test/unit/'
 /** Files of a process run one after the other. With more of them, one process would be left to run alone in the end. */
-const FILES_MAX = { unit: 24, others: 6 }
+const FILES_MAX = 12
 const SUITES = new URL('file-suites.ts', import.meta.url)
 
 /** Returns generated files to run as tests, each of which runs some of `files`. They are deleted when this process ends. */
 export function inSharedProcesses(files: readonly string[]): string[] {
-  const { unit = [], others = [] } = Object.groupBy(files, file =>
-    file.startsWith(UNIT) ? 'unit' : 'others',
-  )
-  // Unit tests never wait, so they come last: they keep both cores busy to the end.
-  const shares = [...slicesOf(others, FILES_MAX.others), ...slicesOf(unit, FILES_MAX.unit)]
+  const shares = slicesOf(files, FILES_MAX)
   const folder = mkdtempSync(join(tmpdir(), 'dmq-tests-'))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
   return shares.map((share, i) => {

@@ -9,6 +9,7 @@ import { run } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
 import { setTimeout as pause } from 'node:timers/promises'
 import brief, { inFull } from './brief-reporter.ts'
+import { Progress } from './ci/progress.ts'
 import noSkips from './no-skips.ts'
 
 const LOGS = join('.dmq', 'test-logs')
@@ -38,9 +39,13 @@ export async function runSuite(
   }
 
   const kept: string[] = []
-  await inTurns(files, concurrency, async file => {
+  const progress = new Progress(process.env.DMQ_TEST_PROGRESS)
+  const left = files.filter(file => !progress.hasPassed(file))
+  if (left.length < files.length) console.log(`${files.length - left.length} files have passed before.`)
+  await inTurns(left, concurrency, async file => {
     const folder = join(LOGS, file.startsWith('test/') ? file.slice('test/'.length) : basename(file))
-    if (await runFile(file, folder, timeoutMs, report)) rmSync(folder, { recursive: true })
+    const hasPassed = await progress.attempt(file, () => runFile(file, folder, timeoutMs, report))
+    if (hasPassed) rmSync(folder, { recursive: true })
     else kept.push(folder)
   })
   for (const { events } of reporters) events.end()
@@ -63,7 +68,7 @@ async function runFile(
   const options = {
     files: [file],
     execArgv: [`--test-timeout=${timeoutMs}`, '--import=./scripts/test-process.ts'],
-    env: { ...process.env, DMQ_TEST_LOGS: join(process.cwd(), folder) },
+    env: { ...process.env, DMQ_TEST_PROGRESS: undefined, DMQ_TEST_LOGS: join(process.cwd(), folder) },
   }
   let hasPassed = true
   for await (const event of run(options) as AsyncIterable<TestEvent>) {
@@ -72,7 +77,8 @@ async function runFile(
       keep(`${data.message.trimEnd()}\n`)
     if (type === 'test:pass') keep(`✔ ${data.name} (${relative('.', data.file ?? file)})\n`)
     if (type === 'test:fail') keep(inFull(data))
-    hasPassed &&= type !== 'test:fail'
+    const isSkipped = type === 'test:pass' && data.skip !== undefined && data.skip !== false
+    hasPassed &&= type !== 'test:fail' && !(isSkipped && process.env.DMQ_TEST_SKIPS === 'fail')
     report(event)
   }
   return hasPassed

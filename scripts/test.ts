@@ -1,47 +1,55 @@
-// npm test: one path through each feature, and the quick unit tests.
-// npm run test-long: the parts `long` and `details`, with edge cases, kills and restarts. With files, only those.
-// npm test -- --part NAME: the files of one part of CI (`ci/parts.ts`). With files after the name, only those, as a suite.
+// npm test: the tests that need nothing.
+// npm test -- FOLDER ...: those in these folders, and their cluster tests.
+// npm test -- --kind unit|cluster|outside [FOLDER ...]: the tests of one kind.
 // npm test -- FILE ...: only these files, with a line for each test. Flags of `node --test` may stand before them.
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
 // speed. docs/internals/tests.md has the environment variables.
 
-import { filesOf, isQuick, partNamed } from './ci/parts.ts'
+import { statSync } from 'node:fs'
+import { KINDS, type Kind, testFiles } from './ci/kinds.ts'
 import { runAll } from './run.ts'
 import { inSharedProcesses } from './shared-processes.ts'
 import { runSuite } from './suite.ts'
-import { longestFirst, watchTimes } from './test-times.ts'
+import { watchTimes } from './test-times.ts'
 import { useBundles } from './use-bundles.ts'
 
 /** Files at a time, and the limit for one test: enough for the slowest on a machine that is eight times as slow. A test may set its own. */
-const SHORT_RUN = { concurrency: { min: 5, max: 5 }, timeoutMs: 600_000 }
-const LONG_RUN = { concurrency: { min: 3, max: 6 }, timeoutMs: 1_200_000 }
+const LIMITS = { concurrency: { min: 3, max: 8 }, timeoutMs: 1_200_000 }
 
 await useBundles()
 watchTimes()
 
 const args = process.argv.slice(2)
-const [first, part, ...some] = args
-if (first === undefined) process.exitCode = await runSuite(sharing('short'), SHORT_RUN)
-else if (first === '--long')
-  process.exitCode = await runSuite(
-    args.length > 1 ? longestFirst(args.slice(1)) : [...longestFirst(filesOf('long')), ...sharing('details')],
-    LONG_RUN,
-  )
-else if (first === '--part' && part === 'details' && some.length === 0)
-  process.exitCode = await runSuite(sharing(part), SHORT_RUN)
-else if (first === '--part')
-  process.exitCode = await runSuite(
-    longestFirst(some.length > 0 ? some : filesOf(partNamed(part!).name)),
-    LONG_RUN,
-  )
+if (args.length === 0) await runKinds(['unit'], [])
+else if (args[0] === '--kind') await runKinds([kindNamed(args[1])], args.slice(2))
+else if (args.every(isFolder)) await runKinds(['cluster', 'unit'], args)
 else runNamed()
 
-function sharing(name: string): string[] {
-  return inSharedProcesses(filesOf(name))
+function isFolder(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false
+}
+
+function kindNamed(name: string | undefined): Kind {
+  return KINDS.find(kind => kind === name) ?? refuse(`--kind is ${name}; expected one of: ${KINDS.join(' ')}`)
+}
+
+function refuse(message: string): never {
+  console.error(message)
+  process.exit(2)
+}
+
+async function runKinds(kinds: readonly Kind[], named: readonly string[]): Promise<void> {
+  const folders = named.length === 0 ? ['test'] : named
+  const missing = folders.find(folder => !isFolder(folder))
+  if (missing !== undefined) refuse(`${missing} is no folder; expected one such as test/kafka`)
+  const files = kinds.flatMap(kind =>
+    kind === 'unit' ? inSharedProcesses(testFiles(kind, folders)) : testFiles(kind, folders),
+  )
+  if (files.length === 0) refuse(`there are no ${kinds.join(' or ')} tests in ${folders.join(', ')}`)
+  process.exitCode = await runSuite(files, LIMITS)
 }
 
 function runNamed(): never {
-  const { concurrency, timeoutMs } = args.every(isQuick) ? SHORT_RUN : LONG_RUN
   const reporters = [
     process.env.DMQ_TEST_REPORTER ?? 'spec',
     ...(process.env.DMQ_TEST_SKIPS === 'fail' ? ['./scripts/no-skips.ts'] : []),
@@ -50,8 +58,8 @@ function runNamed(): never {
     [
       'node',
       '--test',
-      `--test-concurrency=${concurrency.min}`,
-      `--test-timeout=${timeoutMs}`,
+      `--test-concurrency=${LIMITS.concurrency.min}`,
+      `--test-timeout=${LIMITS.timeoutMs}`,
       '--import=./scripts/test-process.ts',
       ...reporters.flatMap(reporter => [`--test-reporter=${reporter}`, '--test-reporter-destination=stdout']),
       ...args,

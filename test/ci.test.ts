@@ -1,63 +1,111 @@
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, posix } from 'node:path'
 import { test } from 'node:test'
 import { parse } from 'yaml'
-import { projectFiles } from '../harness/files.ts'
-import { root } from '../harness/program.ts'
-import { nightlyJobs } from '../scripts/ci/nightly-jobs.ts'
-import { filesOf, PARTS } from '../scripts/ci/parts.ts'
-import { shareOf, touchedBy } from '../scripts/ci/share.ts'
-import { keptSeconds } from '../scripts/test-times.ts'
+import { foldersToTest, TESTED_IN } from '../scripts/ci/changes.ts'
+import { githubJobs } from '../scripts/ci/github-jobs.ts'
+import { KINDS, TESTS_BY_OTHER_NAMES, testFiles } from '../scripts/ci/kinds.ts'
+import { PARTS, WEEKLY } from '../scripts/ci/parts.ts'
+import { Progress } from '../scripts/ci/progress.ts'
+import { projectFiles } from './harness/files.ts'
+import { root } from './harness/program.ts'
 
-test('CI: the name of each file with tests names a part that runs it', () => {
-  const withTests = projectFiles(
-    'test/**/*.ts',
-    // Each of these two folders is the parts of one test file.
-    ['test/api/{contract,hostile}/*'],
-  ).filter(
-    file => /\.test\.ts$/.test(file) || /^(test|describe)\(/m.test(readFileSync(join(root, file), 'utf8')),
+const read = (file: string) => readFileSync(join(root, file), 'utf8')
+
+test('CI: the name of each file with tests tells one of the three kinds', () => {
+  const withTests = projectFiles('test/**/*.ts', TESTS_BY_OTHER_NAMES).filter(
+    file => file.endsWith('.test.ts') || /^(test|describe)\(/m.test(read(file)),
   )
-  assert.deepEqual(PARTS.flatMap(({ name }) => filesOf(name)).sort(), withTests.sort())
-  for (const { name, command } of PARTS) {
-    const runsFiles =
-      command === undefined || command.includes(name === 'short' ? 'npm test' : `--part ${name}`)
-    assert.equal(filesOf(name).length > 0, runsFiles, name)
-  }
-})
-
-test('CI: each part of which the gate takes shares watches folders that exist', () => {
-  for (const { name, stage, watches = [] } of PARTS) {
-    if (stage === 'shared') assert.notDeepEqual(watches, [], name)
-    for (const path of watches) assert.ok(existsSync(join(root, path)), `${name} watches ${path}`)
-  }
-})
-
-test("CI: the gate's share is of the part with the most changed files: its changed tests, and then its quickest", () => {
-  const ofConsole = ['src/clients/console/app.tsx', 'src/clients/console/main.tsx']
-  const changed = ['src/clients/bullmq-backend/index.ts', 'src/shared/schemas/avro/parse.ts', ...ofConsole]
   assert.deepEqual(
-    touchedBy(changed).map(({ name }) => name),
-    ['console', 'schemas', 'laws', 'bullmq'],
+    withTests.filter(file => !/\/[\w-]+(\.cluster|\.outside)?\.test\.ts$/.test(file)),
+    [],
   )
-  const [slow, quick, ...others] = filesOf('console') as [string, string, ...string[]]
-  const kept = { [slow]: 390, [quick]: 5, ...Object.fromEntries(others.map(file => [file, 399])) }
-  const filesIn = (more: string[]) =>
-    shareOf([...changed, ...more], kept)!.command!.split(' --part console ')[1]
-  assert.equal(filesIn([]), `${quick} ${slow}`)
-  assert.equal(filesIn([others[0]!]), others[0])
-  assert.equal(shareOf(['README.md', 'src/clients/bullmq-backend/index.ts']), null)
+  assert.deepEqual(KINDS.flatMap(kind => testFiles(kind)).sort(), withTests)
+})
+
+test('CI: only a test that says so in its name starts a cluster, or needs software from outside', () => {
+  const matching = (files: string[], pattern: RegExp) =>
+    files.filter(file => file !== 'test/ci.test.ts' && pattern.test(read(file)))
+  const outside = /\bunlessInstalled\(|DMQ_TEST_POSTGRES|harness\/old-release\.ts/
+  const cluster = /\b(startCluster|startKafkaCluster|(Inner|Secure)?Cluster\.(start|prepare)|assertSound)\(/
+  assert.deepEqual(matching([...testFiles('unit'), ...testFiles('cluster')], outside), [])
+  assert.deepEqual(matching(testFiles('unit'), cluster), [])
+})
+
+test('CI: the release check has twelve parts at most, and runs each test file once', () => {
+  assert.ok(PARTS.length <= 12)
+  const run = PARTS.flatMap(({ steps }) => steps).flatMap(step => {
+    const [, kind, folders] = /--kind (\w+)(.*)/.exec(step) ?? []
+    if (kind === undefined) return step.endsWith('npm test') ? testFiles('unit') : []
+    return testFiles(kind as any, folders ? folders.trim().split(' ') : undefined)
+  })
+  assert.deepEqual(run.sort(), projectFiles('test/**/*.test.ts'))
+})
+
+test('CI: a weekly part runs each long soak', () => {
+  const steps = WEEKLY.flatMap(part => part.steps)
+  for (const file of projectFiles('test/soak/long/*'))
+    assert.ok(
+      steps.some(step => step.endsWith(file)),
+      file,
+    )
+})
+
+test('CI: the gate takes the cluster tests of the changed folders, and all for a file that no rule knows', () => {
+  assert.deepEqual(
+    foldersToTest(['CHANGELOG.md', 'test/unit/a.test.ts', 'test/compat/a.outside.test.ts']),
+    [],
+  )
+  assert.deepEqual(
+    foldersToTest(['src/clients/bullmq-backend/index.ts', 'test/cli/new.cluster.test.ts', 'README.md']),
+    ['bullmq', 'cli', 'docs', 'laws', 'releases'],
+  )
+  for (const file of ['src/shared/io/disk.ts', 'src/new/a.ts', 'test/kafka/scene.ts', 'package-lock.json'])
+    assert.equal(foldersToTest(['README.md', file]), 'all')
+})
+
+test('CI: the rules of the gate name folders that exist, and that have cluster tests', () => {
+  for (const [path, folders] of Object.entries(TESTED_IN)) {
+    assert.ok(existsSync(join(root, path)), path)
+    for (const folder of folders)
+      assert.notDeepEqual(testFiles('cluster', [posix.join('test', folder)]), [], folder)
+  }
+})
+
+test('CI: a run that goes on repeats what has failed or has not ended, and remembers the failure', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'dmq-progress-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const path = join(folder, 'commit', 'steps')
+  const first = new Progress(path)
+  await first.attempt('passes', async () => true)
+  await first.attempt('fails', async () => false)
+  void first.attempt('is interrupted', () => new Promise(() => {}))
+
+  const second = new Progress(path)
+  const ran: string[] = []
+  for (const name of ['passes', 'fails', 'is interrupted'])
+    assert.equal(await second.attempt(name, async () => ran.push(name) > 0), true)
+  assert.deepEqual(ran, ['fails', 'is interrupted'])
+  assert.deepEqual(
+    second.of('fails').map(({ hasPassed }) => hasPassed),
+    [false, true],
+  )
 })
 
 test('CI: a part that needs a special runner gets the one of its variable, or is left out with a warning', () => {
   const warnings: string[] = []
-  const jobs = nightlyJobs({ DMQ_RUNNER_WITH_LARGE_DISK: 'big' }, note => warnings.push(note))
+  const jobs = githubJobs([...PARTS, ...WEEKLY], { DMQ_RUNNER_WITH_LARGE_DISK: 'big' }, note =>
+    warnings.push(note),
+  )
   const runnerOf = (name: string) => jobs.find(({ part }) => part === name)?.runner
   assert.deepEqual(['soaks', 'large-copy', 'kubernetes'].map(runnerOf), ['ubuntu-24.04', 'big', undefined])
   assert.match(warnings.join(), /^kubernetes does not run: it needs a runner with cgroups v1/)
 
-  const workflow = readFileSync(join(root, '.github', 'workflows', 'nightly.yml'), 'utf8')
-  for (const { runner } of PARTS) if (runner) assert.ok(workflow.includes(`vars.${runner.variable} `))
+  const workflow = readFileSync(join(root, '.github', 'workflows', 'scheduled.yml'), 'utf8')
+  for (const { runner } of [...PARTS, ...WEEKLY])
+    if (runner) assert.ok(workflow.includes(`vars.${runner.variable} `))
 })
 
 /** The first major version of each action whose `action.yml` says `using: node24`. GitHub's runners no longer have Node 20. */
@@ -80,15 +128,8 @@ test('CI: only npm test on Windows may fail without blocking the gate, and a war
   const { jobs } = parse(readFileSync(join(root, '.github', 'workflows', 'gate.yml'), 'utf8'))
   const all = Object.values<any>(jobs).flatMap(job => [job, ...(job.steps ?? [])])
   const [lenient, ...others] = all.filter(one => 'continue-on-error' in one)
-  assert.deepEqual([lenient.run, others], ['npm test', []])
+  assert.deepEqual([lenient.run, others], ['npm test -- test/unit test/bullmq', []])
   assert.match(lenient['continue-on-error'], /^\$\{\{ runner\.os == 'Windows' \}\}$/)
   const warning = all.find(one => one.run?.includes('::warning::'))
   assert.ok(warning.if.includes(`steps.${lenient.id}.outcome == 'failure'`))
-})
-
-test('npm test: the kept processor time of its files leaves it within 150 s on two cores', () => {
-  // The files of under a second, and the loading of all, take about 130 s more.
-  const kept = keptSeconds()
-  const seconds = filesOf('short').reduce((sum, file) => sum + (kept[file] ?? 0), 0)
-  assert.ok(seconds <= 210, `they take ${seconds} s. Name some NAME.details.test.ts`)
 })

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
 import { test } from 'node:test'
-import { projectFiles } from '../harness/files.ts'
+import { TESTS_BY_OTHER_NAMES } from '../scripts/ci/kinds.ts'
+import { projectFiles } from './harness/files.ts'
 
 const root = dirname(import.meta.dirname)
 const files = projectFiles('src/**/*.{ts,tsx}')
@@ -73,32 +74,32 @@ test('every room imports only the rooms below it', () => {
   }
 })
 
-/** Folders beside `src/`, each with the folders of its own tests. */
+/** The tools in `test/`, each with the other tools that may import it. */
 const TOOLS: Readonly<Record<string, readonly string[]>> = {
-  harness: [],
-  test: [],
-  bench: [],
-  soak: ['test/soak/', 'test/unit/soak/'],
-  referee: ['test/referee/'],
-  simulator: ['test/simulation/', 'test/unit/simulator/'],
+  soak: [],
+  referee: [],
+  simulator: [],
   // The simulator's judge uses the laws too.
-  laws: ['test/laws/', 'simulator/'],
+  laws: ['simulator'],
 }
 
-test('tests, benchmarks, soak, referee and simulator import the harness and not each other, except that a test imports its subject', () => {
-  const folderOf = (file: string): string => file.split('/')[0]!
-  for (const file of projectFiles(`{${Object.keys(TOOLS)}}/**/*.ts`)) {
+test('tests, benchmarks, soak, referee and simulator import the harness and not each other', () => {
+  const ownerOf = (file: string): string => {
+    const [top, folder] = file.split('/') as [string, string]
+    return top === 'test' && (folder === 'harness' || folder in TOOLS) ? folder : top
+  }
+  for (const file of projectFiles('{test,bench}/**/*.ts')) {
     // Also finds modules that are loaded later, or by another process.
     const paths = readFileSync(join(root, file), 'utf8').matchAll(
       /(?:from |import |import\(|resolve\()'(\.[^']+)'/g,
     )
     for (const [, path] of paths) {
       const imported = posix.join(dirname(file), path!)
-      const testsOfIt = TOOLS[folderOf(imported)]
-      if (testsOfIt === undefined || ['harness', folderOf(file)].includes(folderOf(imported))) continue
+      const owner = ownerOf(imported)
+      if (!['test', 'bench', ...Object.keys(TOOLS)].includes(owner) || owner === ownerOf(file)) continue
       assert.ok(
-        testsOfIt.some(tests => file.startsWith(tests)),
-        `${file} may not import ${imported}; what both need belongs in harness/`,
+        TOOLS[owner]?.includes(ownerOf(file)),
+        `${file} may not import ${imported}; what both need belongs in test/harness/`,
       )
     }
   }
@@ -150,12 +151,8 @@ test('names say what things are', () => {
 })
 
 test('a module that test files share has no hooks or tests of its own: in a shared process, only one file would get them', () => {
-  const modules = projectFiles(
-    ['harness/**/*.ts', 'test/**/*.ts'],
-    // Each of these two folders is the parts of one test file.
-    ['**/*.test.ts', 'test/api/{contract,hostile}/*'],
-  )
-  assert.ok(modules.includes('harness/cluster.ts'))
+  const modules = projectFiles('test/**/*.ts', ['**/*.test.ts', ...TESTS_BY_OTHER_NAMES])
+  assert.ok(modules.includes('test/harness/cluster.ts'))
   for (const file of modules)
     assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), /^(before|after|describe|test)\w*\(/m, file)
 })
@@ -180,7 +177,8 @@ test('a command with a name in it is written by commandLine, so that it can be p
 })
 
 test('every property test has a seed', () => {
-  for (const file of projectFiles('test/**/*.ts')) {
+  // The referee takes its seed as an option.
+  for (const file of projectFiles('test/**/*.ts', ['test/referee/random/*'])) {
     const source = readFileSync(join(root, file), 'utf8')
     if (/\bfc\.(assert|check|sample)\(/.test(source))
       assert.match(source, /^import fc from '.*harness\/fast-check\.ts'/m, file)

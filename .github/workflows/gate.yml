@@ -25,11 +25,12 @@ jobs:
         with:
           node-version: 22
           package-manager-cache: false
-      - run: npm run first-run
+      - run: node scripts/bootstrap.mjs scripts/first-run.ts
       - run: npm run pack
       - id: test
         name: ${{ runner.os == 'Windows' && 'npm test (known to fail on Windows; does not block)' || 'npm test' }}
-        run: npm test
+        # The tests of dmq-bullmq also run dmq-queue and dmq/testing.
+        run: npm test -- test/unit test/bullmq
         continue-on-error: ${{ runner.os == 'Windows' }}
         # A run that hangs would else reach the limit of the job, which does block.
         timeout-minutes: 45

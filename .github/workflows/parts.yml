@@ -22,7 +22,7 @@ jobs:
       options: --privileged --init --ulimit nofile=524288
     timeout-minutes: 120
     env:
-      # The folders that have changed since then choose the gate's share.
+      # The folders that have changed since then choose the gate's cluster tests.
       DMQ_CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
     steps:
       - uses: actions/checkout@v5
@@ -31,7 +31,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version-file: harness/clients/franz-go/go.mod
+          go-version-file: test/harness/clients/franz-go/go.mod
           cache: false
       - uses: mamba-org/setup-micromamba@v3
         with:

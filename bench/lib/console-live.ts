@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser } from 'playwright-core'
-import type { Cluster } from '../../harness/cluster.ts'
-import { Visit } from '../../harness/console/browser.ts'
-import { commit, produce } from '../../harness/console/scene.ts'
-import { createTopic } from '../../harness/kafka-cluster.ts'
-import type { NodeProcess } from '../../harness/node-process.ts'
+import type { Cluster } from '../../test/harness/cluster.ts'
+import { Visit } from '../../test/harness/console/browser.ts'
+import { commit, produce } from '../../test/harness/console/scene.ts'
+import { createTopic } from '../../test/harness/kafka-cluster.ts'
+import type { NodeProcess } from '../../test/harness/node-process.ts'
 import { cellOf } from './rows.ts'
 
 const FLOOD = { records: 500, everyMs: 100 }

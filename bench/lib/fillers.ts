@@ -1,6 +1,4 @@
 import { randomBytes, randomInt } from 'node:crypto'
-import { Link } from '../../harness/kafka/link.ts'
-import { until } from '../../harness/until.ts'
 import { addPartitionsToTxn } from '../../src/shared/protocol/kafka/apis/add-partitions-to-txn.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
 import { endTxn } from '../../src/shared/protocol/kafka/apis/end-txn.ts'
@@ -11,6 +9,8 @@ import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { encodeRequest } from '../../src/shared/protocol/kafka/headers.ts'
 import { TRANSACTIONAL } from '../../src/shared/protocol/kafka/record-batch.ts'
 import { type BatchOptions, batchWith, type NewRecord } from '../../src/shared/protocol/kafka/records.ts'
+import { Link } from '../../test/harness/kafka/link.ts'
+import { until } from '../../test/harness/until.ts'
 import type { Target } from './kafka-targets.ts'
 
 /** Adds the things with the numbers `from` up to `to` to the only partition of a topic on one broker. Resolves with the bytes of their batches. */

@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { findCoordinator, GROUP } from '../../src/shared/protocol/kafka/apis/find-coordinator.ts'
 import { groupHeartbeat } from '../../src/shared/protocol/kafka/apis/group-heartbeat.ts'
 import { joinGroup } from '../../src/shared/protocol/kafka/apis/join-group.ts'
@@ -7,6 +6,7 @@ import { leaveGroup } from '../../src/shared/protocol/kafka/apis/leave-group.ts'
 import { offsetCommit } from '../../src/shared/protocol/kafka/apis/offset-commit.ts'
 import { syncGroup } from '../../src/shared/protocol/kafka/apis/sync-group.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { RawClient } from '../../test/harness/kafka/raw-client.ts'
 
 const { NONE, MEMBER_ID_REQUIRED } = KAFKA_ERRORS
 /** The shortest session that brokers accept. */

@@ -1,9 +1,9 @@
-import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { apiVersions } from '../../src/shared/protocol/kafka/apis/api-versions.ts'
 import { metadata } from '../../src/shared/protocol/kafka/apis/metadata.ts'
 import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { NO_UUID } from '../../src/shared/protocol/kafka/fields.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
+import { RawClient } from '../../test/harness/kafka/raw-client.ts'
 import { median } from './stats.ts'
 
 const ALL = -1

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { installKafka, runKafka } from '../../harness/apache-kafka/kafka.ts'
-import { orders } from '../../harness/kafka/light-producer.ts'
+import { installKafka, runKafka } from '../../test/harness/apache-kafka/kafka.ts'
+import { orders } from '../../test/harness/kafka/light-producer.ts'
 import type { Target } from './kafka-targets.ts'
 
 const RECORD_BYTES = 1_000

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { nodeRandom } from '../../src/shared/io/node-random.ts'
 import type { ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
 import { consumerGroupHeartbeat } from '../../src/shared/protocol/kafka/apis/consumer-group-heartbeat.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { RawClient } from '../../test/harness/kafka/raw-client.ts'
 
 const LEAVES = -1
 

@@ -2,69 +2,93 @@
 
 import { spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
+import { join } from 'node:path'
 import { table } from '../../src/clients/cli/table.ts'
-import { nightlyJobs } from './nightly-jobs.ts'
-import { PARTS, type Part, partNamed, suiteOf } from './parts.ts'
-import { changedFiles, shareOf, touchedBy } from './share.ts'
+import { root } from '../../test/harness/program.ts'
+import { changedFiles, cleanCommit, foldersToTest } from './changes.ts'
+import { githubJobs } from './github-jobs.ts'
+import { ALWAYS, clusterPart, PARTS, type Part, WEEKLY } from './parts.ts'
+import { Progress } from './progress.ts'
+
+const GROUPS: Readonly<Record<string, readonly Part[]>> = { all: PARTS, weekly: WEEKLY }
 
 const args = process.argv.slice(2)
-const isAll = args[0] === 'all'
+const isGate = args.length === 0
+/** Only the release check remembers results, and only for the very files of a commit. */
+const commit = args[0] === 'all' ? cleanCommit() : null
+const kept = (name: string): string | undefined =>
+  commit === null ? undefined : join(root, '.dmq', 'ci', commit, name)
+const progress = new Progress(kept('steps'))
 
-if (args[0] === 'list')
+if (args[0] === 'list') console.log(`${listOf('PART', PARTS)}\n\n${listOf('WEEKLY', WEEKLY)}`)
+else if (args[0] === 'github-jobs')
   console.log(
-    table(
-      ['PART', 'STAGE', 'WHAT'],
-      PARTS.map(one => [
-        one.name,
-        one.stage,
-        `${one.about}${one.runner ? `; needs ${one.runner.needs}` : ''}`,
-      ]),
-    ),
+    JSON.stringify(githubJobs(named(args[1]!), process.env, note => console.error(`::warning::${note}`))),
   )
-else if (args[0] === 'second-stage')
-  console.log(JSON.stringify(nightlyJobs(process.env, note => console.error(`::warning::${note}`))))
-else process.exitCode = runParts(chosen()) ? 0 : 1
+else process.exitCode = (await runParts(isGate ? gate() : args.flatMap(named))) ? 0 : 1
 
-function chosen(): readonly Part[] {
-  if (isAll) return PARTS
-  const gate = PARTS.filter(({ stage }) => stage === 'gate').map(({ name }) => name)
-  return (args.length > 0 ? args : [...gate, 'share']).flatMap(name => {
-    if (name === 'touched') return touchedBy(changedFiles())
-    return name === 'share' ? share() : partNamed(name)
-  })
+function listOf(title: string, parts: readonly Part[]): string {
+  return table(
+    [title, 'WHAT'],
+    parts.map(({ name, about, runner }) => [name, runner ? `${about}; needs ${runner.needs}` : about]),
+  )
 }
 
-/** It is a part of the gate, so its seeds are the fixed ones. */
-function share(): Part[] {
-  const changed = changedFiles()
-  const touched = touchedBy(changed).map(({ name }) => name)
-  if (touched.length > 0)
-    console.log(`This change concerns ${touched.join(', ')}. To run those whole: .ci/run touched`)
-  const part = shareOf(changed)
-  return part === null ? [] : [{ ...part, name: `share: ${part.name}`, stage: 'gate' }]
+function named(name: string): readonly Part[] {
+  const known = [...PARTS, ...WEEKLY]
+  const parts = Object.hasOwn(GROUPS, name) ? GROUPS[name]! : known.filter(part => part.name === name)
+  if (parts.length > 0) return parts
+  console.error(
+    `there is no part ${name}; expected all, weekly, or some of: ${known.map(one => one.name).join(' ')}`,
+  )
+  process.exit(2)
 }
 
-function runParts(parts: readonly Part[]): boolean {
-  const seed = process.env.SEED ?? `${randomInt(1, 2 ** 30)}`
+function gate(): readonly Part[] {
+  const folders = foldersToTest(changedFiles())
+  if (folders === 'all') return [...ALWAYS, clusterPart()]
+  return folders.length === 0 ? ALWAYS : [...ALWAYS, clusterPart(folders)]
+}
+
+/** The gate ends at its first failure. Other runs go on, so that one run shows all that fails. */
+async function runParts(parts: readonly Part[]): Promise<boolean> {
+  if (args[0] === 'all' && commit === null)
+    console.log('Some changes are not committed, so this run cannot go on after an interruption.')
   const rows: string[][] = []
   let havePassed = true
-  for (const { name, stage, install = 'true', command = suiteOf(name) } of parts) {
-    const isFresh = stage !== 'gate'
-    console.log(`== ${name}${isFresh ? `, with SEED=${seed}` : ''}`)
-    const began = performance.now()
-    const env = { ...process.env, ...(isFresh && { SEED: seed }) }
-    const { status } = spawnSync('bash', ['-euc', `${install} || exit; ${command}`], {
-      stdio: 'inherit',
-      env,
-    })
-    rows.push([
-      name,
-      status === 0 ? 'passed' : 'FAILED',
-      `${Math.round((performance.now() - began) / 1_000)}`,
-    ])
-    havePassed &&= status === 0
-    if (!havePassed && !isAll) break
+  for (const part of parts) {
+    const hasPassed = await runPart(part)
+    rows.push(rowOf(part, hasPassed))
+    havePassed &&= hasPassed
+    if (isGate && !hasPassed) break
   }
   console.log(`\n${table(['PART', 'RESULT', 'SECONDS'], rows)}`)
   return havePassed
+}
+
+async function runPart(part: Part): Promise<boolean> {
+  const { name, install = 'true', steps } = part
+  if (steps.every(step => progress.hasPassed(step))) return true
+  const seed = WEEKLY.includes(part) ? (process.env.SEED ?? `${randomInt(1, 2 ** 30)}`) : process.env.SEED
+  console.log(`== ${name}${seed === undefined ? '' : `, with SEED=${seed}`}`)
+  const bash = async (line: string, files?: string): Promise<boolean> => {
+    const env = { ...process.env, SEED: seed, DMQ_TEST_PROGRESS: files }
+    return spawnSync('bash', ['-euc', line], { stdio: 'inherit', env }).status === 0
+  }
+  // It runs again after an interruption: the machine may be a new one.
+  if (!(await bash(install))) return false
+  let havePassed = true
+  for (const [i, step] of steps.entries()) {
+    havePassed = (await progress.attempt(step, () => bash(step, kept(`${name}-${i}`)))) && havePassed
+    if (isGate && !havePassed) break
+  }
+  return havePassed
+}
+
+/** A test that fails and then passes has found something, so a later pass does not hide the failure. */
+function rowOf({ name, steps }: Part, hasPassed: boolean): string[] {
+  const results = steps.flatMap(step => progress.of(step))
+  const passed = results.every(result => result.hasPassed) ? 'passed' : 'passed, after a failure'
+  const seconds = results.reduce((sum, result) => sum + result.seconds, 0)
+  return [name, hasPassed ? passed : 'FAILED', `${Math.round(seconds)}`]
 }

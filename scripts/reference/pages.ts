@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../../harness/program.ts'
+import { root } from '../../test/harness/program.ts'
 import { commandsPage } from './commands-page.ts'
 import { withConfigTables } from './configs-page.ts'
 import { libraryPage } from './library-page.ts'

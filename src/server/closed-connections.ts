@@ -1,8 +1,8 @@
 import { counted } from '../shared/base/counted.ts'
+import type { Exposition } from '../shared/base/exposition.ts'
 import type { Clock } from '../shared/io/clock.ts'
 import { CLOSING_REASONS, type OnClosing } from '../shared/io/closing.ts'
 import type { Log } from './log/logger.ts'
-import type { Exposition } from './metrics/exposition.ts'
 
 /** A client that is wrong tries again at once, for ever. So each reason gets one line in this time. */
 const QUIET_MS = 10_000

@@ -1,7 +1,7 @@
+import type { Exposition } from '../shared/base/exposition.ts'
 import { Strangers, strangerName } from '../shared/base/strangers.ts'
 import type { Clock } from '../shared/io/clock.ts'
 import type { Log } from './log/logger.ts'
-import type { Exposition } from './metrics/exposition.ts'
 
 /** Returns the list of strangers of a node, which logs each of them once. */
 export function loggedStrangers(log: Log, clock: Clock, onFirstRefusal: () => void = () => {}): Strangers {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import { type Answer, ask } from '../../harness/http.ts'
-import type { NodeProcess } from '../../harness/node-process.ts'
-import { CLUSTER_KEY } from '../../harness/program.ts'
-import { until } from '../../harness/until.ts'
 import { ERRORS, type ErrorCode } from '../../src/shared/base/errors.ts'
 import { authorize, ClusterKey } from '../../src/shared/io/cluster-key.ts'
+import { type Answer, ask } from '../harness/http.ts'
+import type { NodeProcess } from '../harness/node-process.ts'
+import { CLUSTER_KEY } from '../harness/program.ts'
+import { until } from '../harness/until.ts'
 
 /** Paths and checks that all tests of the REST API share. */
 export const METADATA = '/api/v1/metadata'

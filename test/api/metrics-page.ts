@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../../harness/program.ts'
+import { root } from '../harness/program.ts'
 
 export type Row = {
   readonly name: string

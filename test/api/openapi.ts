@@ -1,7 +1,7 @@
 import { Ajv } from 'ajv'
 import fc from 'fast-check'
-import { ask } from '../../harness/http.ts'
-import type { NodeProcess } from '../../harness/node-process.ts'
+import { ask } from '../harness/http.ts'
+import type { NodeProcess } from '../harness/node-process.ts'
 
 /**
  * Requests made from a node's own OpenAPI document: valid ones, and ones with something wrong. The document decides

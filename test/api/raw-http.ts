@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net'
-import type { NodeProcess } from '../../harness/node-process.ts'
+import type { NodeProcess } from '../harness/node-process.ts'
 
 /** HTTP as bytes, for requests that no client library would send. */
 export type RawAnswer = { status: number; headers: Map<string, string>; text: string; body: any }

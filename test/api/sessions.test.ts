@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, request } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { until } from '../../harness/until.ts'
 import { type Deferred, deferred } from '../../src/shared/base/deferred.ts'
 import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
 import {
@@ -14,6 +13,7 @@ import {
   type Session,
 } from '../../src/shared/io/session.ts'
 import { type Refused, SessionNetwork } from '../../src/shared/io/session-network.ts'
+import { until } from '../harness/until.ts'
 
 /** Tests the sessions of storage nodes: the handshake, requests both ways, and bytes that nobody should send. */
 const key = new ClusterKey('one key of sufficient length')

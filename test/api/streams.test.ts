@@ -4,12 +4,12 @@ import { createServer, request, type Server } from 'node:http'
 import { type AddressInfo, createServer as createTcpServer, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { type TestContext, test } from 'node:test'
-import fc from '../../harness/fast-check.ts'
-import { until } from '../../harness/until.ts'
 import { PROTOCOL } from '../../src/metadata-node/consensus/message-codec.ts'
 import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
 import { FRAME_BYTES_MAX, FrameSocket } from '../../src/shared/io/frame-socket.ts'
 import { NodeNetwork, type Protocols, STREAM_PATH } from '../../src/shared/io/node-network.ts'
+import fc from '../harness/fast-check.ts'
+import { until } from '../harness/until.ts'
 
 /** Tests the streams between metadata nodes: frames on a socket, and the handshake before them. */
 class FakeSocket extends Duplex {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../../harness/program.ts'
-import type { Redis } from '../../harness/redis.ts'
+import { root } from '../harness/program.ts'
+import type { Redis } from '../harness/redis.ts'
 
 /** Returns the manual's script that moves the queue `emails`, with the address of this Redis. */
 export function moveScript({ connection }: Redis): string {

@@ -1,6 +1,6 @@
-// Random calls on flows over two queues, for `beside-redis.bullmq.test.ts`. Jobs are fetched by hand.
+// Random calls on flows over two queues, for `beside-redis.outside.test.ts`. Jobs are fetched by hand.
 
-import { Chance } from '../../harness/chance.ts'
+import { Chance } from '../harness/chance.ts'
 import { HOUR_MS } from '../queue-client/scene.ts'
 import type { Application } from './application.ts'
 

@@ -1,8 +1,8 @@
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import type { Cluster } from '../../harness/cluster.ts'
-import { NodeProcess } from '../../harness/node-process.ts'
-import { freePorts } from '../../harness/ports.ts'
+import type { Cluster } from '../harness/cluster.ts'
+import { NodeProcess } from '../harness/node-process.ts'
+import { freePorts } from '../harness/ports.ts'
 
 /** Snapshots of the volumes of some nodes, with processes for them at other ports. None is started yet. */
 export class Drill {

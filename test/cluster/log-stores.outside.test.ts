@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster } from '../../harness/cluster.ts'
-import { readFrom } from '../../harness/http.ts'
+import { Cluster } from '../harness/cluster.ts'
+import { readFrom } from '../harness/http.ts'
 
 const POSTGRES = process.env.DMQ_TEST_POSTGRES
 const STORES: readonly [string, string, { skip?: string }][] = [

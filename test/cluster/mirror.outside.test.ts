@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { Cluster } from '../../harness/cluster.ts'
-import { until } from '../../harness/until.ts'
+import { Cluster } from '../harness/cluster.ts'
+import { until } from '../harness/until.ts'
 import {
   assertMirrors,
   contents,

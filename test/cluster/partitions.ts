@@ -1,6 +1,6 @@
-import type { Cluster } from '../../harness/cluster.ts'
-import { ask } from '../../harness/http.ts'
-import { until } from '../../harness/until.ts'
+import type { Cluster } from '../harness/cluster.ts'
+import { ask } from '../harness/http.ts'
+import { until } from '../harness/until.ts'
 
 /** The part of a partition's state that tests of operations look at, with the names of the REST API. */
 export type PartitionState = {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { needsRoot } from '../../harness/platform.ts'
-import { TcpProxy } from '../../harness/tcp-proxy.ts'
 import { PostgresTable } from '../../src/metadata-node/raft-log/sql/postgres-table.ts'
+import { needsRoot } from '../harness/platform.ts'
+import { TcpProxy } from '../harness/tcp-proxy.ts'
 
 const POSTGRES = process.env.DMQ_TEST_POSTGRES
 const needs =

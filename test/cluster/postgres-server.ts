@@ -4,7 +4,7 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { freePorts } from '../../harness/ports.ts'
+import { freePorts } from '../harness/ports.ts'
 
 const VERSIONS = '/usr/lib/postgresql'
 

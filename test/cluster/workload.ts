@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Cluster } from '../../harness/cluster.ts'
-import { ask } from '../../harness/http.ts'
+import type { Cluster } from '../harness/cluster.ts'
+import { ask } from '../harness/http.ts'
 
 /** A request that failed at the first attempt: the answers until it succeeded, and the time that it took. */
 export type Trouble = { readonly what: string; readonly answers: readonly string[]; readonly tookMs: number }

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { describe, test } from 'node:test'
 import { promisify } from 'node:util'
-import { CLIENTS } from '../../harness/foreign-client.ts'
-import { unlessInstalled } from '../../harness/installed.ts'
 import { startCluster } from '../../src/testing/index.ts'
+import { CLIENTS } from '../harness/foreign-client.ts'
+import { unlessInstalled } from '../harness/installed.ts'
 
 const KCAT = CLIENTS.find(({ name }) => name === 'kcat')!
 

@@ -1,5 +1,5 @@
-import { type ClientSpec, ForeignClient } from '../../harness/foreign-client.ts'
-import { until } from '../../harness/until.ts'
+import { type ClientSpec, ForeignClient } from '../harness/foreign-client.ts'
+import { until } from '../harness/until.ts'
 
 /** A process with a member of a group. */
 export class Member {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
-import { CONFLUENT } from '../../harness/foreign-client.ts'
-import { unlessInstalled } from '../../harness/installed.ts'
-import { until } from '../../harness/until.ts'
 import { startCluster } from '../../src/testing/index.ts'
+import { CONFLUENT } from '../harness/foreign-client.ts'
+import { unlessInstalled } from '../harness/installed.ts'
+import { until } from '../harness/until.ts'
 import { Member } from './member.ts'
 
 const PARTITIONS = 6

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
-import { targetAt } from '../../harness/copying.ts'
+import { targetAt } from '../harness/copying.ts'
 
 test('a copy gets no more replicas than its target has machines', async t => {
   const broker = { status: 'ONLINE', host: 'localhost', port: 9 }

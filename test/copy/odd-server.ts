@@ -5,7 +5,7 @@ import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { S3Bucket } from '../../src/shared/io/s3-bucket.ts'
-import '../../harness/bucket-server.ts'
+import '../harness/bucket-server.ts'
 
 export type Reply = { readonly status: number; readonly body?: string | Buffer; readonly headers?: object }
 export type Asked = { readonly method: string; readonly key: string; readonly request: IncomingMessage }

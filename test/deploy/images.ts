@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { root } from '../../harness/program.ts'
+import { root } from '../harness/program.ts'
 import { output } from './tools.ts'
 
 const PROGRAMS = ['/bin/sh', '/usr/bin/env', '/bin/rm', '/bin/mkdir', '/bin/chown', '/bin/cat', '/bin/sleep']

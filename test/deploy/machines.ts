@@ -12,8 +12,8 @@ import { once } from 'node:events'
 import { cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { root } from '../../harness/program.ts'
-import { explainers, until, within } from '../../harness/until.ts'
+import { root } from '../harness/program.ts'
+import { explainers, until, within } from '../harness/until.ts'
 import { output, scratch } from './tools.ts'
 
 /** What is kept from one run to the next. */

@@ -4,9 +4,9 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
 import { Kafka, logLevel } from 'kafkajs'
-import { Hosts } from '../../harness/hosts.ts'
-import { ServerProcess } from '../../harness/server-process.ts'
-import { until } from '../../harness/until.ts'
+import { Hosts } from '../harness/hosts.ts'
+import { ServerProcess } from '../harness/server-process.ts'
+import { until } from '../harness/until.ts'
 import { output, scratch } from './tools.ts'
 
 export type Login = { readonly username: string; readonly password: string; readonly caFile: string }

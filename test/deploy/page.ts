@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../../harness/program.ts'
+import { root } from '../harness/program.ts'
 import { output } from './tools.ts'
 
 /** A page of docs/operating, as the source of the commands that a test runs. */

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseAllDocuments } from 'yaml'
-import { root } from '../../harness/program.ts'
+import { root } from '../harness/program.ts'
 
 export const CHART = join(root, 'deploy', 'helm', 'dmq')
 /** The last release, from whose image and chart the tests upgrade. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
 import { test } from 'node:test'
-import { projectFiles } from '../../harness/files.ts'
+import { projectFiles } from '../harness/files.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const pages = projectFiles(['*.md', 'docs/**/*.md'])

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { root } from '../../harness/program.ts'
 import { commandsPage } from '../../scripts/reference/commands-page.ts'
 import { withConfigTables } from '../../scripts/reference/configs-page.ts'
 import { type Declaration, membersOf } from '../../scripts/reference/declarations.ts'
@@ -10,6 +9,7 @@ import { table, text } from '../../scripts/reference/markdown.ts'
 import { PAGES } from '../../scripts/reference/pages.ts'
 import { routeReferences } from '../../scripts/reference/route-references.ts'
 import { SUBJECTS } from '../../src/shared/protocol/rest/texts/route-subjects.ts'
+import { root } from '../harness/program.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 

@@ -3,10 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { root } from '../../harness/program.ts'
-import { endWithUs } from '../../harness/server-process.ts'
-import { until } from '../../harness/until.ts'
 import type { Cluster } from '../../src/testing/index.ts'
+import { root } from '../harness/program.ts'
+import { endWithUs } from '../harness/server-process.ts'
+import { until } from '../harness/until.ts'
 
 export type Sample = { readonly child: ChildProcess; prints(...lines: string[]): Promise<void> }
 

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { projectFiles } from '../../harness/files.ts'
 import { configRows } from '../../scripts/reference/config-rows.ts'
 import type { OptionSpec } from '../../src/server/options/options.ts'
 import { OPTIONS } from '../../src/server/options/options.ts'
 import { ERRORS } from '../../src/shared/base/errors.ts'
 import { LOG_EVENTS } from '../../src/shared/base/log-events.ts'
 import { LISTED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
+import { projectFiles } from '../harness/files.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 
@@ -65,7 +65,7 @@ test('the page of configs lists every config, and those without effect', () => {
 test('the page of invariants states every rule that the simulator names', () => {
   const page = readFileSync(join(root, 'docs/internals/invariants.md'), 'utf8')
   const stated = new Set(page.match(/\b[ITBPGR]\d+\b/g))
-  for (const file of projectFiles('simulator/**/*.ts', ['simulator/mutations/*']))
+  for (const file of projectFiles('test/simulator/**/*.ts', ['test/simulator/{mutations,tests}/*']))
     for (const [, name] of readFileSync(join(root, file), 'utf8').matchAll(/'([ITBPGR]\d+)'/g))
       assert.ok(stated.has(name!), `${file} names ${name}`)
 })

@@ -1,6 +1,6 @@
 import { test } from 'node:test'
-import { unlessInstalled } from '../../harness/installed.ts'
-import { assertAlerts, PROMTOOL } from '../../harness/promtool.ts'
+import { unlessInstalled } from '../harness/installed.ts'
+import { assertAlerts, PROMTOOL } from '../harness/promtool.ts'
 import { RetentionScene } from './retention-scene.ts'
 
 test(

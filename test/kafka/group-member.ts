@@ -1,5 +1,5 @@
 import type { Consumer, Kafka } from 'kafkajs'
-import { until } from '../../harness/until.ts'
+import { until } from '../harness/until.ts'
 
 /** Writes `count` numbers, each as the key and the value of a record. */
 export async function writeNumbers(kafka: Kafka, topic: string, from: number, count: number): Promise<void> {

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import type { RawClient } from '../../harness/kafka/raw-client.ts'
 import { addOffsetsToTxn } from '../../src/shared/protocol/kafka/apis/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../src/shared/protocol/kafka/apis/add-partitions-to-txn.ts'
 import { endTxn } from '../../src/shared/protocol/kafka/apis/end-txn.ts'
@@ -12,6 +11,7 @@ import { txnOffsetCommit } from '../../src/shared/protocol/kafka/apis/txn-offset
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { TRANSACTIONAL } from '../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
+import type { RawClient } from '../harness/kafka/raw-client.ts'
 
 export const READ_COMMITTED = 1
 export const TRANSACTIONAL_ID = 'raw'

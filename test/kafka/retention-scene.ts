@@ -1,9 +1,9 @@
 import type { Kafka } from 'kafkajs'
-import type { Cluster } from '../../harness/cluster.ts'
-import { type Sample, scrape } from '../../harness/exposition-format.ts'
-import { patientClient } from '../../harness/kafka/kafkajs.ts'
-import { createTopic, startKafkaCluster } from '../../harness/kafka-cluster.ts'
-import { until } from '../../harness/until.ts'
+import type { Cluster } from '../harness/cluster.ts'
+import { type Sample, scrape } from '../harness/exposition-format.ts'
+import { patientClient } from '../harness/kafka/kafkajs.ts'
+import { createTopic, startKafkaCluster } from '../harness/kafka-cluster.ts'
+import { until } from '../harness/until.ts'
 
 const DAY_MS = 86_400_000
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { until } from '../../harness/until.ts'
 import { Acknowledger } from '../../src/clients/queue-library/acknowledger.ts'
 import { RequestFailed } from '../../src/shared/protocol/rest/client/request-failed.ts'
+import { until } from '../harness/until.ts'
 
 test('the hold of a key that a queue refuses costs no job its acknowledgement', async () => {
   const confirmed: unknown[] = []

@@ -1,9 +1,9 @@
 // Two direct queues for a flow, with the commands of an operator.
 
 import { after, afterEach, before } from 'node:test'
-import { runDmq } from '../../harness/cli.ts'
-import { until } from '../../harness/until.ts'
 import type { Queue } from '../../src/clients/queue-library/index.ts'
+import { runDmq } from '../harness/cli.ts'
+import { until } from '../harness/until.ts'
 import { Scene } from './scene.ts'
 
 export const phaseOf = async (queue: Queue<any>, id: string) => (await queue.job(id))?.phase

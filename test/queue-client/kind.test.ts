@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { test } from 'node:test'
-import { projectFiles } from '../../harness/files.ts'
-import { root } from '../../harness/program.ts'
+import { projectFiles } from '../harness/files.ts'
+import { root } from '../harness/program.ts'
 
 const FILES = projectFiles('test/{queue-client,bullmq}/*.test.ts')
 const read = (file: string): string => readFileSync(join(root, file), 'utf8')
@@ -12,7 +12,7 @@ const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 function filesRunOn(kind: string): string[] {
   return FILES.filter(file => read(file).includes(`DMQ_TEST_KIND = '${kind}'`)).flatMap(file =>
     Array.from(/ of \[(.*?)\]/s.exec(read(file))![1]!.matchAll(/'(.*?)'/g), ([, name]) =>
-      posix.join(posix.dirname(file), `${name}.test.ts`),
+      posix.join(posix.dirname(file), `${name}.cluster.test.ts`),
     ),
   )
 }

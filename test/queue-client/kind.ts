@@ -1,5 +1,5 @@
-// The kind of queue on which this run tests the libraries. `plain-jobs.long.test.ts`, `tracked-on-a-topic.long.test.ts` and
-// `../bullmq/on-a-topic.long.test.ts` run the same files on the other kinds. By hand: DMQ_TEST_KIND=plain npm test -- FILE
+// The kind of queue on which this run tests the libraries. `plain-jobs.cluster.test.ts`, `tracked-on-a-topic.cluster.test.ts` and
+// `../bullmq/on-a-topic.cluster.test.ts` run the same files on the other kinds. By hand: DMQ_TEST_KIND=plain npm test -- FILE
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -5,11 +5,11 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { after, afterEach, before, test } from 'node:test'
-import { LACKS_NGINX, Nginx } from '../../harness/nginx.ts'
-import { until } from '../../harness/until.ts'
 import { Reject } from '../../src/clients/queue-library/index.ts'
 import { RequestSize } from '../../src/clients/queue-library/request-size.ts'
 import { Transport } from '../../src/clients/queue-library/transport.ts'
+import { LACKS_NGINX, Nginx } from '../harness/nginx.ts'
+import { until } from '../harness/until.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { type TestContext, test } from 'node:test'
-import { within } from '../../harness/until.ts'
 import { Locks } from '../../src/clients/queue-library/locks.ts'
 import type { Nodes } from '../../src/clients/queue-library/nodes.ts'
 import { RequestFailed } from '../../src/shared/protocol/rest/client/request-failed.ts'
+import { within } from '../harness/until.ts'
 
 type Renewal = PromiseWithResolvers<{ body: { lost: string[] } }> & { readonly renew: string[] }
 

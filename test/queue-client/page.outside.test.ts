@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { promisify } from 'node:util'
-import { JQ, unlessInstalled } from '../../harness/installed.ts'
-import { endWithUs } from '../../harness/server-process.ts'
-import { within } from '../../harness/until.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
+import { JQ, unlessInstalled } from '../harness/installed.ts'
+import { endWithUs } from '../harness/server-process.ts'
+import { within } from '../harness/until.ts'
 
 import { PATIENTLY } from './scene.ts'
 

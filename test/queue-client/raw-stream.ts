@@ -3,8 +3,8 @@ import { request } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import type { Socket } from 'node:net'
 import { json } from 'node:stream/consumers'
-import { until } from '../../harness/until.ts'
 import { CALL_STREAM, FrameReader, frameOf } from '../../src/shared/protocol/rest/call-frames.ts'
+import { until } from '../harness/until.ts'
 
 export type Response = { status: number; headers: Record<string, string>; text: string }
 

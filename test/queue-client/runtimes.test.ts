@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { root } from '../../harness/program.ts'
+import { root } from '../harness/program.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 

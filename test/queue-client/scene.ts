@@ -21,10 +21,10 @@ import { KIND, KIND_SETTINGS, type Kind } from './kind.ts'
 export const HOUR_MS = 3_600_000
 export const PATIENTLY = { withinMs: 150_000 }
 
-/** `plain-requests.long.test.ts` runs the tests of the library once more without streams. */
+/** `plain-requests.cluster.test.ts` runs the tests of the library once more without streams. */
 const stream = process.env.DMQ_TEST_STREAM !== 'off'
 
-/** `other-node.limits.test.ts` runs them with a client that knows only a node which does not lead its queues. */
+/** `other-node.cluster.test.ts` runs them with a client that knows only a node which does not lead its queues. */
 const isFarAway = process.env.DMQ_TEST_NODE === 'other'
 
 export type NewQueue = QueueOptions & { readonly kind?: Kind }

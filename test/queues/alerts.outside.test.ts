@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Sample, scrape } from '../../harness/exposition-format.ts'
-import { ask } from '../../harness/http.ts'
-import { unlessInstalled } from '../../harness/installed.ts'
-import { assertAlerts, PROMTOOL } from '../../harness/promtool.ts'
-import { until } from '../../harness/until.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { startCluster } from '../../src/testing/index.ts'
+import { type Sample, scrape } from '../harness/exposition-format.ts'
+import { ask } from '../harness/http.ts'
+import { unlessInstalled } from '../harness/installed.ts'
+import { assertAlerts, PROMTOOL } from '../harness/promtool.ts'
+import { until } from '../harness/until.ts'
 import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
 const STEP_MINUTES = 4

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { after, before, type TestContext } from 'node:test'
-import { InnerCluster } from '../../harness/inner-cluster.ts'
-import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { produceRequest } from '../../harness/kafka/requests.ts'
-import { until } from '../../harness/until.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../src/shared/metadata/internal-topics.ts'
 import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { RecordLine } from '../../src/shared/protocol/rest/record-schemas.ts'
+import { InnerCluster } from '../harness/inner-cluster.ts'
+import { RawClient } from '../harness/kafka/raw-client.ts'
+import { produceRequest } from '../harness/kafka/requests.ts'
+import { until } from '../harness/until.ts'
 import { QueueScene } from './queue-scene.ts'
 
 export const valuesOf = (jobs: readonly Pick<ReceivedJob, 'value'>[]) => jobs.map(({ value }) => value)

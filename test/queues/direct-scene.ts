@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import { until } from '../../harness/until.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { ReadAnswer, ReadBody } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
 import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { until } from '../harness/until.ts'
 import type { DeliveryScene } from './delivery-scene.ts'
 
 /** Creates a direct queue, and returns the requests about its statuses. */

@@ -1,7 +1,6 @@
 // A queue whose jobs a test moves by hand between the requests of a bulk change or of a list.
 
 import type { TestContext } from 'node:test'
-import { until } from '../../harness/until.ts'
 import type { ChangedJobs, ChangeJobsBody } from '../../src/shared/protocol/rest/bulk-schemas.ts'
 import { type Change, changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
@@ -9,6 +8,7 @@ import type { JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
+import { until } from '../harness/until.ts'
 import type { DeliveryScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
-import { type Answer, ask } from '../../harness/http.ts'
-import type { InnerCluster } from '../../harness/inner-cluster.ts'
-import { until } from '../../harness/until.ts'
 import type { AcknowledgeBody, ReceiveBody, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { JobView } from '../../src/shared/protocol/rest/letter-schemas.ts'
 import { linesIn } from '../../src/shared/protocol/rest/lines.ts'
 import type { CreatedQueue, CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { QueueView } from '../../src/shared/protocol/rest/queue-view-schemas.ts'
 import { readRecords } from '../../src/shared/protocol/rest/routes.ts'
+import { type Answer, ask } from '../harness/http.ts'
+import type { InnerCluster } from '../harness/inner-cluster.ts'
+import { until } from '../harness/until.ts'
 
 export const HOUR_MS = 3_600_000
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { ask } from '../../harness/http.ts'
-import type { NodeProcess } from '../../harness/node-process.ts'
-import { until } from '../../harness/until.ts'
+import { ask } from '../harness/http.ts'
+import type { NodeProcess } from '../harness/node-process.ts'
+import { until } from '../harness/until.ts'
 
 /** Waits until a storage node below the floor has said what to do, in its log and to its probe. */
 export async function namesTheRemedy(node: NodeProcess, level: number): Promise<void> {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { dirname, join } from 'node:path'
-import { Cluster } from '../../harness/cluster.ts'
-import { ask } from '../../harness/http.ts'
-import { until } from '../../harness/until.ts'
 import * as present from '../../src/clients/queue-library/index.ts'
+import { Cluster } from '../harness/cluster.ts'
+import { ask } from '../harness/http.ts'
+import { until } from '../harness/until.ts'
 
 /** Starts one node after the other with the present program, and kills every third for that. `goesOn` waits for the load in between. */
 export async function restartEach(cluster: Cluster, goesOn: () => Promise<void>): Promise<void> {

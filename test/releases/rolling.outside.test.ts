@@ -1,5 +1,5 @@
 import { test } from 'node:test'
-import { installed } from '../../harness/old-release.ts'
+import { installed } from '../harness/old-release.ts'
 import { LAST_RELEASE } from './releases.ts'
 import { upgradeUnderLoad } from './rolling-upgrade.ts'
 

@@ -3,9 +3,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { Cluster } from '../../harness/cluster.ts'
-import { readFrom } from '../../harness/http.ts'
-import { root } from '../../harness/program.ts'
 import { createProgram } from '../../src/program.ts'
 import { OPTIONS } from '../../src/server/options/options.ts'
 import { ERRORS } from '../../src/shared/base/errors.ts'
@@ -15,6 +12,9 @@ import { WireWriter } from '../../src/shared/protocol/kafka/wire-writer.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { SERVED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
 import { documented } from '../api/metrics-page.ts'
+import { Cluster } from '../harness/cluster.ts'
+import { readFrom } from '../harness/http.ts'
+import { root } from '../harness/program.ts'
 
 export const NAMES_FILE = join(import.meta.dirname, 'names.txt')
 

@@ -1,4 +1,4 @@
-import type { Chance } from '../../harness/chance.ts'
+import type { Chance } from '../harness/chance.ts'
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string']
 const LOGICAL = [

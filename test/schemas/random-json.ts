@@ -1,4 +1,4 @@
-import type { Chance } from '../../harness/chance.ts'
+import type { Chance } from '../harness/chance.ts'
 
 const NAMES = ['a', 'b', 'x1']
 const SCALARS = [null, true, false, 0, 1, 2, 3, 4, 6, -1, 1.5, 2.5, '', 'a', 'ab', 'abc', 'b']

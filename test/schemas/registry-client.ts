@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { ask } from '../../harness/http.ts'
 import type { Cluster } from '../../src/testing/types.ts'
+import { ask } from '../harness/http.ts'
 
 export const order = (...fields: object[]) => ({
   type: 'record',

@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePorts } from '../../harness/ports.ts'
-import { root } from '../../harness/program.ts'
-import { ForeignServer } from '../../harness/server-process.ts'
-import { until } from '../../harness/until.ts'
+import { freePorts } from '../harness/ports.ts'
+import { root } from '../harness/program.ts'
+import { ForeignServer } from '../harness/server-process.ts'
+import { until } from '../harness/until.ts'
 
 /** `.ci/keycloak` installs it. */
 const HOME = join(root, '.dmq', 'keycloak')

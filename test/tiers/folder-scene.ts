@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { runCommand } from '../../harness/cli.ts'
-import { createTopic, startKafkaCluster } from '../../harness/kafka-cluster.ts'
-import type { NodeProcess } from '../../harness/node-process.ts'
-import { EVICTING } from '../../harness/tiers.ts'
-import { until } from '../../harness/until.ts'
+import { runCommand } from '../harness/cli.ts'
+import type { Cluster } from '../harness/cluster.ts'
+import { createTopic, prepareKafkaCluster } from '../harness/kafka-cluster.ts'
+import type { NodeProcess } from '../harness/node-process.ts'
+import { EVICTING } from '../harness/tiers.ts'
+import { until } from '../harness/until.ts'
 import { isUploaded, write } from './scene.ts'
 
 /** Records of such a topic are uploaded within seconds, and stay on the disks. */
@@ -17,21 +18,19 @@ export async function startInFolder(
   brokers = 1,
   args: string[] = [],
   replicas = brokers,
-  release?: string,
 ) {
-  const cluster = await startKafkaCluster(
-    brokers,
-    args,
-    1,
-    undefined,
-    async ({ home, storage }) => {
-      for (const node of storage) node.env = { TIER_DIR: join(home, 'tier') }
-    },
-    release,
-  )
+  const cluster = await prepareInFolder(brokers, args)
+  await cluster.startAll()
   const assignments = [cluster.storage.slice(0, replicas).map(({ entry }) => entry.id)]
   await createTopic(cluster, 'x', { assignments, config })
+  return cluster
+}
+
+/** The same, without a topic and without starting it. */
+export async function prepareInFolder(brokers = 1, args: string[] = []) {
+  const cluster = await prepareKafkaCluster(brokers, args)
   const tier = join(cluster.home, 'tier')
+  for (const node of cluster.storage) node.env = { TIER_DIR: tier }
   const stop = (nodes = cluster.all) => Promise.all(nodes.map(node => node.end('SIGKILL')))
 
   /** Copies the data directories of stopped nodes. Returns a function that puts them back. */
@@ -91,9 +90,7 @@ export async function startInFolder(
   })
 }
 
-async function haveSavedMetadata({
-  storage,
-}: Awaited<ReturnType<typeof startKafkaCluster>>): Promise<boolean> {
+async function haveSavedMetadata({ storage }: Cluster): Promise<boolean> {
   const statuses = await Promise.all(
     storage
       .filter(({ running }) => running)

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
-import { InnerCluster } from '../../harness/inner-cluster.ts'
-import { produce } from '../../harness/kafka/apis.ts'
-import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { readAll } from '../../harness/kafka/read-all.ts'
-import { batch, produceRequest, record } from '../../harness/kafka/requests.ts'
-import { createTopic, kafkaPort, type Reachable } from '../../harness/kafka-cluster.ts'
-import { allEvicted } from '../../harness/tiers.ts'
-import { until } from '../../harness/until.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { InnerCluster } from '../harness/inner-cluster.ts'
+import { produce } from '../harness/kafka/apis.ts'
+import { RawClient } from '../harness/kafka/raw-client.ts'
+import { readAll } from '../harness/kafka/read-all.ts'
+import { batch, produceRequest, record } from '../harness/kafka/requests.ts'
+import { createTopic, kafkaPort, type Reachable } from '../harness/kafka-cluster.ts'
+import { allEvicted } from '../harness/tiers.ts'
+import { until } from '../harness/until.ts'
 
 export const HOUR_MS = 3_600_000
 export const TIERED = {

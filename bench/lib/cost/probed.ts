@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline'
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { numberIn } from '../../../harness/proc.ts'
+import { numberIn } from '../../../test/harness/proc.ts'
 import type { Figures } from '../rows.ts'
 
 const PREDICTABLE = [

@@ -1,7 +1,7 @@
 // One process of an application on BullMQ, for `bench/first-start.ts`. It reports when it is loaded, and begins at the next message.
 
 import { once } from 'node:events'
-import { peerClient } from '../../../harness/queue-peers.ts'
+import { peerClient } from '../../../test/harness/queue-peers.ts'
 
 export type Application = {
   readonly backend: string

@@ -1,5 +1,5 @@
-import { peerClient } from '../../../harness/queue-peers.ts'
-import { startRedis } from '../../../harness/redis.ts'
+import { peerClient } from '../../../test/harness/queue-peers.ts'
+import { startRedis } from '../../../test/harness/redis.ts'
 import type { BenchQueue, Value } from './jobs.ts'
 
 export type BullQueue = BenchQueue &

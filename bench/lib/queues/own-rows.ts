@@ -1,11 +1,11 @@
 // What only DMQ is asked: whether history, schedules and failures cost it anything.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { numberIn } from '../../../harness/proc.ts'
-import type { ServerProcess } from '../../../harness/server-process.ts'
-import { untilSteadily, within } from '../../../harness/until.ts'
 import type { SendOptions } from '../../../src/clients/queue-library/index.ts'
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
+import { numberIn } from '../../../test/harness/proc.ts'
+import type { ServerProcess } from '../../../test/harness/server-process.ts'
+import { untilSteadily, within } from '../../../test/harness/until.ts'
 import type { Figures } from '../rows.ts'
 import { request } from '../servers.ts'
 import type { DmqQueue, DmqQueues } from './dmq.ts'

@@ -1,6 +1,6 @@
 // Queues whose jobs are all in one state.
 
-import { until } from '../../../harness/until.ts'
+import { until } from '../../../test/harness/until.ts'
 import { request } from '../servers.ts'
 import type { DmqQueue, DmqQueues } from './dmq.ts'
 import { inBulks, MONTH_MS } from './own-rows.ts'

@@ -1,7 +1,7 @@
 // A worker in a process of its own. Its arguments are a `WorkerAddress` as JSON, and its concurrency. It is told a number of jobs, and
 // says when it has run them and their outcomes are confirmed.
 
-import { peerClient } from '../../../harness/queue-peers.ts'
+import { peerClient } from '../../../test/harness/queue-peers.ts'
 import type { Stop, WorkerAddress } from './jobs.ts'
 
 const address: WorkerAddress = JSON.parse(process.argv[2]!)

@@ -1,6 +1,5 @@
 // Looks into one queue, and retries and removes its jobs.
 
-import { phaseCountsOf } from '../../shared/protocol/rest/older-words.ts'
 import type { FindJobQuery } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -49,7 +48,7 @@ export async function cancelFlow(queue: NamedQueue, id: string): Promise<boolean
 export async function countJobs(queue: NamedQueue): Promise<JobCounts> {
   const view = await askQueue(queue, routes.describeQueueAtStorage, {}, queue.shared.nodes.answerMs)
   const { available, running, blocked, schedule, isComplete, isPaused } = view
-  const { retrying, completed, dead } = phaseCountsOf(view)
+  const { retrying, completed, dead } = view.phases
   const { unsent: _, nextDueAt: __, ...tracked } = view.tracked ?? {}
   return {
     available,

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../shared/base/backoff.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { Connection, Network, PeerProcess, Target } from '../../shared/io/network.ts'
 import type { Envelope } from '../raft/message.ts'
@@ -18,8 +19,7 @@ export type AcceptedStream = {
   readonly process?: PeerProcess | undefined
 }
 
-const RETRY_MS_MIN = 20
-const RETRY_MS_MAX = 500
+const RETRY_MS = { first: 20, max: 500 }
 
 /**
  * The streams to the other metadata nodes, dialled again whenever they break. Each node dials every other, and sends on
@@ -194,7 +194,7 @@ class Link {
   readonly #clock: Clock
   readonly #events: LinkEvents
   #connection: Connection
-  #retryMs = RETRY_MS_MIN
+  #failedDials = 0
   #retry: Timer | null = null
   #closed = false
   open = false
@@ -238,7 +238,7 @@ class Link {
         this.open = true
         this.fault = null
         this.protocol = protocol
-        this.#retryMs = RETRY_MS_MIN
+        this.#failedDials = 0
         this.#events.connected(nodeId)
       },
       frame: bytes => this.#events.frame(nodeId, bytes),
@@ -252,8 +252,7 @@ class Link {
     this.fault = reason
     if (this.#closed) return
     // A stream that was open is dialled again without delay: if the process at its other end is gone, that is known at once.
-    this.#redial(wasOpen ? 0 : this.#retryMs)
-    if (!wasOpen) this.#retryMs = Math.min(RETRY_MS_MAX, this.#retryMs * 2)
+    this.#redial(wasOpen ? 0 : backoffMs(RETRY_MS, this.#failedDials++))
     if (wasOpen) this.#events.disconnected(this.target.nodeId, reason)
     if (refused) this.#events.refused()
   }

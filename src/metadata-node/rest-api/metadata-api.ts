@@ -27,9 +27,9 @@ import {
   handleUndrain,
 } from './brokers/drain.ts'
 import { handleHeartbeat } from './brokers/heartbeat.ts'
-import { handleStorageControllerHeartbeat, handleStorageHeartbeat } from './brokers/older-heartbeats.ts'
 import { handleRegisterBroker } from './brokers/register-broker.ts'
 import { handleServiceHeartbeat } from './brokers/service-heartbeat.ts'
+import { handleStorageControllerHeartbeat, handleStorageHeartbeat } from './brokers/storage-heartbeats.ts'
 import { handleUnregisterBroker } from './brokers/unregister-broker.ts'
 import { handleAllocateProducerIds } from './clients/allocate-producer-ids.ts'
 import {

@@ -1,5 +1,5 @@
 import type { Measures } from '../../metadata-node/consensus/measures.ts'
-import type { Exposition } from './exposition.ts'
+import type { Exposition } from '../../shared/base/exposition.ts'
 
 /** Metrics of writes and reads on their way through the log, of the log itself, and of its snapshots. */
 export function consensusMetrics(exposition: Exposition, measures: Measures): void {

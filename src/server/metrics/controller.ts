@@ -1,5 +1,5 @@
 import type { Controller } from '../../metadata-node/controller/controller.ts'
-import type { Exposition } from './exposition.ts'
+import type { Exposition } from '../../shared/base/exposition.ts'
 
 type Watched = Pick<Controller, 'dutiesOrNull' | 'heartbeats' | 'pushCounts'>
 

@@ -1,6 +1,6 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { Coordinators } from '../../storage-node/coordinators/coordinators.ts'
 import type { GroupCoordinator } from '../../storage-node/coordinators/groups/group-coordinator.ts'
-import type { Exposition } from './exposition.ts'
 
 export function coordinatorMetrics(exposition: Exposition, { groups, lostTransactions }: Coordinators): void {
   groupMetrics(exposition, groups)

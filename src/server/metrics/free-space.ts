@@ -1,5 +1,5 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { FreeSpaceWatch } from '../../shared/io/free-space-watch.ts'
-import type { Exposition } from './exposition.ts'
 
 /** Metrics of the space on the disk of the log. */
 export function freeSpaceMetrics(

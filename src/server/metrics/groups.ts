@@ -1,5 +1,5 @@
 import type { GroupLag, TopicLag } from '../../metadata-node/insight/figures/round.ts'
-import type { Exposition } from './exposition.ts'
+import type { Exposition } from '../../shared/base/exposition.ts'
 
 /** The lag of all consumer groups. It comes from the survey, since a group's coordinator does not lead its partitions. */
 export function groupLagMetrics(exposition: Exposition, read: () => readonly GroupLag[]): void {

@@ -1,8 +1,8 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { RequestServer } from '../../shared/io/request-server.ts'
 import type { KafkaApi } from '../../storage-node/kafka-api/kafka-api.ts'
 import type { FetchSessions } from '../../storage-node/kafka-api/records/fetch-sessions.ts'
 import type { Records } from '../../storage-node/records/records.ts'
-import type { Exposition } from './exposition.ts'
 
 type Watched = {
   readonly api: Pick<KafkaApi, 'latencies'>

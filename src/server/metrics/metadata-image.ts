@@ -1,7 +1,7 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { BrokerStatus } from '../../shared/metadata/broker.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import type { PartitionHealth } from '../../shared/metadata/table/partition-scan.ts'
-import type { Exposition } from './exposition.ts'
 
 const STATUSES: readonly BrokerStatus[] = ['ONLINE', 'DRAINING', 'SHUTTING_DOWN', 'OFFLINE']
 

@@ -1,5 +1,5 @@
 import type { MirrorLag } from '../../metadata-node/mirror/follower.ts'
-import type { Exposition } from './exposition.ts'
+import type { Exposition } from '../../shared/base/exposition.ts'
 
 /** Metrics of the SQL mirror. `lag` returns null on a node that is not the controller: it mirrors nothing. */
 export function mirrorMetrics(exposition: Exposition, mirror: { lag(): MirrorLag | null }): void {

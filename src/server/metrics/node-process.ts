@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { constants, monitorEventLoopDelay, PerformanceObserver } from 'node:perf_hooks'
+import type { Exposition } from '../../shared/base/exposition.ts'
 import { Histogram } from '../../shared/base/histogram.ts'
-import type { Exposition } from './exposition.ts'
 
 const RESOLUTION_MS = 10
 const WINDOW_MS = 30_000

@@ -1,5 +1,5 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { Readiness } from '../../shared/rest/operations/endpoint.ts'
-import type { Exposition } from './exposition.ts'
 
 /** Metrics that tell which process this is, and whether it is ready. */
 export function nodeMetrics(

@@ -1,6 +1,6 @@
+import type { Exposition, Labels } from '../../shared/base/exposition.ts'
 import type { Broker } from '../../storage-node/broker/broker.ts'
 import type { LocalPartition } from '../../storage-node/broker/local-partition.ts'
-import type { Exposition, Labels } from './exposition.ts'
 
 type Watched = Pick<Broker, 'replicas' | 'clusterView' | 'keptLogs' | 'writeFault'>
 

@@ -1,10 +1,9 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
-import { phaseCountsOf } from '../../shared/protocol/rest/older-words.ts'
 import { cancelledIn, isAtLimit, stuckKeyMsOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Jobs } from '../../storage-node/delivery/jobs.ts'
 import type { LedSchedule } from '../../storage-node/delivery/leader/led-schedule.ts'
-import type { Exposition } from './exposition.ts'
 
 /** The state of all queues. It comes from the survey, since a queue without workers has no leader that has loaded it. */
 export function queueMetrics(exposition: Exposition, read: () => readonly QueueRow[]): void {
@@ -17,7 +16,7 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
     },
     tell => {
       for (const row of queues()) {
-        const counts = phaseCountsOf(row)
+        const counts = row.phases
         for (const phase of PHASES)
           if (counts[phase] !== null) tell(counts[phase], { queue: row.name, phase })
       }

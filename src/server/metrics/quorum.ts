@@ -1,6 +1,6 @@
 import type { Consensus } from '../../metadata-node/consensus/consensus.ts'
 import type { RoleName, VoterStatus } from '../../metadata-node/raft/status.ts'
-import type { Exposition } from './exposition.ts'
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { LeadershipWatch } from './leadership-watch.ts'
 
 const ROLES: readonly RoleName[] = ['FOUNDING', 'FOLLOWER', 'CANDIDATE', 'LEADER']

@@ -1,5 +1,5 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { Registry } from '../../storage-node/registry/registry.ts'
-import type { Exposition } from './exposition.ts'
 
 export function registryMetrics(exposition: Exposition, registry: Registry): void {
   exposition.gauge(

@@ -1,5 +1,5 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { RequestMeasures } from '../../shared/http/request-measures.ts'
-import type { Exposition } from './exposition.ts'
 
 export function requestMetrics(exposition: Exposition, requests: RequestMeasures): void {
   exposition.counters(

@@ -1,7 +1,7 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import { AUDIT_KINDS } from '../../shared/security/audit.ts'
 import { SECURE } from '../../shared/security/mode.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
-import type { Exposition } from './exposition.ts'
 
 export function securityMetrics(scrape: Exposition, { security, watch }: NodeSecurity): void {
   scrape.gauges(

@@ -1,5 +1,5 @@
 import type { Lookout } from '../../metadata-node/insight/overview/lookout.ts'
-import type { Exposition } from './exposition.ts'
+import type { Exposition } from '../../shared/base/exposition.ts'
 
 const STATES = ['UP', 'BEHIND', 'DOWN'] as const
 

@@ -1,4 +1,4 @@
-import type { Exposition } from './exposition.ts'
+import type { Exposition } from '../../shared/base/exposition.ts'
 
 /** Connections that storage nodes keep open with the controller; counts are since the process started. */
 export type LinkStatus = { readonly open: number; readonly opened: number; readonly closed: number }

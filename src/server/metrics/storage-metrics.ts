@@ -1,7 +1,7 @@
+import { Exposition } from '../../shared/base/exposition.ts'
 import type { RequestMeasures } from '../../shared/http/request-measures.ts'
 import type { StorageNode } from '../../storage-node/node/storage-node.ts'
 import { VERSION } from '../version.ts'
-import { Exposition } from './exposition.ts'
 import { nodeMetrics } from './node.ts'
 import { nodeProcessMetrics } from './node-process.ts'
 import { requestMetrics } from './requests.ts'

@@ -1,5 +1,5 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { StorageNode } from '../../storage-node/node/storage-node.ts'
-import type { Exposition } from './exposition.ts'
 import { versionMetrics } from './metadata-image.ts'
 
 const STATUSES = ['STARTING', 'ONLINE', 'DRAINING', 'SHUTTING_DOWN', 'OFFLINE']

@@ -1,7 +1,7 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { Records } from '../../storage-node/records/records.ts'
 import type { AssembledNode } from '../storage/assembly.ts'
 import { coordinatorMetrics } from './coordinators.ts'
-import type { Exposition } from './exposition.ts'
 import { kafkaMetrics, recordsMetrics } from './kafka.ts'
 import { partitionLogMetrics } from './partition-logs.ts'
 import { deliveryMetrics } from './queues.ts'

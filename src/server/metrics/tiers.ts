@@ -1,6 +1,6 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { Broker } from '../../storage-node/broker/broker.ts'
 import type { TieredPartition } from '../../storage-node/broker/tiers/tiered-partition.ts'
-import type { Exposition } from './exposition.ts'
 
 const OF_PARTITIONS: readonly { name: string; help: string; read: (tier: TieredPartition) => number }[] = [
   {

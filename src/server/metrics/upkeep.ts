@@ -1,7 +1,7 @@
+import type { Exposition } from '../../shared/base/exposition.ts'
 import type { Broker } from '../../storage-node/broker/broker.ts'
 import type { Records } from '../../storage-node/records/records.ts'
 import type { RecordsHealth } from '../storage/records-health.ts'
-import type { Exposition } from './exposition.ts'
 
 type Watched = {
   readonly broker: Pick<Broker, 'replicas' | 'compactor'>

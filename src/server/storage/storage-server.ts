@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
+import { onFallback } from '../../shared/base/fallbacks.ts'
 import { pool } from '../../shared/base/memory-pool.ts'
 import { servedUrl } from '../../shared/base/node-address.ts'
 import { RequestMeasures } from '../../shared/http/request-measures.ts'
@@ -166,6 +167,13 @@ export async function startStorageServer(
   void warnOfOpenListeners(secured.listeners, security.mode, log)
   void nodeSecurity.warnIfOpen(host)
   void tellIfAlone(app, self, services, log)
+  onFallback(path =>
+    log(
+      'warn',
+      'node.slow',
+      `Node ${process.version} lacks what DMQ needs for ${path}, so this node is slower. Run it on Node 24`,
+    ),
+  )
 
   const saved = new SavedAuditEvents(disk, setup.folder)
   const auditShipper = new AuditShipper({

@@ -279,6 +279,11 @@ export const LOG_EVENTS = {
     'storage',
     'The event loop is busy while cores are idle: another storage node on this machine would pay.',
   ),
+  'node.slow': event(
+    'warn',
+    'storage',
+    'This version of Node lacks something that a fast path needs. The node works, but is slower.',
+  ),
   'peer.connected': event('debug', 'metadata', 'A stream to another metadata node is open.'),
   'peer.gone': event('debug', 'metadata', 'Another metadata node refuses connections: its process is gone.'),
   'peer.lost': event(

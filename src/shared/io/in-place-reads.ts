@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { fellBack } from '../base/fallbacks.ts'
 
 /** With less space than this in the target, a read goes to {@link SHARED}: it can then bring the next message, too. */
 const TARGET_BYTES_MIN = 16 * 1024
@@ -28,8 +29,11 @@ export function readInPlace(socket: Socket, reader: InPlaceReader): boolean {
     symbols.find(one => one.description === name),
   )
   const handle = internals._handle
-  if (!buffer || !next || !callback || handle?.useUserBuffer === undefined || socket.readableLength > 0)
+  if (handle == null || socket.readableLength > 0) return false
+  if (!buffer || !next || !callback || handle.useUserBuffer === undefined) {
+    fellBack('reads into own buffers')
     return false
+  }
 
   internals[buffer] = SHARED
   internals[next] = (): Buffer => {

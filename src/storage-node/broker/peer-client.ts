@@ -1,4 +1,5 @@
 import { assert } from '../../shared/base/assert.ts'
+import { backoffMs } from '../../shared/base/backoff.ts'
 import { KeyedSemaphore, Semaphore } from '../../shared/base/semaphore.ts'
 import type { TopicIdPartition } from '../../shared/base/topic-partition.ts'
 import { type Clock, sleep, timeoutOf, within } from '../../shared/io/clock.ts'
@@ -101,11 +102,14 @@ export class PeerClient {
   ): Promise<Result | Unknown> {
     const { clock } = this.#parts
     const began = clock.monotonic()
-    for (let backoffMs = BACKOFF_MS.first; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS.max)) {
+    for (let pauses = 0; ; pauses++) {
       const result = await attempt()
       const elapsedMs = clock.monotonic() - began
       if (result !== UNKNOWN || elapsedMs >= timeoutOf(clock, timeoutMs) || this.#isStopped) return result
-      await sleep(clock, elapsedMs < 2 * RETRY_TIMEOUT_MS ? backoffMs : BACKOFF_MS.inLongOutage)
+      await sleep(
+        clock,
+        elapsedMs < 2 * RETRY_TIMEOUT_MS ? backoffMs(BACKOFF_MS, pauses) : BACKOFF_MS.inLongOutage,
+      )
     }
   }
 

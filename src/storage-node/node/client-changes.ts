@@ -96,8 +96,8 @@ export class ClientChanges {
     const timeoutMs = Math.max(...some.map(one => one.timeoutMs))
     const answer =
       some.length < 2 ? null : await this.#send(batchOf(some.map(({ request }) => request)), timeoutMs)
-    // A controller of an older release has no such endpoint. And one change that is malformed must not fail the others.
-    const goesAlone = answer === null || ['NOT_FOUND', 'INVALID_REQUEST'].includes(answer.failure?.code ?? '')
+    // One change that is malformed must not fail the others.
+    const goesAlone = answer === null || answer.failure?.code === 'INVALID_REQUEST'
     for (const [i, { request, timeoutMs, resolve }] of some.entries()) {
       if (goesAlone) resolve(this.#send(request, timeoutMs))
       else

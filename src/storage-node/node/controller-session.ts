@@ -1,3 +1,4 @@
+import { backoffMs } from '../../shared/base/backoff.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import {
   bodyBytesMax,
@@ -28,8 +29,7 @@ type Parts = {
   readonly keyShown?: (url: string, finding: KeyFinding) => void
 }
 
-const RETRY_MS_MIN = 200
-const RETRY_MS_MAX = 10_000
+const RETRY_MS = { first: 200, max: 10_000 }
 
 /** One dialled session; once it is over, nothing about it counts any more. */
 type Dialled = { readonly url: string; readonly hello: Hello; close(reason: string): void }
@@ -86,7 +86,7 @@ export class ControllerSession {
         this.#dialled = null
         this.#session = null
 
-        const delayMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(this.#failures, 10))
+        const delayMs = backoffMs(RETRY_MS, this.#failures)
         this.#failures += 1
         this.#retryAt = wasOpen ? 0 : clock.monotonic() + delayMs
 

@@ -10,7 +10,7 @@ const AGAIN_MS = 2_000
 /**
  * Checks whether this node has the controller's cluster key. Registration and heartbeats do not prove it; every answer to a
  * dialled session does. So the node asks for one before it registers anything. A node that has never had the key says nothing
- * more to the controller until it has. If the key is not shown (an older release, a proxy that lets no session through), the
+ * more to the controller until it has. If the key is not shown (as behind a proxy that lets no session through), the
  * node goes on as if the key were right.
  */
 export class KeyCheck {

@@ -104,7 +104,7 @@ export class MetadataSenders {
     return now - first < LATE_MS
   }
 
-  /** Checks a push that names no process, by the address of its controller: one of a release before 0.5, or one made by hand. */
+  /** Checks a push that names no process, by the address of its controller: one that was made by hand. */
   async checkPush(
     sender: Sender | undefined,
     { clusterId, controllerId, controllerUrl, controllerTerm }: StorageUpdate,

@@ -158,7 +158,7 @@ export class Registration {
       host,
       port,
       rack,
-      // Controllers of earlier releases refuse the field, and the first broker of a machine does not need it.
+      // The first broker of a machine names that machine by its own id.
       ...(hostId === brokerId ? {} : { hostId }),
       incarnationId: this.#incarnationId,
       ...(listeners === undefined ? {} : { listeners: listeners() }),

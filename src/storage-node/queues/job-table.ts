@@ -62,7 +62,6 @@ export class JobTable {
     this.#changed = before === undefined ? new Set() : before.#changed
     this.#newDeaths = before === undefined ? [] : before.#newDeaths
     this.#newEnds = before === undefined ? null : before.#newEnds
-    if (before?.rules.consumerEnds === 'remembered') this.#storeAllEnds()
     this.#stored = before === undefined ? state.progress : before.#stored
 
     // A running job heads the line of its key, even if an earlier one was redriven.
@@ -122,9 +121,8 @@ export class JobTable {
   }
 
   rememberEnd(end: ConsumerEnd, offset: number): void {
-    if (this.rules.consumerEnds === 'ignored') return
+    if (!this.rules.storesConsumerEnds) return
     this.state.ends.add(end, offset)
-    if (this.rules.consumerEnds !== 'stored') return
     this.#newEnds ??= new ConsumerEnds()
     if (this.#newEnds !== 'all') this.#newEnds.add(end, offset)
   }
@@ -138,12 +136,8 @@ export class JobTable {
 
   /** Forgets the ends from an offset on, where the log has other records now. */
   cutEnds(offset: number): void {
-    this.#storeAllEnds()
+    if (this.rules.storesConsumerEnds && this.state.ends.size > 0) this.#newEnds = 'all'
     this.state.ends.cut(offset)
-  }
-
-  #storeAllEnds(): void {
-    if (this.rules.consumerEnds === 'stored' && this.state.ends.size > 0) this.#newEnds = 'all'
   }
 
   #takeEnds(): EndsChange | undefined {

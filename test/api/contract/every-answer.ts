@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ask } from '../../../harness/http.ts'
+import { ask } from '../../harness/http.ts'
 import { assertError, METADATA, raftStatus, STORAGE, send, unchanged } from '../contract.ts'
 import {
   at,

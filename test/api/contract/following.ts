@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ask } from '../../../harness/http.ts'
-import { until } from '../../../harness/until.ts'
+import { ask } from '../../harness/http.ts'
+import { until } from '../../harness/until.ts'
 import { assertError, STORAGE } from '../contract.ts'
 import { at, cluster, controller, created, fieldsOf, follower, write } from './shared-cluster.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { until } from '../../../harness/until.ts'
+import { until } from '../../harness/until.ts'
 import { assertError } from '../contract.ts'
 import { at, controller, follower, fresh, write } from './shared-cluster.ts'
 

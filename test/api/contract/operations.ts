@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ask } from '../../../harness/http.ts'
 import { PIECES } from '../../../src/shared/protocol/rest/copy-schemas.ts'
+import { ask } from '../../harness/http.ts'
 import { cluster, controller } from './shared-cluster.ts'
 
 test('a process says that it lives, and whether it is ready', async () => {

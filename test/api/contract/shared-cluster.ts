@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { after, before } from 'node:test'
-import { Cluster } from '../../../harness/cluster.ts'
-import type { Answer } from '../../../harness/http.ts'
-import type { NodeProcess } from '../../../harness/node-process.ts'
+import { Cluster } from '../../harness/cluster.ts'
+import type { Answer } from '../../harness/http.ts'
+import type { NodeProcess } from '../../harness/node-process.ts'
 import { METADATA, send, settled } from '../contract.ts'
 
 /** The cluster that all parts of the contract use: three metadata nodes and two storage nodes. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ask } from '../../../harness/http.ts'
-import { until } from '../../../harness/until.ts'
+import { ask } from '../../harness/http.ts'
+import { until } from '../../harness/until.ts'
 import { assertError, raftStatus, STORAGE, send, sendProved, settled } from '../contract.ts'
 import { cluster, controller, created, fieldsOf } from './shared-cluster.ts'
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Answer, ask } from '../../../harness/http.ts'
-import type { NodeProcess } from '../../../harness/node-process.ts'
-import { until } from '../../../harness/until.ts'
 import { readImageStream } from '../../../src/storage-node/node/copy/image-stream.ts'
+import { type Answer, ask } from '../../harness/http.ts'
+import type { NodeProcess } from '../../harness/node-process.ts'
+import { until } from '../../harness/until.ts'
 import { assertError, assertSound, METADATA, sendProved } from '../contract.ts'
 import { cluster, controller, follower } from './shared-cluster.ts'
 

@@ -1,8 +1,8 @@
 import { after, before, test } from 'node:test'
-import { Cluster } from '../../../harness/cluster.ts'
-import { ask } from '../../../harness/http.ts'
-import type { NodeProcess } from '../../../harness/node-process.ts'
-import { until } from '../../../harness/until.ts'
+import { Cluster } from '../../harness/cluster.ts'
+import { ask } from '../../harness/http.ts'
+import type { NodeProcess } from '../../harness/node-process.ts'
+import { until } from '../../harness/until.ts'
 import { assertSound, METADATA, settled, unchanged } from '../contract.ts'
 
 /** Options of the nodes under attack. */

@@ -1,11 +1,11 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
-import type { Chance } from '../../../harness/chance.ts'
 import {
   checksumOf,
   type InTransaction,
   TRANSACTIONAL,
 } from '../../../src/shared/protocol/kafka/record-batch.ts'
 import { recordBytes, sealedBatch } from '../../../src/shared/protocol/kafka/records.ts'
+import type { Chance } from '../../harness/chance.ts'
 import { noise } from './frames.ts'
 
 const [PLAIN, GZIP, SNAPPY, LZ4, ZSTD] = [0, 1, 2, 3, 4]

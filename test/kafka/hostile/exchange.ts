@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { RawClient } from '../../../harness/kafka/raw-client.ts'
-import { until } from '../../../harness/until.ts'
 import type { AnyApi } from '../../../src/shared/protocol/kafka/apis/api.ts'
 import { LISTED_APIS } from '../../../src/storage-node/kafka-api/kafka-api.ts'
+import { RawClient } from '../../harness/kafka/raw-client.ts'
+import { until } from '../../harness/until.ts'
 import { frameOf } from './frames.ts'
 
 export const CLOSED = 'closed'

@@ -1,7 +1,7 @@
-import type { Chance } from '../../../harness/chance.ts'
 import type { AnyApi } from '../../../src/shared/protocol/kafka/apis/api.ts'
 import { encodeRequest } from '../../../src/shared/protocol/kafka/headers.ts'
 import { WireWriter } from '../../../src/shared/protocol/kafka/wire-writer.ts'
+import type { Chance } from '../../harness/chance.ts'
 
 /** A character that is sent as a byte which UTF-8 does not have. */
 export const NO_UTF8 = '\x7f'

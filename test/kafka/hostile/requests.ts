@@ -1,5 +1,4 @@
 import { serialize } from 'node:v8'
-import type { Chance } from '../../../harness/chance.ts'
 import type { Api } from '../../../src/shared/protocol/kafka/apis/api.ts'
 import {
   bool,
@@ -15,6 +14,7 @@ import {
   uuid,
 } from '../../../src/shared/protocol/kafka/fields.ts'
 import { writeAssignment } from '../../../src/shared/protocol/kafka/subscription.ts'
+import type { Chance } from '../../harness/chance.ts'
 import { lyingBatch } from './batches.ts'
 import { damaged } from './frames.ts'
 import { HOSTILE_FRACTIONS, HOSTILE_TEXTS, hostileNumbers, PLAUSIBLE } from './values.ts'

@@ -1,8 +1,8 @@
 // The rows of the table for the commands. Each names the queue as its application does.
 
 import assert from 'node:assert/strict'
-import { type Run, runDmq } from '../../../harness/cli.ts'
 import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
+import { type Run, runDmq } from '../../harness/cli.ts'
 import { hasFailed } from './calls.ts'
 import { JOB_NAME, REASON, RESULT } from './kinds.ts'
 import { becomes, type Cell, isGone, OTHER_WORDS, RETRIED, RETRIED_BY_FILTER, type Rows } from './table.ts'

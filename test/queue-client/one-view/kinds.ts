@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
-import { ask } from '../../../harness/http.ts'
-import { until } from '../../../harness/until.ts'
 import { dmqBackend, queueNameOf } from '../../../src/clients/bullmq-backend/index.ts'
 import type { Queue, SendOptions } from '../../../src/clients/queue-library/index.ts'
 import type { QueueOptions } from '../../../src/testing/index.ts'
 import { Application } from '../../bullmq/application.ts'
+import { ask } from '../../harness/http.ts'
+import { until } from '../../harness/until.ts'
 import { byKind, NEW_QUEUES } from '../kind.ts'
 import { HOUR_MS, PATIENTLY, type Scene } from '../scene.ts'
 

@@ -1,10 +1,10 @@
 // Runs checks on a job of each kind in each state, in queues of the run's kind.
 
 import { after, before, describe, test } from 'node:test'
-import { countDying } from '../../../harness/statuses.ts'
-import { until } from '../../../harness/until.ts'
 import type { JobPhase, Queue } from '../../../src/clients/queue-library/index.ts'
 import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
+import { countDying } from '../../harness/statuses.ts'
+import { until } from '../../harness/until.ts'
 import { holdsOn } from '../kind.ts'
 import { Scene } from '../scene.ts'
 import {

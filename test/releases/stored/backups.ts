@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { createTopic } from '../../../harness/kafka-cluster.ts'
 import { OddServer } from '../../copy/odd-server.ts'
+import { createTopic } from '../../harness/kafka-cluster.ts'
 import { LARGE, linesOf, numbered, produce } from './records.ts'
 import { Scene, type Subject } from './scene.ts'
 

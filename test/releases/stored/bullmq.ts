@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import * as bullmq from 'bullmq'
-import { until } from '../../../harness/until.ts'
 import { dmqBackend } from '../../../src/clients/bullmq-backend/index.ts'
 import { JOBS_ARE_TRACKED } from '../../../src/shared/metadata/features.ts'
 import { Application } from '../../bullmq/application.ts'
+import { until } from '../../harness/until.ts'
 import { configsOf, HOUR_MS } from './jobs.ts'
 import type { Scene, Subject } from './scene.ts'
 import { afterStall, errorOf, eventsOf, STATES } from './tracked-jobs.ts'

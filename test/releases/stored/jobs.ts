@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { until } from '../../../harness/until.ts'
 import { connect } from '../../../src/clients/queue-library/index.ts'
 import { SCHEDULES_KEEP_STATE, TOPICS_ARE_QUEUES } from '../../../src/shared/metadata/features.ts'
+import { until } from '../../harness/until.ts'
 import type { Scene, Subject } from './scene.ts'
 
 export const HOUR_MS = 3_600_000

@@ -1,9 +1,9 @@
 // The states of queues that a migration has to carry over, each in a queue of its own. A job's value says what is special about it.
 
 import assert from 'node:assert/strict'
-import { countDying } from '../../../harness/statuses.ts'
-import { until } from '../../../harness/until.ts'
 import type { Queue } from '../../../src/clients/queue-library/index.ts'
+import { countDying } from '../../harness/statuses.ts'
+import { until } from '../../harness/until.ts'
 import { DIRECT, QUIETLY } from './direct-jobs.ts'
 import { acknowledge, configsOf, connectTo, HOUR_MS, take } from './jobs.ts'
 import { produce } from './records.ts'

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import kafkajs from 'kafkajs'
-import { consumed, patientClient } from '../../../harness/kafka/kafkajs.ts'
-import { readAll } from '../../../harness/kafka/read-all.ts'
-import { createTopic } from '../../../harness/kafka-cluster.ts'
-import { allEvicted, EVICTING } from '../../../harness/tiers.ts'
-import { until } from '../../../harness/until.ts'
 import {
   BUCKETS_ARE_TIED,
   RECORDS_ARE_HELD,
   TOPICS_HAVE_TIERS,
 } from '../../../src/shared/metadata/features.ts'
+import { consumed, patientClient } from '../../harness/kafka/kafkajs.ts'
+import { readAll } from '../../harness/kafka/read-all.ts'
+import { createTopic } from '../../harness/kafka-cluster.ts'
+import { allEvicted, EVICTING } from '../../harness/tiers.ts'
+import { until } from '../../harness/until.ts'
 import type { Scene, Subject } from './scene.ts'
 
 const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' }

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { runCommand } from '../../../harness/cli.ts'
-import { Cluster } from '../../../harness/cluster.ts'
-import { ask, readFrom } from '../../../harness/http.ts'
-import type { NodeProcess } from '../../../harness/node-process.ts'
-import { freePorts } from '../../../harness/ports.ts'
-import { CLUSTER_KEY, main } from '../../../harness/program.ts'
-import { until } from '../../../harness/until.ts'
 import { RECORDS_ARE_HELD, TOPICS_HAVE_TIERS } from '../../../src/shared/metadata/features.ts'
+import { runCommand } from '../../harness/cli.ts'
+import { Cluster } from '../../harness/cluster.ts'
+import { ask, readFrom } from '../../harness/http.ts'
+import type { NodeProcess } from '../../harness/node-process.ts'
+import { freePorts } from '../../harness/ports.ts'
+import { CLUSTER_KEY, main } from '../../harness/program.ts'
+import { until } from '../../harness/until.ts'
 
 /** A program, the level of the data that it works on, and how far its date is from the real one. */
 export type Release = { readonly program: string; readonly level: number; readonly shiftMs: number }

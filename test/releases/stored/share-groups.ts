@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
-import { RawClient } from '../../../harness/kafka/raw-client.ts'
+import { describeShareGroupOffsets } from '../../../src/shared/protocol/kafka/apis/share-groups.ts'
+import { KAFKA_ERRORS } from '../../../src/shared/protocol/kafka/error-codes.ts'
+import { RawClient } from '../../harness/kafka/raw-client.ts'
 import {
   type Acknowledgement,
   ShareConsumer,
   type SharedRecord,
   sharedRecords,
-} from '../../../harness/kafka/share-consumer.ts'
-import { createTopic } from '../../../harness/kafka-cluster.ts'
-import { until } from '../../../harness/until.ts'
-import { describeShareGroupOffsets } from '../../../src/shared/protocol/kafka/apis/share-groups.ts'
-import { KAFKA_ERRORS } from '../../../src/shared/protocol/kafka/error-codes.ts'
+} from '../../harness/kafka/share-consumer.ts'
+import { createTopic } from '../../harness/kafka-cluster.ts'
+import { until } from '../../harness/until.ts'
 import { configsOf, connectTo } from './jobs.ts'
 import { LEVEL_OF_0_8 } from './queue-states.ts'
 import { produce } from './records.ts'

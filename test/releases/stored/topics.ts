@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { createTopic } from '../../../harness/kafka-cluster.ts'
 import { BROKERS_SHARE_CONFIGS } from '../../../src/shared/metadata/features.ts'
+import { createTopic } from '../../harness/kafka-cluster.ts'
 import type { Subject } from './scene.ts'
 
 export const topics: Subject = {

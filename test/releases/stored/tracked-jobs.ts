@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { storedStatus, storedStatuses } from '../../../harness/statuses.ts'
-import { until, within } from '../../../harness/until.ts'
 import { type Queue, Reject, type TrackedState } from '../../../src/clients/queue-library/index.ts'
 import { JOBS_ARE_TRACKED } from '../../../src/shared/metadata/features.ts'
+import { storedStatus, storedStatuses } from '../../harness/statuses.ts'
+import { until, within } from '../../harness/until.ts'
 import { configsOf, connectTo, HOUR_MS, take } from './jobs.ts'
 import type { Scene, Subject } from './scene.ts'
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { AuditShipper } from '../../../src/server/security/audit-shipper.ts'
 import { SavedAuditEvents } from '../../../src/server/security/saved-audit-events.ts'
 import type { HttpSender } from '../../../src/shared/io/http-client.ts'
 import { Audit } from '../../../src/shared/security/audit.ts'
 import type { AuditEvent } from '../../../src/shared/security/audit-event.ts'
+import { MemoryDisk } from '../../harness/disks/memory-disk.ts'
 import { FakeClock } from '../metadata-node/consensus/fake-clock.ts'
 import { Machine } from '../shared/metadata/machine.ts'
 

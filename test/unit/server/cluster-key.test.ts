@@ -4,10 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { needsPosix } from '../../../harness/platform.ts'
 import { reloadClusterKey } from '../../../src/server/options/cluster-key.ts'
 import { authorize, ClusterKey } from '../../../src/shared/io/cluster-key.ts'
 import { readClusterKey } from '../../../src/shared/io/cluster-key-file.ts'
+import { needsPosix } from '../../harness/platform.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-key-'))
 after(() => rmSync(home, { recursive: true }))

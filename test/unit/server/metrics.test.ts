@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { parseExposition, sampleOf } from '../../../harness/exposition-format.ts'
-import { Exposition } from '../../../src/server/metrics/exposition.ts'
 import { LeadershipWatch } from '../../../src/server/metrics/leadership-watch.ts'
 import { mirrorMetrics } from '../../../src/server/metrics/mirror.ts'
 import { sessionLinkMetrics } from '../../../src/server/metrics/session-links.ts'
+import { Exposition } from '../../../src/shared/base/exposition.ts'
 import { Histogram } from '../../../src/shared/base/histogram.ts'
 import { documented } from '../../api/metrics-page.ts'
+import { parseExposition, sampleOf } from '../../harness/exposition-format.ts'
 import { FakeClock } from '../metadata-node/consensus/fake-clock.ts'
 
 describe('a histogram', () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batch, record, TIME } from '../../../harness/kafka/requests.ts'
 import { MemoryBucket } from '../../../src/shared/io/memory-bucket.ts'
 import { nodeClock } from '../../../src/shared/io/node-clock.ts'
 import { NO_TIER } from '../../../src/shared/metadata/tier.ts'
@@ -16,6 +15,7 @@ import { Replacements } from '../../../src/storage-node/tiers/replacements.ts'
 import { SegmentTree } from '../../../src/storage-node/tiers/segment-tree.ts'
 import { SegmentUpload } from '../../../src/storage-node/tiers/segment-upload.ts'
 import { DamagedObject, TierStore } from '../../../src/storage-node/tiers/tier-store.ts'
+import { batch, record, TIME } from '../../harness/kafka/requests.ts'
 
 const limits = { ...TIER_LIMITS, groupSize: 4, pageKeys: 3 }
 const BATCH_BYTES = batch([record('v')]).length

@@ -122,11 +122,9 @@ async function ask(command: Command, body: PlanBody, condition: string): Promise
 }
 
 function planText(view: PlanView, condition: string): string {
-  const { changed, newLeaders, version } = view
+  const { changed, newLeaders, version, notes } = view
   if (view.moves !== undefined) return decommissionText(view, condition)
 
-  // Controllers of earlier releases send no notes.
-  const notes = view.notes ?? []
   const head = [`If ${condition} (planned on version ${version}, nothing is done):`, ...notes].join('\n\n')
   if (changed.count === 0 && view.refused.length === 0)
     return notes.length > 0 ? head : `${head}\n\nno partition would change.`

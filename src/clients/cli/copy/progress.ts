@@ -2,6 +2,7 @@ import { createServer, type Server } from 'node:http'
 import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { FatalError, messageOf } from '../../../shared/base/errors.ts'
+import { Exposition, type Metric } from '../../../shared/base/exposition.ts'
 import { plainHost } from '../../../shared/base/node-address.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import { HTTP_SOCKETS, listenAtAll } from '../../../shared/io/listen.ts'
@@ -70,32 +71,27 @@ export async function serveMetrics(
   { hostname, port }: URL,
   lookedAt: () => number,
 ): Promise<Server> {
+  const metrics = new Exposition()
+  const now = metrics.once(() => progressOf(copy))
+  const metric = (name: string, help: string): Metric => ({ name: `dmq_copy_${name}`, help })
+  metrics.counter(metric('records_total', 'Records that this run has copied.'), () => now().records)
+  metrics.counter(metric('bytes_total', 'Their bytes.'), () => now().bytes)
+  metrics.gauge(
+    metric('lag_records', 'Offsets that were still to be copied at the last look.'),
+    () => now().lag,
+  )
+  metrics.gauge(
+    metric('lag_seconds', 'Age of the newest copied record of a partition that is behind, at most.'),
+    () => now().lagMs / 1_000,
+  )
+  metrics.gauge(metric('stopped', 'Topics and partitions that are copied no further.'), () => now().stopped)
+  metrics.gauge(
+    metric('last_round_timestamp_seconds', 'When a round of copying last got through.'),
+    () => lookedAt() / 1_000,
+  )
   const server = createServer(({ url }, response) => {
     if (url !== '/metrics') return void response.writeHead(404).end()
-    const { records, bytes, lag, lagMs, stopped } = progressOf(copy)
-    const rows = [
-      ['records_total', 'counter', 'Records that this run has copied.', records],
-      ['bytes_total', 'counter', 'Their bytes.', bytes],
-      ['lag_records', 'gauge', 'Offsets that were still to be copied at the last look.', lag],
-      [
-        'lag_seconds',
-        'gauge',
-        'Age of the newest copied record of a partition that is behind, at most.',
-        lagMs / 1_000,
-      ],
-      ['stopped', 'gauge', 'Topics and partitions that are copied no further.', stopped],
-      [
-        'last_round_timestamp_seconds',
-        'gauge',
-        'When a round of copying last got through.',
-        lookedAt() / 1_000,
-      ],
-    ] as const
-    const text = rows.map(
-      ([name, type, help, value]) =>
-        `# HELP dmq_copy_${name} ${help}\n# TYPE dmq_copy_${name} ${type}\ndmq_copy_${name} ${value}\n`,
-    )
-    response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(text.join(''))
+    response.writeHead(200, { 'content-type': metrics.contentType }).end([...metrics.lines()].join(''))
   })
   await listenAtAll(
     server,

@@ -4,7 +4,6 @@ import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { PHASES, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { ReasonCounts, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
-import { phaseCountsOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { sheet, table } from '../table.ts'
@@ -40,7 +39,7 @@ export function queuesText(queues: readonly QueueRow[]): string {
   return table(
     ['QUEUE', 'STATE', ...PHASES.map(phase => phase.toUpperCase()), 'OLDEST'],
     queues.map(queue => {
-      const counts = phaseCountsOf(queue)
+      const counts = queue.phases
       return [
         shownNameOf(queue),
         stateOf(queue),
@@ -101,7 +100,7 @@ export function queueText(queue: QueueView): string {
 function phaseRows(queue: QueueView): [string, string][] {
   const { schedule, letterTopic, isBullmq } = queue
   const dying = queue.dying - (queue.lettersOfDying ?? 0)
-  const counts = phaseCountsOf(queue)
+  const counts = queue.phases
   const held = queue.ofStatuses?.keys?.held ?? 0
   const next = schedule?.nextDueAt == null ? '' : `, the next at ${timeText(schedule.nextDueAt)}`
   const unwritten = dying <= 0 ? '' : `, ${dying} of them not written there yet`

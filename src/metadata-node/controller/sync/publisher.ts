@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../shared/base/backoff.ts'
 import { deferred } from '../../../shared/base/deferred.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { httpUrl } from '../../../shared/base/node-address.ts'
@@ -37,8 +38,7 @@ export type PushStatus = {
 
 type Push = typeof routes.receiveMetadata
 
-const RETRY_MS_MIN = 50
-const RETRY_MS_MAX = 5_000
+const RETRY_MS = { first: 50, max: 5_000 }
 /** Pause before a node that fetches the whole image is asked again whether it has it. */
 const REPAIR_RETRY_MS = 250
 const PUSH_TIMEOUT_MS = 5_000
@@ -250,7 +250,7 @@ export class Publisher {
     subscriber.lastAckAt = clock.epoch()
     subscriber.version = version
     subscriber.stateHash = stateHash
-    subscriber.retryAt = stuck ? clock.monotonic() + RETRY_MS_MIN : 0
+    subscriber.retryAt = stuck ? clock.monotonic() + RETRY_MS.first : 0
 
     if (stateHash !== null) this.#compare(subscriber, version, stateHash)
     if (subscriber.repair) subscriber.retryAt = clock.monotonic() + REPAIR_RETRY_MS
@@ -297,7 +297,7 @@ export class Publisher {
       events.pushFailed({ brokerId, url, reason })
     }
 
-    const delayMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(subscriber.failures, 10))
+    const delayMs = backoffMs(RETRY_MS, subscriber.failures)
     subscriber.retryAt = clock.monotonic() + delayMs
   }
 }

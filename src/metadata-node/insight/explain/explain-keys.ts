@@ -3,7 +3,6 @@
 import { durationText } from '../../../shared/base/duration.ts'
 import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
 import type { KEY_ORDERS, KeyList, KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
-import { phaseCountsOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { keyStopText } from '../../../shared/protocol/rest/texts/key-text.ts'
 import { advice } from './advice.ts'
@@ -28,7 +27,7 @@ function failingKeys(queue: QueueRow, { failures, largest }: KnownKeys): Finding
   // Keys with many dead jobs may fill the first list.
   const failing = [...failures.keys, ...largest.keys].filter(({ retrying }) => retrying >= RETRYING_MIN)
   if (failing.length === 0) return null
-  return finding('KEYS_FAIL', `${jobsWait(phaseCountsOf(queue).retrying, shownName(queue))} for a retry`, {
+  return finding('KEYS_FAIL', `${jobsWait(queue.phases.retrying, shownName(queue))} for a retry`, {
     because: toldOf('KEYS_FAIL', failing, ({ retrying }) => many(retrying, 'retrying job')).slice(
       0,
       KEYS_TOLD,

@@ -2,7 +2,7 @@ import type { Broker } from '../../../shared/metadata/broker.ts'
 
 /**
  * Returns how full a broker's disk is, as `df` says it: blocks that are reserved for root are left out, and the share is rounded up.
- * Nodes of earlier releases do not tell those blocks from used ones. Null: the broker reports no disk.
+ * A report without `diskBytesUsed` does not tell those blocks from used ones. Null: the broker reports no disk.
  */
 export function diskUsedPercent(resources: Broker['resources']): number | null {
   const { diskBytesTotal: total, diskBytesFree: free } = resources

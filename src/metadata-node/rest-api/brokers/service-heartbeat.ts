@@ -3,7 +3,7 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { ServiceHeartbeatBody } from '../../../shared/protocol/rest/sync-schemas.ts'
 import { isOfCluster, requireProof } from '../../../shared/rest/rights/key-proof.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
-import { serviceHeartbeatOfStorage } from './older-heartbeats.ts'
+import { serviceHeartbeatOfStorage } from './storage-heartbeats.ts'
 
 export const handleServiceHeartbeat = metadataEndpoint(routes.serviceHeartbeat, async (context, call) => {
   const { body } = call

@@ -79,7 +79,7 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
   return answer
 })
 
-/** Undefined: none is known. A queue whose schedule has no leader can still be deleted, and a coordinator of release 0.7 cannot tell. */
+/** Undefined: none is known. A queue whose schedule has no leader can still be deleted. */
 async function flowsThrough(context: Context, groupId: string): Promise<FlowsTouched | undefined> {
   const body = { action: 'purge', state: 'all', dryRun: true } as const
   const request = requestOf(routes.changeJobsAtStorage, { params: { groupId }, body })

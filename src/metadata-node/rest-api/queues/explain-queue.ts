@@ -24,7 +24,6 @@ export async function findingsOfQueue(
 ): Promise<Finding[]> {
   const queue = await queueOf(context, groupId, caller)
   const asking = requestOf(routes.showOldestJobsAtStorage, { params: { groupId } })
-  // A storage node of 0.7 does not know the route.
   const asked = queue.lag === 0 ? null : await askAbout(context, groupId, asking, caller).catch(refusalIn)
   const [jobs, whyUnknown] = asked instanceof DmqError ? [null, asked.message] : [asked, undefined]
   const schedule = queue.schedule?.refused

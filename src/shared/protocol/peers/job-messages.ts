@@ -200,7 +200,7 @@ export const dropJobs = binaryMessage({
     state: oneOf(DROPPED_STATES),
     ends: list(struct({ topicId: uuid, partition: i32, offset: i64 })),
   },
-  /** `counts`: for each of `ends`. A leader of release 0.7 tells none. */
+  /** `counts`: for each of `ends`. */
   response: { results: list(oneOf(CHANGE_RESULTS)), counts: list(i64).tagged(0, 0) },
 })
 

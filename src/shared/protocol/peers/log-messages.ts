@@ -18,7 +18,7 @@ export const compactedEnd = binaryMessage({
 
 /**
  * Reads records from any replica, whether it leads or not. If the request names their leader epoch, it gets uncommitted ones too: the
- * sender can tell by the epoch whether they are the same as its own. Releases before 0.3 give committed ones only.
+ * sender can tell by the epoch whether they are the same as its own.
  */
 export const readReplica = kafkaMessage({ name: 'committed', version: 17, isIdempotent: true, api: fetch })
 

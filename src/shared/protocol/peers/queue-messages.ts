@@ -83,18 +83,14 @@ export const listUnfinished = idempotent(
 )
 
 /** Fails if there may be no such share group. */
-export const checkQueue = idempotent(
-  'queue-check',
-  Subject,
-  Type.Object({ isNew: Type.Boolean(), hadConsumers: Type.Optional(Type.Boolean()) }),
-)
+export const checkQueue = idempotent('queue-check', Subject, Type.Object({ isNew: Type.Boolean() }))
 
 /** Makes the group if there is none. `movesToEnd`: the partitions that go on at their ends: `none`, the `new` ones without a state, or `all`. */
 export const startQueue = idempotent(
   'queue-start',
   Type.Object({ ...subject, movesToEnd: Type.Enum(['none', 'new', 'all']) }),
   Type.Object({
-    /** For `all`: the partitions with the jobs that they have lost by that. A coordinator of release 0.7 does not tell. */
+    /** For `all`: the partitions with the jobs that they have lost by that. */
     dropped: Type.Optional(Type.Array(QueuePartition)),
   }),
 )
@@ -133,7 +129,7 @@ export const inspectLogs = idempotent(
 
 /**
  * Asks for the records at `offsets`, and for the first `unmet` from `next` and `from` on that are not `removed`.
- * With `mayPause`, a response may end with an offset that has no record: the leader has read enough for one request, and has come so far.
+ * A response may end with an offset that has no record: the leader has read enough for one request, and has come so far.
  */
 export const peekRecords = idempotent(
   'queue-peek',
@@ -144,7 +140,8 @@ export const peekRecords = idempotent(
       from: Offset,
       unmet: Type.Integer(),
       removed: Type.Optional(Type.Array(Offset)),
-      mayPause: Type.Optional(Type.Boolean()),
+      /** A leader of release 0.8 goes on to the end without it. */
+      mayPause: Type.Literal(true),
     }),
   ),
   Type.Array(Nullable(Type.Array(Type.Tuple([Offset, Nullable(ShownRecord)])))),

@@ -159,14 +159,15 @@ export const listRepeats = jsonMessage({
   response: Nullable(RepeatList),
 })
 
-/** With `counts`, a leader after release 0.7 responds with this. `isDone` false: some jobs are left, and it is to be asked again. */
+/** `isDone` false: some jobs are left, and it is to be asked again. */
 const Cancelled = Type.Object({
   count: Type.Number(),
   freedIds: Type.Optional(Type.Number()),
   isDone: Type.Boolean(),
 })
 export type Cancelled = Static<typeof Cancelled>
-const OfSchedule = Type.Object({ topicId: Type.String(), counts: Type.Optional(Type.Boolean()) })
+/** A leader of release 0.8 responds with {@link Cancelled} only to `counts`. */
+const OfSchedule = Type.Object({ topicId: Type.String(), counts: Type.Literal(true) })
 
 /** Deletes all jobs of a schedule but the repeating ones; its leader then forgets them. Null: not now. */
 export const clearSchedule = jsonMessage({
@@ -174,16 +175,16 @@ export const clearSchedule = jsonMessage({
   version: 0,
   isIdempotent: true,
   request: OfSchedule,
-  response: Type.Union([Type.Literal(true), Type.Null(), Cancelled]),
+  response: Nullable(Cancelled),
 })
 
-/** Cancels the jobs that wait in a schedule. Taken ids and repeating jobs stay. False: some are left, and it is to be asked again. */
+/** Cancels the jobs that wait in a schedule. Taken ids and repeating jobs stay. False: not now. */
 export const cancelAllJobs = jsonMessage({
   name: 'schedule-cancel-all',
   version: 0,
   isIdempotent: true,
   request: OfSchedule,
-  response: Type.Union([Type.Boolean(), Cancelled]),
+  response: Type.Union([Type.Literal(false), Cancelled]),
 })
 
 /** Asks for the high watermark of a partition. -1: the node does not lead it. */

@@ -3,7 +3,6 @@
 import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { BulkAction, Purged } from './bulk-schemas.ts'
 import { PHASES_OF, type Phase, type StateFilter } from './job-phases.ts'
-import { phaseCountsOf } from './older-words.ts'
 import type { PurgedState } from './purge-schemas.ts'
 import { cancelledIn } from './queue-counts.ts'
 import type { QueueView } from './queue-view-schemas.ts'
@@ -43,7 +42,7 @@ export function previewOf(
   action: BulkAction,
   phases: readonly Phase[],
 ): { readonly tally: Tally; readonly spared: number } {
-  const counts = phaseCountsOf(queue)
+  const counts = queue.phases
   const leftOut: Tally =
     action === 'retry' ? { dead: cancelledIn(queue) } : (queue.ofStatuses?.nextRuns ?? {})
   const tally: Tally = {}

@@ -62,20 +62,3 @@ export function olderCountsOf(
     lettersOfDying,
   }
 }
-
-/** A node of release 0.6 tells a queue's counts only in the older words. */
-export function phaseCountsOf(queue: Omit<QueueRow, 'name'>): PhaseCounts {
-  const { phases, available, running, waiting: retrying, blocked, dying, dead, schedule, tracked } = queue
-  if (phases !== undefined) return phases
-  const scheduled = schedule === null ? 0 : schedule.count
-  const completed = scheduled === null ? null : (tracked?.completed ?? 0)
-  return {
-    scheduled,
-    available,
-    running,
-    retrying,
-    blocked,
-    completed,
-    dead: dead === null ? null : dead + dying,
-  }
-}

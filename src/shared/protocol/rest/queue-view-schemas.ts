@@ -20,7 +20,6 @@ const counts = {
 }
 export type JobCounts = Record<keyof typeof counts, number>
 
-/** Nodes of release 0.4 tell none of these. */
 const limitsAndTotals = {
   limitedBy: Type.Optional(
     Nullable(
@@ -178,7 +177,7 @@ export const QueueRow = Type.Object({
     }),
   ),
   isBullmq: flag("true: BullMQ decides on attempts and backoffs, and the queue's own do not apply"),
-  phases: Type.Optional(PhaseCounts),
+  phases: PhaseCounts,
   ofStatuses: Type.Optional(StatusCounts),
   coordinator: Type.Integer({ description: 'the id of the broker that coordinates its share group' }),
   topics: Type.Array(Type.String(), { description: 'the topics that hold its jobs' }),

@@ -6,7 +6,7 @@
 import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { Relative } from '../../protocol/rest/bulk-schemas.ts'
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
-import { olderCountsOf, phaseCountsOf, phasesOfRecords } from '../../protocol/rest/older-words.ts'
+import { olderCountsOf, phasesOfRecords } from '../../protocol/rest/older-words.ts'
 import { figuresOf, NO_COUNTS, phasesInSchedule, sumOfCounts } from '../../protocol/rest/queue-counts.ts'
 import type { FlowCounts, QueueRow, QueueView } from '../../protocol/rest/queue-view-schemas.ts'
 import type { TransactionView } from '../../protocol/rest/transaction-schemas.ts'
@@ -39,7 +39,7 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
   const seesTopics = row.topics.every(sees)
   const seesLetters = letterTopic === null || sees(letterTopic)
   const seesSchedule = schedule === null || sees(schedule.topic)
-  const all = phaseCountsOf(row)
+  const all = row.phases
   const phases = {
     ...(seesTopics ? all : NO_COUNTS),
     scheduled: seesSchedule ? all.scheduled : 0,
@@ -85,7 +85,7 @@ export function visibleRelatives(access: Access, all: readonly Relative[]): Rela
 export function visibleQueue(access: Access, queue: QueueView): QueueView {
   const partitions = visibleTopics(access, queue.partitions)
   const settings = access.sees(onGroup('DESCRIBE_CONFIGS', queue.name)) ? queue.settings : null
-  const { dead } = phaseCountsOf(queue)
+  const { dead } = queue.phases
   const phases = { ...sumOfCounts(phasesOfRecords(partitions), phasesInSchedule(queue)), dead }
   return visibleQueueRow(access, { ...queue, ...figuresOf(partitions, queue), phases, partitions, settings })
 }

@@ -119,8 +119,7 @@ export class LostObjects {
         ...ownerOf(this.#held),
         ranges: [...ranges],
       })
-      if (state === null)
-        return `broker ${brokerId} may have them, and does not answer, or is of an older release`
+      if (state === null) return `broker ${brokerId} may have them, and does not answer`
       if (state.isDone) return state.fault
     }
     throw new UnavailableRecords('this broker is stopping')

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../shared/base/backoff.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { type Clock, sleep } from '../../../shared/io/clock.ts'
 import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'
@@ -6,8 +7,7 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Partitions } from '../../transactions/transaction.ts'
 
-const RETRY_MS_MIN = 20
-const RETRY_MS_MAX = 1_000
+const RETRY_MS = { first: 20, max: 1_000 }
 
 /** Tells partitions how their transactions have ended, again and again until all of them know. */
 export class MarkerSender {
@@ -24,10 +24,10 @@ export class MarkerSender {
     let left = [...partitions].flatMap(([topic, some]) =>
       Array.from(some, partition => ({ topic, partition })),
     )
-    for (let retryMs = RETRY_MS_MIN; !isOver(); retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
+    for (let pauses = 0; !isOver(); pauses++) {
       left = await this.#tellLeaders(marker, left)
       if (left.length === 0) return
-      await sleep(this.#clock, retryMs)
+      await sleep(this.#clock, backoffMs(RETRY_MS, pauses))
     }
   }
 

@@ -92,15 +92,13 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
     const led = await ledOf(request.topicId)
     return led && listRepeats(led, request)
   })
-  broker.peers.serve(messages.cancelAllJobs, async ({ topicId, counts }) => {
+  broker.peers.serve(messages.cancelAllJobs, async ({ topicId }) => {
     const led = await ledOf(topicId)
-    const cancelled = led && (await cancelAll(led.schedule, broker.clock))
-    return (counts && cancelled) || cancelled?.isDone === true
+    return (led && (await cancelAll(led.schedule, broker.clock))) ?? false
   })
-  broker.peers.serve(messages.clearSchedule, async ({ topicId, counts }) => {
+  broker.peers.serve(messages.clearSchedule, async ({ topicId }) => {
     const led = await ledOf(topicId)
-    const cleared = led && (await clear(led, broker.clock))
-    return (counts && cleared) || cleared?.isDone || null
+    return led && clear(led, broker.clock)
   })
 }
 

@@ -1,8 +1,6 @@
-import { nullIfRefused } from '../../../shared/base/errors.ts'
 import type { RecordFate } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Row } from '../../queues/table/status-table.ts'
 import { findingOf } from '../../queues/tracked/finding.ts'
 import { type Active, isInQueue, type Queued } from '../../queues/tracked/status.ts'
@@ -75,12 +73,11 @@ export class Reconciler {
 
   async #check(rows: readonly Row[]): Promise<Reconciled> {
     const all = await this.#inspect(rows, false)
-    const hasSilentEnds = all.some(({ fate }) => fate === 'finished') && (await this.#hasSilentEnds())
     const isPurging = this.#store.broker.clock.monotonic() < this.#repairsAt
     const found = all.flatMap(job => {
       // A record that a purge has dropped was waiting.
-      const fate = isPurging && job.fate === 'finished' && hasSilentEnds === false ? 'waiting' : job.fate
-      const finding = findingOf(job.status, fate, hasSilentEnds)
+      const fate = isPurging && job.fate === 'finished' ? 'waiting' : job.fate
+      const finding = findingOf(job.status, fate)
       return finding === null ? [] : [{ ...job, finding }]
     })
 
@@ -108,8 +105,6 @@ export class Reconciler {
    * status does not know of a share consumer. Resolves with whether all are out.
    */
   async recall(): Promise<boolean> {
-    // A crash between the two steps would leave records that pass for accepted.
-    if ((await this.#hasSilentEnds()) !== false) return false
     const rows = this.#store.table.slice('offered')
     this.#recalled = new Set(rows.map(({ offset }) => offset))
     try {
@@ -149,19 +144,5 @@ export class Reconciler {
     })
     const fates = new Map(asked.map((job, i) => [job, answers[i]!]))
     return jobs.map(job => ({ row: job.row, status: job.status, fate: fates.get(job) ?? 'lost' }))
-  }
-
-  /** Resolves with whether a share consumer can have accepted a record without a trace; null: that is not known now. */
-  async #hasSilentEnds(): Promise<boolean | null> {
-    const { rules, broker, queue: group } = this.#store
-    if (rules.consumerEnds === 'stored') return false
-    const coordinator = broker.peerClient.coordinatorOf(group)
-    if (typeof coordinator !== 'number') return coordinator === 'noPartition' ? false : null
-    const checked = await broker.peerClient
-      .askOnce(coordinator, messages.checkQueue, { group })
-      .catch(nullIfRefused)
-    if (checked === null || checked === UNKNOWN) return null
-    // A coordinator of release 0.6 does not say.
-    return checked.hadConsumers ?? true
   }
 }

@@ -42,7 +42,7 @@ function fateOf({ log, partition }: SharePartitionLeader, offset: number): Recor
 
 /**
  * Checks an end against the record itself. After a restore or an unclean election the offset may have another record, and the queue also
- * finishes an offset whose record was given up or compacted away. `run` empty: a node of release 0.6 asks.
+ * finishes an offset whose record was given up or compacted away. `run` empty: the status names no run.
  */
 async function checked(
   share: SharePartitionLeader,

@@ -65,8 +65,7 @@ export class CoordinatorSide {
     broker.peers.serve(messages.checkQueue, async ({ group }) => {
       const groups = await this.#groupsWith(group)
       check(group, groups.creationFault(group))
-      const known = groups.group(group)
-      return { isNew: known === undefined, hadConsumers: known?.hadMembers ?? false }
+      return { isNew: groups.group(group) === undefined }
     })
   }
 
@@ -232,7 +231,7 @@ export class CoordinatorSide {
       from,
       unmet: (wanted ?? 'available') === 'available' ? max - jobs.size : 0,
       removed: [...state.progress.removed],
-      mayPause: true,
+      mayPause: true as const,
     }
     const records = await this.#peek(topic, peek)
     if (records === null && peek.unmet + jobs.size > 0)

@@ -94,7 +94,7 @@ function backlogOf(
 type Peeked = [offset: number, record: ShownRecord | null][]
 
 async function peek(
-  { offsets, from, unmet, removed = [], mayPause = false }: RequestIn<typeof messages.peekRecords>[number],
+  { offsets, from, unmet, removed = [] }: RequestIn<typeof messages.peekRecords>[number],
   { held, source, next }: GroupLog,
   clock: Pick<Clock, 'monotonic'>,
 ): Promise<Peeked> {
@@ -104,7 +104,7 @@ async function peek(
   /** Resolves with the offset at which the next record may be; null: this request reads no more. */
   async function add(offset: number): Promise<number | null> {
     const known = source.known(offset)
-    if (known === undefined && (reads++ >= READS_MAX || (mayPause && clock.monotonic() >= end))) return null
+    if (known === undefined && (reads++ >= READS_MAX || clock.monotonic() >= end)) return null
     const piece = known ?? (await source.read(offset, 'scattered'))
     if (piece === null && offset < held.localStart)
       throw new DmqError('RECORDS_UNREADABLE', `offset ${offset} is in the bucket`)
@@ -115,8 +115,7 @@ async function peek(
     if (record !== null) found.push([offset, shownRecord(record)])
     return offset + 1
   }
-  // A coordinator of release 0.6 cannot go on.
-  const pausedAt = (offset: number): Peeked => (mayPause ? [...found, [offset, null]] : found)
+  const pausedAt = (offset: number): Peeked => [...found, [offset, null]]
 
   for (const offset of offsets) if ((await add(offset)) === null) return pausedAt(offset)
   const most = found.length + unmet

@@ -121,9 +121,7 @@ export class Queues {
 
   /** Lets a group go on at the ends of its topics, or of one. Resolves with its partitions, which count the jobs that are dropped. */
   async dropAll(group: string, topic?: string): Promise<readonly QueuePartition[]> {
-    // For a coordinator of release 0.7.
-    const { partitions } = await this.#ask(messages.describeQueue, { group, topic })
-    return (await this.#ask(messages.startQueue, { group, topic, movesToEnd: 'all' })).dropped ?? partitions
+    return (await this.#ask(messages.startQueue, { group, topic, movesToEnd: 'all' })).dropped!
   }
 
   /** Drops the jobs of one state in these partitions, and resolves with their number. */
@@ -132,19 +130,16 @@ export class Queues {
     state: (typeof DROPPED_STATES)[number],
     partitions: readonly QueuePartition[],
   ): Promise<number> {
-    const ends = partitions.map(one => {
-      const { topic, partition, end } = one
+    const ends = partitions.map(({ topic, partition, end }) => {
       const topicId = this.#broker.clusterView.image.topic(topic)?.id
-      // For a leader of release 0.7.
-      const count = one[state] + (state === 'available' ? one.blocked : 0)
-      if (topicId !== undefined && end !== null) return { topicId, partition, offset: end, count }
+      if (topicId !== undefined && end !== null) return { topicId, partition, offset: end }
       throw noLeader(topic, partition)
     })
     const counts = await this.#broker.peerClient.askLeaders(ends, {
       message: messages.dropJobs,
       requestOf: own => ({ group, state, ends: own }),
-      resultsOf: ({ results, counts }, own) =>
-        results.map((result, i) => (result === UNKNOWN ? UNKNOWN : (counts[i] ?? own[i]!.count))),
+      resultsOf: ({ results, counts }) =>
+        results.map((result, i) => (result === UNKNOWN ? UNKNOWN : counts[i]!)),
       ifDeleted: 0,
     })
     if (!counts.includes(UNKNOWN)) return (counts as number[]).reduce((sum, count) => sum + count, 0)

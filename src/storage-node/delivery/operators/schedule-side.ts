@@ -13,17 +13,15 @@ import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 
 const LEADER_MS_MAX = 2_000
 
-/** One step of a purge of the plain jobs in a schedule. `freesIds` false: the ids of delivered jobs stay taken. A leader of release 0.7 counts none. */
+/** One step of a purge of the plain jobs in a schedule. `freesIds` false: the ids of delivered jobs stay taken. */
 export async function cancelDelayed(
   { peerClient }: Broker,
   { id: topicId, name }: Topic,
   freesIds: boolean,
 ): Promise<Cancelled> {
-  const request = { topicId, counts: true }
-  const stepOf = (response: Cancelled | boolean | null): Cancelled | Unknown => {
-    if (response === true) return { count: 0, isDone: true }
-    return response && (response.isDone || response.count + (response.freedIds ?? 0) > 0) ? response : UNKNOWN
-  }
+  const request = { topicId, counts: true } as const
+  const stepOf = (response: Cancelled | false | null): Cancelled | Unknown =>
+    response && (response.isDone || response.count + (response.freedIds ?? 0) > 0) ? response : UNKNOWN
   const step = await (freesIds
     ? peerClient.askSchedule(messages.clearSchedule, request, stepOf)
     : peerClient.askSchedule(messages.cancelAllJobs, request, stepOf))

@@ -127,7 +127,9 @@ export class SharePartitionLeader implements Writable {
   #rulesHere(): ShareRules {
     // Only the queue with the name of its topic can have tracked jobs.
     const rules: ShareRules =
-      this.key.group === this.topicName ? this.#groupRules : { ...this.#groupRules, consumerEnds: 'ignored' }
+      this.key.group === this.topicName
+        ? this.#groupRules
+        : { ...this.#groupRules, storesConsumerEnds: false }
     // The jobs of a copy stay as they were given. The configs of their group may not even be here yet.
     if (this.#isCopy)
       return { ...rules, deliveriesMax: Number.POSITIVE_INFINITY, letterTopic: rules.letterTopic ?? '' }

@@ -143,11 +143,6 @@ export class ShareGroup {
     return { epoch: members.length === 0 ? this.epoch : this.epoch + 1, members }
   }
 
-  /** True if a share consumer has ever joined. */
-  get hadMembers(): boolean {
-    return this.epoch > FIRST_EPOCH
-  }
-
   /** Returns the partitions of a member in the present epoch. */
   assignmentOf(memberId: string, topics: Topics): Partitions {
     if (this.#assignment?.epoch !== this.epoch) {

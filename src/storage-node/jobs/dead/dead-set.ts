@@ -34,7 +34,7 @@ export class DeadSet {
     this.#open = open
   }
 
-  /** A leader of release 0.6 cannot list statuses, and tells of none. A queue that is not BullMQ's must not depend on its schedule. */
+  /** A queue that is not BullMQ's must not depend on its schedule. */
   async #hasStatuses(): Promise<boolean> {
     return (await this.#open.sources.statuses.count()).phases.dead !== 0
   }
@@ -129,7 +129,7 @@ function textOf({ id, boundary, tally }: LeaderPlace): string {
   return `@${id} ${boundary.offset} ${boundary.sequence} ${tally.dead ?? 0}`
 }
 
-/** Null: the redrive has just begun, or has so far been served by a node of release 0.7. */
+/** Null: the redrive has just begun. */
 function leaderPlaceIn(text: string): LeaderPlace | null {
   const [, id, offset, sequence, dead] = /^@(\S+) (\d+) (\d+) (\d+)$/.exec(text) ?? []
   if (id === undefined) return null

@@ -229,8 +229,6 @@ export class StatusSource implements JobSource {
       id === `${position.partition}-${position.offset}` ||
       record.headers.some(({ name }) => name === SCHEDULE_HEADERS.runId)
     const own = listed.jobs.find(({ status, origin }) => {
-      // A leader of 0.7 tells no run ids.
-      if (status.runId === undefined) return status.addedAt === record.timestamp
       // Records that bring only an id share their run id.
       return status.runId === runId && (hasOwnRunId || isAt(position, origin))
     })

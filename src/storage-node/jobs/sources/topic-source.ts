@@ -92,7 +92,7 @@ export class TopicSource implements JobSource {
     return { ...page, isComplete: isComplete && page.isComplete !== false }
   }
 
-  /** Only its leader knows the jobs of a partition that no worker has reached, and a coordinator of release 0.7 does not tell that it was silent. */
+  /** Only its leader knows the jobs of a partition that no worker has reached. */
   async #doLeadersAnswer(): Promise<boolean> {
     const names = new Set(this.#topics.topics.map(({ name }) => name))
     return (await this.count()).partitions.every(({ topic, end }) => end !== null || !names.has(topic))

@@ -146,13 +146,11 @@ async function alter(
 ): Promise<Outcome> {
   const limited = await changeMoveRate(context, rates)
   if (limited.errorCode !== KAFKA_ERRORS.NONE || Object.keys(config).length === 0) return limited
-  // A controller of an older release refuses fields that it does not know.
-  const dryRun = validateOnly ? { validateOnly } : {}
   return change(
     context,
     'topic' in owner
-      ? requestOf(routes.updateTopic, { params: { name: owner.topic }, body: { config, ...dryRun } })
-      : requestOf(routes.changeConfigs, { body: { config, ...owner, ...dryRun } }),
+      ? requestOf(routes.updateTopic, { params: { name: owner.topic }, body: { config, validateOnly } })
+      : requestOf(routes.changeConfigs, { body: { config, ...owner, validateOnly } }),
   )
 }
 

@@ -10,8 +10,6 @@ export const handleCreatePartitions = handler(
   { each: 'topics', need: ({ name }) => onTopic('ALTER', name), answeredIn: 'results', refusedFirst: true },
   async (context, { topics, validateOnly, timeoutMs }) => {
     const isTwice = isRepeated(topics, ({ name }) => name)
-    // A controller of an older release refuses fields that it does not know.
-    const dryRun = validateOnly ? { validateOnly } : {}
 
     const results = topics.map(async topic => {
       const { name, count: numPartitions, assignments } = topic
@@ -24,7 +22,7 @@ export const handleCreatePartitions = handler(
       const where = assignments === null ? {} : { assignments: assignments.map(({ brokerIds }) => brokerIds) }
       const request = requestOf(routes.createPartitions, {
         params: { name },
-        body: { numPartitions, ...where, ...dryRun },
+        body: { numPartitions, ...where, validateOnly },
       })
       return { name, ...(await change(context, request, timeoutMs)) }
     })

@@ -9,15 +9,8 @@ type RecordFate = 'unknown' | 'waiting' | 'running' | 'finished' | 'dead' | 'los
  */
 export type Finding = 'accepted' | 'dead' | 'waiting' | 'gone'
 
-/**
- * Null: they agree, or nothing is known. `hasSilentEnds`: share consumers use the queue at a level of `metadata.version` that stores no
- * acceptances, so one of them may have finished a record without a trace. Null there: that is not known.
- */
-export function findingOf(
-  status: Queued | Active,
-  fate: RecordFate,
-  hasSilentEnds: boolean | null,
-): Finding | null {
+/** Null: they agree, or nothing is known. */
+export function findingOf(status: Queued | Active, fate: RecordFate): Finding | null {
   switch (fate) {
     case 'unknown':
     case 'running':
@@ -25,7 +18,6 @@ export function findingOf(
     case 'waiting':
       return status.list === 'active' ? 'waiting' : null
     case 'finished':
-      return hasSilentEnds === null ? null : hasSilentEnds ? 'accepted' : 'gone'
     case 'lost':
       return 'gone'
     case 'accepted':

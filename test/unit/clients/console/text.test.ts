@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import { shown } from '../../../../src/clients/console/text/content.ts'
 import { csv } from '../../../../src/clients/console/text/export.ts'
 import { lineDiff } from '../../../../src/clients/console/text/line-diff.ts'
 import { rate } from '../../../../src/clients/console/text/numbers.ts'
 import { clockText } from '../../../../src/clients/console/text/times.ts'
 import { indented } from '../../../../src/shared/base/indented-json.ts'
+import fc from '../../../harness/fast-check.ts'
 
 test('JSON gets the margins that JSON.stringify gives it', () => {
   const property = fc.property(fc.jsonValue({ maxDepth: 5 }), value => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { Source } from '../../../../src/clients/copy/ends.ts'
 import { FolderSource } from '../../../../src/clients/copy/folder/folder-source.ts'
 import { baseOffsetOf } from '../../../../src/shared/protocol/kafka/record-batch.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, FOLDER, groupAt, hastyClock, OneTopic, saved, storeOn, verified } from './scene.ts'
 
 const FINISH = { mode: { kind: 'finish' } } as const

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
-import { targetAt } from '../../../../harness/copying.ts'
 import { Later } from '../../../../src/clients/copy/patience.ts'
+import { targetAt } from '../../../harness/copying.ts'
 
 for (const [proof, isTriedAgain] of [
   ['of another time', true],

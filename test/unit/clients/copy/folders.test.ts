@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { Source } from '../../../../src/clients/copy/ends.ts'
 import type { BackupStore } from '../../../../src/clients/copy/folder/backup-store.ts'
 import { DirectoryStore } from '../../../../src/clients/copy/folder/directory-store.ts'
@@ -9,6 +7,8 @@ import { FolderSource } from '../../../../src/clients/copy/folder/folder-source.
 import { type FolderOptions, FolderTarget } from '../../../../src/clients/copy/folder/folder-target.ts'
 import { checkedBytes } from '../../../../src/clients/copy/folder/manifest.ts'
 import { recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
+import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, copied, FOLDER, OneTopic, storeOn, verified } from './scene.ts'
 
 const LOG = `${'0'.repeat(20)}.log`

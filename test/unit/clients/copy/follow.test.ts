@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { failOnce, MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { GroupsIncomplete, type Source } from '../../../../src/clients/copy/ends.ts'
 import { Later } from '../../../../src/clients/copy/patience.ts'
 import { FatalError } from '../../../../src/shared/base/errors.ts'
 import { sleep } from '../../../../src/shared/io/clock.ts'
+import { failOnce, MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, groupAt, hastyClock, OneTopic, saved } from './scene.ts'
 
 const TIMEOUT_MS = 5_000

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { FolderSource } from '../../../../src/clients/copy/folder/folder-source.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, FOLDER, groupAt, OneTopic, saved, storeOn, verified } from './scene.ts'
 
 // As release 1bce9ae1 has written them.

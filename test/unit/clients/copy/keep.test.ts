@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, OneTopic, saved } from './scene.ts'
 
 const KEEP = { keepMs: 100, now: () => 1_000, fileBytes: 1, groups: null }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { Outages } from '../../../../src/clients/copy/outages.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, hastyClock, OneTopic, saved } from './scene.ts'
 
 const FAULT = 't-0 is not copied: no leader (tried for 0 ms)'

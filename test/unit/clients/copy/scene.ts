@@ -1,5 +1,3 @@
-import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
-import type { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { Copy } from '../../../../src/clients/copy/copy.ts'
 import type { Config, Read, Source, SourceGroup, Target, Wanted } from '../../../../src/clients/copy/ends.ts'
 import { DirectoryStore } from '../../../../src/clients/copy/folder/directory-store.ts'
@@ -17,6 +15,8 @@ import {
   TRANSACTIONAL,
 } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith, type KeyAndValue, recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
+import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
+import type { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 
 export const FOLDER = '/backup'
 

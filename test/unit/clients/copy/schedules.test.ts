@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { Read, Source, SourceTopic, Wanted } from '../../../../src/clients/copy/ends.ts'
 import { Later } from '../../../../src/clients/copy/patience.ts'
 import { scheduleTopicConfig } from '../../../../src/shared/metadata/schedule-topic.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, copied, folderOn, newCopy, OneTopic, saved, verified } from './scene.ts'
 
 const HOUR_MS = 3_600_000

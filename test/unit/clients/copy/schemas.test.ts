@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { Source } from '../../../../src/clients/copy/ends.ts'
 import { SCHEMAS_TOPIC } from '../../../../src/shared/metadata/schemas-topic.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, OneTopic, verified } from './scene.ts'
 
 test('a schema that is registered after the first look, and that a copied record may name, is copied too', async () => {

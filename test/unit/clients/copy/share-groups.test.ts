@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { SourceGroup, SourceShares } from '../../../../src/clients/copy/ends.ts'
 import { FolderSource } from '../../../../src/clients/copy/folder/folder-source.ts'
 import { Later } from '../../../../src/clients/copy/patience.ts'
@@ -10,6 +9,7 @@ import {
   shareGroupName,
 } from '../../../../src/clients/copy/renaming.ts'
 import { DIRECT } from '../../../../src/shared/metadata/share-config.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, copied, folderOn, groupAt, OneTopic, storeOn } from './scene.ts'
 
 const JOBS = { deliveries: 1, isDead: false, until: 0, key: 0, cause: 'released', reason: '' } as const

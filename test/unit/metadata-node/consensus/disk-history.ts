@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { crc32 } from 'node:zlib'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { encodeEntry, encodeHardState } from '../../../../src/metadata-node/consensus/entry-codec.ts'
 import { restore } from '../../../../src/metadata-node/consensus/restore.ts'
 import { encodeSnapshotHead } from '../../../../src/metadata-node/consensus/snapshot-head.ts'
@@ -22,6 +21,7 @@ import { SegmentedLog } from '../../../../src/metadata-node/raft-log/segmented-l
 import { writeSnapshot } from '../../../../src/metadata-node/raft-log/snapshot-file.ts'
 import { type SnapshotName, SnapshotStore } from '../../../../src/metadata-node/raft-log/snapshot-store.ts'
 import type { Disk } from '../../../../src/shared/io/disk.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { Tape } from './tape.ts'
 
 /** Folders and helpers for tests that stop a node in the middle of its work on the disk. */

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { Consensus } from '../../../../src/metadata-node/consensus/consensus.ts'
 import { FOUND_CLUSTER } from '../../../../src/metadata-node/raft/entry.ts'
 import { encodeFounding } from '../../../../src/metadata-node/raft/voters.ts'
 import type { Log } from '../../../../src/metadata-node/raft-log/raft-log.ts'
 import { SnapshotStore } from '../../../../src/metadata-node/raft-log/snapshot-store.ts'
 import type { DmqError } from '../../../../src/shared/base/errors.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { Node } from '../raft/node.ts'
 import { FakeClock } from './fake-clock.ts'
 

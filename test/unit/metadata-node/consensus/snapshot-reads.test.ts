@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { failOnce } from '../../../../harness/disks/memory-disk.ts'
 import type { SnapshotRead } from '../../../../src/metadata-node/raft/output.ts'
 import type { SnapshotId } from '../../../../src/metadata-node/raft/snapshot.ts'
+import { failOnce } from '../../../harness/disks/memory-disk.ts'
 import { SNAPSHOTS } from './disk-history.ts'
 import { type Bench, bound, CONFIGURATION, LATER } from './snapshots-bench.ts'
 

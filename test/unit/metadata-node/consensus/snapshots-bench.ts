@@ -1,9 +1,9 @@
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { Snapshots } from '../../../../src/metadata-node/consensus/snapshots.ts'
 import type { Input } from '../../../../src/metadata-node/raft/input.ts'
 import type { SnapshotPart } from '../../../../src/metadata-node/raft/output.ts'
 import type { SnapshotId } from '../../../../src/metadata-node/raft/snapshot.ts'
 import { SnapshotStore } from '../../../../src/metadata-node/raft-log/snapshot-store.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import {
   configurationAt,
   entriesAfter,

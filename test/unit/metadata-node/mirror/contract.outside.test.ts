@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { until } from '../../../../harness/until.ts'
 import { nextBatch } from '../../../../src/metadata-node/mirror/batch.ts'
 import { MirrorStore } from '../../../../src/metadata-node/mirror/store.ts'
 import { COMMAND_TYPES, encodeCommand } from '../../../../src/shared/metadata/command.ts'
+import { until } from '../../../harness/until.ts'
 import { History } from '../../shared/metadata/history.ts'
 import { brokerProcess, newTopic, plainBroker } from '../../shared/metadata/machine.ts'
 import {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import { portableJson } from '../../../../src/metadata-node/mirror/portable-json.ts'
+import fc from '../../../harness/fast-check.ts'
 
 test('only NUL and halves of surrogate pairs are replaced, whatever stands before them', () => {
   const pieces = [

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { MetadataNode, type MetadataNodeEvents } from '../../../../src/metadata-node/node/metadata-node.ts'
 import type { Network } from '../../../../src/shared/io/network.ts'
 import { encodeCommand } from '../../../../src/shared/metadata/command.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { History } from '../../shared/metadata/history.ts'
 import { FakeClock, settle } from '../consensus/fake-clock.ts'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import { mergeBatches } from '../../../../src/metadata-node/raft-log/batch.ts'
 import type { Batch } from '../../../../src/metadata-node/raft-log/raft-log.ts'
+import fc from '../../../harness/fast-check.ts'
 import { applied, describe, type Model, record, sameModel } from './model.ts'
 
 /** Yields every small batch that may follow a log of `length` records. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { writeSnapshot } from '../../../../src/metadata-node/raft-log/snapshot-file.ts'
 import { type SnapshotName, SnapshotStore } from '../../../../src/metadata-node/raft-log/snapshot-store.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 
 /** Tests that damaged snapshot files are kept as long as somebody may need them, and no longer. */
 

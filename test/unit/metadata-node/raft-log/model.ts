@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import type { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { Batch, Log } from '../../../../src/metadata-node/raft-log/raft-log.ts'
 import { SegmentedLog } from '../../../../src/metadata-node/raft-log/segmented-log.ts'
+import type { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 
 /** The log in its simplest form. Every other implementation is compared with it. */
 export type Model = { readonly records: readonly Buffer[]; readonly state: Buffer | null }

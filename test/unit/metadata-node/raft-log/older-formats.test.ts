@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeded } from '../../../../harness/chance.ts'
-import { type MemoryDisk, outages } from '../../../../harness/disks/memory-disk.ts'
 import { DamagedLog } from '../../../../src/metadata-node/raft-log/raft-log.ts'
+import { seeded } from '../../../harness/chance.ts'
+import { type MemoryDisk, outages } from '../../../harness/disks/memory-disk.ts'
 import { batch, openLog, record, segmentPaths } from './model.ts'
 import { again, assertHolds, filled, put, type Shelf, SMALL, STATE } from './shelf.ts'
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { DamagedLog } from '../../../../src/metadata-node/raft-log/raft-log.ts'
 import {
   encodeSegmentHeader,
@@ -10,6 +9,7 @@ import {
   type SegmentHeader,
 } from '../../../../src/metadata-node/raft-log/segment.ts'
 import { SegmentedLog } from '../../../../src/metadata-node/raft-log/segmented-log.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import {
   batch,
   EMPTY,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { Batch } from '../../../../src/metadata-node/raft-log/raft-log.ts'
 import type { SegmentedLog } from '../../../../src/metadata-node/raft-log/segmented-log.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { batch, openLog, record } from './model.ts'
 
 /** Small logs that are filled, cut, reset and dropped. Beside each, a shelf keeps the records that must be in it. */

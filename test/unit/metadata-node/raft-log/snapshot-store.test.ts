@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeded } from '../../../../harness/chance.ts'
-import { failOnce, MemoryDisk, outages } from '../../../../harness/disks/memory-disk.ts'
 import { DamagedLog } from '../../../../src/metadata-node/raft-log/raft-log.ts'
 import { writeSnapshot } from '../../../../src/metadata-node/raft-log/snapshot-file.ts'
 import { type SnapshotName, SnapshotStore } from '../../../../src/metadata-node/raft-log/snapshot-store.ts'
+import { seeded } from '../../../harness/chance.ts'
+import { failOnce, MemoryDisk, outages } from '../../../harness/disks/memory-disk.ts'
 
 const FOLDER = '/data/snapshots'
 const noPause = async (): Promise<void> => {}

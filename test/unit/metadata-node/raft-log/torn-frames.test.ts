@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32 } from 'node:zlib'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { encodeFrame } from '../../../../src/metadata-node/raft-log/frame.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { batch, openLog, record, segmentPaths } from './model.ts'
 import {
   assertOpens,

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { normalize } from 'node:path'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { encodeFrame, type Frame } from '../../../../src/metadata-node/raft-log/frame.ts'
 import { DamagedLog } from '../../../../src/metadata-node/raft-log/raft-log.ts'
 import { SEGMENT_HEADER_BYTES } from '../../../../src/metadata-node/raft-log/segment.ts'
 import type { SegmentedLog } from '../../../../src/metadata-node/raft-log/segmented-log.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { assertContent, batch, FOLDER, modelsOf, openLog, record, segmentPaths } from './model.ts'
 
 /** A log of two segments, for tests that damage it. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { Chance } from '../../../../harness/chance.ts'
 import type { NodeId } from '../../../../src/metadata-node/raft/entry.ts'
 import type { RaftOptions } from '../../../../src/metadata-node/raft/options.ts'
+import { Chance } from '../../../harness/chance.ts'
 import { Cluster } from './cluster.ts'
 import { type Faults, NO_FAULTS } from './faults.ts'
 import type { Node } from './node.ts'

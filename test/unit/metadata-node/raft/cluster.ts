@@ -1,4 +1,3 @@
-import { Chance } from '../../../../harness/chance.ts'
 import type { NodeId } from '../../../../src/metadata-node/raft/entry.ts'
 import type { Input, MemberChange } from '../../../../src/metadata-node/raft/input.ts'
 import type { Envelope } from '../../../../src/metadata-node/raft/message.ts'
@@ -9,6 +8,7 @@ import type {
   SnapshotPart,
   SnapshotRead,
 } from '../../../../src/metadata-node/raft/output.ts'
+import { Chance } from '../../../harness/chance.ts'
 import type { Disk } from './disk.ts'
 import { NO_FAULTS } from './faults.ts'
 import { messageText } from './message-text.ts'

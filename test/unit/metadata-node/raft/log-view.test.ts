@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import { BEFORE_FIRST, type Entry, type EntryId, sizeOf } from '../../../../src/metadata-node/raft/entry.ts'
 import { LogView } from '../../../../src/metadata-node/raft/log-view.ts'
+import { Chance } from '../../../harness/chance.ts'
 import { entry } from './node.ts'
 
 /** Returns a view of entries of these terms. The tail has the newest `tail` of them. */

@@ -1,4 +1,3 @@
-import { seeded } from '../../../../harness/chance.ts'
 import {
   type Entry,
   FOUND_CLUSTER,
@@ -22,6 +21,7 @@ import { Raft } from '../../../../src/metadata-node/raft/raft.ts'
 import { type Snapshot, sameSnapshot } from '../../../../src/metadata-node/raft/snapshot.ts'
 import type { Status } from '../../../../src/metadata-node/raft/status.ts'
 import { encodeFounding } from '../../../../src/metadata-node/raft/voters.ts'
+import { seeded } from '../../../harness/chance.ts'
 import {
   type Disk,
   decodeState,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
-import { needsPosix } from '../../../../harness/platform.ts'
 import { commandLine } from '../../../../src/shared/base/command-line.ts'
 import { printable } from '../../../../src/shared/base/printable.ts'
+import { needsPosix } from '../../../harness/platform.ts'
 
 function wordsOf(line: string): string[] {
   const printed = execFileSync('bash', ['-c', `dmq() { printf '%s\\0' "$@"; }; ${line}`], {

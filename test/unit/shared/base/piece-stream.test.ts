@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import { encodePieces, PieceReader } from '../../../../src/shared/base/piece-stream.ts'
+import fc from '../../../harness/fast-check.ts'
 
 const SEED = Number(process.env.SEED ?? 1)
 const HEAD = { version: 7, name: 'a head' }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import { readableLine } from '../../../../src/server/log/log-line.ts'
 import { printable, printableLines, printableValue } from '../../../../src/shared/base/printable.ts'
+import fc from '../../../harness/fast-check.ts'
 
 const CONTROL = /[\p{Cc}\u2028\u2029\u202a-\u202e]/u
 const nasty = fc.string({

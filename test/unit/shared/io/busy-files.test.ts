@@ -3,11 +3,11 @@ import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { projectFiles } from '../../../../harness/files.ts'
-import { root } from '../../../../harness/program.ts'
 import { retryIfBusy, retryIfBusySync } from '../../../../src/shared/io/busy-files.ts'
 import { nodeAsyncDisk } from '../../../../src/shared/io/node-async-disk.ts'
 import { nodeDisk, removeFile, removeTree, renameEntry } from '../../../../src/shared/io/node-disk.ts'
+import { projectFiles } from '../../../harness/files.ts'
+import { root } from '../../../harness/program.ts'
 
 function pretend(t: TestContext, platform: NodeJS.Platform): void {
   const real = Object.getOwnPropertyDescriptor(process, 'platform')!

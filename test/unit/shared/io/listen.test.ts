@@ -6,11 +6,11 @@ import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import fastify from 'fastify'
-import { freePorts } from '../../../../harness/ports.ts'
 import { listen } from '../../../../src/shared/http/app.ts'
 import { boundAddressesOf, listenAtAll } from '../../../../src/shared/io/listen.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import { RequestServer } from '../../../../src/shared/io/request-server.ts'
+import { freePorts } from '../../../harness/ports.ts'
 
 const closed = (server: Server) => new Promise(resolve => server.close(resolve))
 

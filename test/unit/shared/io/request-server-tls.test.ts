@@ -11,8 +11,6 @@ import { buffer } from 'node:stream/consumers'
 import { after, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
-import { Chance } from '../../../../harness/chance.ts'
-import { until, within } from '../../../../harness/until.ts'
 import { CertificateFolder } from '../../../../src/server/certificates/certificate-folder.ts'
 import { FileRange } from '../../../../src/shared/base/file-range.ts'
 import { pool } from '../../../../src/shared/base/memory-pool.ts'
@@ -20,6 +18,8 @@ import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import type { Handle } from '../../../../src/shared/io/request-client.ts'
 import { RequestServer } from '../../../../src/shared/io/request-server.ts'
 import type { Certificates } from '../../../../src/shared/io/tls/certificates.ts'
+import { Chance } from '../../../harness/chance.ts'
+import { until, within } from '../../../harness/until.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-tls-'))
 after(() => rmSync(home, { recursive: true }))

@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { until } from '../../../../harness/until.ts'
 import { isRunning, nameOfProcess } from '../../../../src/shared/io/running-process.ts'
+import { until } from '../../../harness/until.ts'
 
 test('a killed process does not run, although its parent never takes note', {
   skip: process.platform !== 'linux',

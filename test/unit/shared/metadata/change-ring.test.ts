@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import { type AcceptedCommand, ChangeRing } from '../../../../src/shared/metadata/change-ring.ts'
+import { Chance } from '../../../harness/chance.ts'
 
 function command(version: number, bytes = 100, topics: readonly string[] = []): AcceptedCommand {
   return { version, commandType: 'T', commandData: 'x'.repeat(bytes), topics, brokers: [] }

@@ -1,4 +1,3 @@
-import { Chance } from '../../../../harness/chance.ts'
 import { registrationOf } from '../../../../src/shared/metadata/broker.ts'
 import type { Command } from '../../../../src/shared/metadata/command.ts'
 import { isRefilled } from '../../../../src/shared/metadata/commands/note-refill.ts'
@@ -8,6 +7,7 @@ import { isWaiting } from '../../../../src/shared/metadata/reassignment.ts'
 import type { Partition } from '../../../../src/shared/metadata/table/partition-table.ts'
 import { allowing } from '../../../../src/shared/security/application-acls.ts'
 import { SECURE } from '../../../../src/shared/security/mode.ts'
+import { Chance } from '../../../harness/chance.ts'
 import { tierCommand } from './tier-history.ts'
 
 const NEWEST = FEATURES['metadata.version'].max

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import { FIRST_CLUSTER } from '../../../../src/shared/metadata/cluster-row.ts'
 import { countOf } from '../../../../src/shared/metadata/replication.ts'
 import type { PartitionHealth } from '../../../../src/shared/metadata/table/partition-scan.ts'
 import { type Partition, PartitionTable } from '../../../../src/shared/metadata/table/partition-table.ts'
 import type { Topic } from '../../../../src/shared/metadata/topic.ts'
+import { Chance } from '../../../harness/chance.ts'
 
 const NONE: PartitionHealth = { offline: 0, underReplicated: 0, underMinIsr: 0, ledByOthers: 0 }
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import {
   bitOf,
   countOf,
@@ -17,6 +16,7 @@ import {
   underRules,
   withoutReplica,
 } from '../../../../src/shared/metadata/replication.ts'
+import fc from '../../../harness/fast-check.ts'
 
 const SEED = { seed: 20_261_121 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import { type RowHash, RowHasher, StateHash } from '../../../../src/shared/metadata/state-hash.ts'
+import fc from '../../../harness/fast-check.ts'
 import { drained, Machine, moved, newTopic, plainBroker } from './machine.ts'
 
 const SEED = { seed: 20_261_121 }

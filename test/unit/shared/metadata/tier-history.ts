@@ -1,7 +1,7 @@
-import type { Chance } from '../../../../harness/chance.ts'
 import type { Command } from '../../../../src/shared/metadata/command.ts'
 import type { Image } from '../../../../src/shared/metadata/image.ts'
 import { isTiered } from '../../../../src/shared/metadata/tier-config.ts'
+import type { Chance } from '../../../harness/chance.ts'
 
 /** Draws a command of tiered storage. Some commits are stale, or leave a gap. */
 export function tierCommand(image: Image, chance: Chance, time: number): Command {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import {
   checkTopicConfig,
   TOPIC_CONFIG,
   uncleanElectionAllowed,
 } from '../../../../src/shared/metadata/topic-config.ts'
+import fc from '../../../harness/fast-check.ts'
 
 const SEED = { seed: 20_261_121 }
 

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
-import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { httpUrl } from '../../../../src/shared/base/node-address.ts'
 import { Strangers } from '../../../../src/shared/base/strangers.ts'
 import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
@@ -16,6 +14,8 @@ import type { LocalPartition } from '../../../../src/storage-node/broker/local-p
 import { DeletedLogs } from '../../../../src/storage-node/broker/restores/deleted-logs.ts'
 import { RollbackNote } from '../../../../src/storage-node/broker/restores/rollback-note.ts'
 import type { Records } from '../../../../src/storage-node/records/records.ts'
+import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { Machine } from '../../shared/metadata/machine.ts'
 import { openRecordsOn, SMALL } from '../records/store.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { DeletedLogs } from '../../../../src/storage-node/broker/restores/deleted-logs.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { Machine } from '../../shared/metadata/machine.ts'
 
 const note = (partition: number, end: number, topicId = 't') => ({

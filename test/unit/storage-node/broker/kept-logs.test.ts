@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { systemError } from '../../../../harness/disks/memory-disk.ts'
+import { systemError } from '../../../harness/disks/memory-disk.ts'
 import { Machine, moved, raised } from '../../shared/metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
 import { appendTo, Brokers, until } from './brokers.ts'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
-import { MemoryDisk, systemError } from '../../../../harness/disks/memory-disk.ts'
 import { batchWith, recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
 import { segmentName } from '../../../../src/storage-node/records/segments/segment.ts'
+import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
+import { MemoryDisk, systemError } from '../../../harness/disks/memory-disk.ts'
 import { contentOf } from '../records/store.ts'
 import { appendTo, Brokers, until } from './brokers.ts'
 

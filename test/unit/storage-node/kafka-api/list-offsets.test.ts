@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { KafkaContext } from '../../../../src/storage-node/kafka-api/handler.ts'
 import { handleListOffsets } from '../../../../src/storage-node/kafka-api/records/list-offsets.ts'
+import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { appendTo, Brokers } from '../broker/brokers.ts'
 import { batchOf } from '../records/batches.ts'
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { HttpClient, HttpRequest } from '../../../../src/shared/io/http-client.ts'
 import type { DialEvents, Hello, KeyFinding } from '../../../../src/shared/io/session.ts'
 import type { BrokerEvents } from '../../../../src/storage-node/node/events.ts'
 import { MetadataNodes } from '../../../../src/storage-node/node/metadata-nodes.ts'
 import { StorageNode } from '../../../../src/storage-node/node/storage-node.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { FakeClock } from '../../metadata-node/consensus/fake-clock.ts'
 import { NODE_OPTIONS } from './node-options.ts'
 

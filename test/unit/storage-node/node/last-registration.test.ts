@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeded } from '../../../../harness/chance.ts'
-import { MemoryDisk, outages } from '../../../../harness/disks/memory-disk.ts'
 import { LastRegistration } from '../../../../src/storage-node/node/last-registration.ts'
+import { seeded } from '../../../harness/chance.ts'
+import { MemoryDisk, outages } from '../../../harness/disks/memory-disk.ts'
 
 const PATH = '/data/records/registration.json'
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { HttpClient, HttpRequest } from '../../../../src/shared/io/http-client.ts'
 import { STARTING } from '../../../../src/shared/metadata/commands/register-broker.ts'
 import type { BrokerEvents } from '../../../../src/storage-node/node/events.ts'
@@ -10,6 +9,7 @@ import type {
   StorageNodeOptions,
   StorageNodeParts,
 } from '../../../../src/storage-node/node/storage-node-parts.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { FakeClock } from '../../metadata-node/consensus/fake-clock.ts'
 import { NODE_OPTIONS } from './node-options.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import { type DueJob, DueTable } from '../../../../src/storage-node/queues/due-table.ts'
+import { Chance } from '../../../harness/chance.ts'
 
 test('the table agrees with a sorted list, while it grows and shrinks and its ids collide', () => {
   for (let seed = 0; seed < 6; seed++) {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import {
   type LogSpan,
   logAfter,
   shownLineCount,
 } from '../../../../src/storage-node/queues/tracked/job-log.ts'
+import fc from '../../../harness/fast-check.ts'
 
 const LIMITS = { logLines: 5, logLength: 100 }
 const EMPTY: LogSpan = { first: 0, end: 0, length: 0 }

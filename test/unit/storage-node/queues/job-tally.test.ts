@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../harness/fast-check.ts'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { Census } from '../../../../src/storage-node/queues/census.ts'
 import {
@@ -18,6 +17,7 @@ import {
 } from '../../../../src/storage-node/queues/job-tally.ts'
 import { NO_PROGRESS, ShareState } from '../../../../src/storage-node/queues/share-state.ts'
 import { SortedOffsets } from '../../../../src/storage-node/queues/sorted-offsets.ts'
+import fc from '../../../harness/fast-check.ts'
 
 const RULES = shareRulesFrom({})
 const OWNER = { name: 'w', isSession: false, lockMs: 1, request: '', call: '' }

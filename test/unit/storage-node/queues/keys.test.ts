@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { Choice } from '../../../../src/storage-node/queues/keys/choice.ts'
 import { KeyLanes } from '../../../../src/storage-node/queues/keys/key-lanes.ts'
@@ -8,6 +7,7 @@ import { PAUSED } from '../../../../src/storage-node/queues/keys/lane.ts'
 import { packed, unpacked } from '../../../../src/storage-node/queues/table/limit-rows.ts'
 import { type List, StatusTable } from '../../../../src/storage-node/queues/table/status-table.ts'
 import { MARKS, turnOf } from '../../../../src/storage-node/queues/table/turn.ts'
+import { Chance } from '../../../harness/chance.ts'
 
 const FAIR = { 'dmq.share.fair': 'true' }
 

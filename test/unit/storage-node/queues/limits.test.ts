@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import { rulesOfPartition } from '../../../../src/shared/metadata/queue-limits.ts'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { Census } from '../../../../src/storage-node/queues/census.ts'
+import { Chance } from '../../../harness/chance.ts'
 import { LOCK_MS, Scene } from './scene.ts'
 
 const censusOf = ({ partition, now }: Scene) =>

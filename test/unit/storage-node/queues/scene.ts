@@ -1,4 +1,4 @@
-import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
+import { type ShareRules, shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { acknowledgeClaim, type Outcome } from '../../../../src/storage-node/queues/acknowledgements.ts'
 import { Grant, SharePartition } from '../../../../src/storage-node/queues/share-partition.ts'
 import { NO_PROGRESS, ShareState } from '../../../../src/storage-node/queues/share-state.ts'
@@ -16,9 +16,13 @@ export class Scene {
   readonly stored = new ShareState(FRESH)
   readonly #claims = new Map<string, { offset: number; stateEpoch: number; lock: number }>()
 
-  constructor(end: number, config: Record<string, string> = {}, level?: number) {
+  constructor(end: number, config: Record<string, string> = {}, rules: Partial<ShareRules> = {}) {
     this.end = end
-    this.partition = new SharePartition(new ShareState(FRESH), shareRulesFrom(config, level), this.now)
+    this.partition = new SharePartition(
+      new ShareState(FRESH),
+      { ...shareRulesFrom(config), ...rules },
+      this.now,
+    )
   }
 
   /** Names that begin with m are members with a share session. */

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
 import { acknowledgeRanges } from '../../../../src/storage-node/queues/acknowledgements.ts'
 import { backoffMs } from '../../../../src/storage-node/queues/backoff.ts'
@@ -12,6 +11,7 @@ import {
   UNFINISHED_MAX,
 } from '../../../../src/storage-node/queues/share-partition.ts'
 import { ShareState } from '../../../../src/storage-node/queues/share-state.ts'
+import { Chance } from '../../../harness/chance.ts'
 import { LETTERS, LOCK_MS, Scene } from './scene.ts'
 
 test('a stuck job holds up no other, and what is done behind it takes no memory', () => {
@@ -63,8 +63,8 @@ test('a lock ends after its time unless it is renewed, and that attempt counts',
   assert.equal(scene.say('w', 0, 'renew'), false)
 })
 
-test('below level 18 a late accept counts unless another worker holds the job', () => {
-  const scene = new Scene(2, {}, 17)
+test('in a redrive a late accept counts unless another worker holds the job', () => {
+  const scene = new Scene(2, {}, { countsLateAcceptances: false })
   scene.take('w', 2)
   scene.now += LOCK_MS
   scene.take('other')

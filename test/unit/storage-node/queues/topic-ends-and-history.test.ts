@@ -1,25 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import { RECORD_FATES } from '../../../../src/shared/protocol/peers/job-codes.ts'
 import { evictionsOf, failedRowsMaxOf } from '../../../../src/storage-node/delivery/schedule/history-rules.ts'
 import { ConsumerEnds } from '../../../../src/storage-node/queues/consumer-ends.ts'
 import { OffsetRanges, RANGES_MAX } from '../../../../src/storage-node/queues/offset-ranges.ts'
 import { findingOf } from '../../../../src/storage-node/queues/tracked/finding.ts'
 import type { Active } from '../../../../src/storage-node/queues/tracked/status.ts'
+import { Chance } from '../../../harness/chance.ts'
 
-test('absence completes a job only where share consumers leave no trace', () => {
+test('only an acceptance completes a job, and never the absence of its record', () => {
   const active = { list: 'active' } as Active
-  const completing = (hasSilentEnds: boolean | null) =>
-    RECORD_FATES.filter(fate => findingOf(active, fate, hasSilentEnds) === 'accepted')
   assert.deepEqual(
-    [completing(false), completing(null), completing(true)],
-    [['accepted'], ['accepted'], ['finished', 'accepted']],
+    RECORD_FATES.filter(fate => findingOf(active, fate) === 'accepted'),
+    ['accepted'],
   )
-  assert.deepEqual(
-    [findingOf(active, 'finished', false), findingOf(active, 'finished', null)],
-    ['gone', null],
-  )
+  assert.equal(findingOf(active, 'finished'), 'gone')
 })
 
 test('ranges of offsets have what a set has, through cuts and copies, and forget the lowest offsets past their limit', () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../harness/chance.ts'
 import {
   countersOfNewLeader,
   isKnownRun,
@@ -8,6 +7,7 @@ import {
 } from '../../../../src/storage-node/delivery/job-store/counters.ts'
 import { placeOf, type Row, StatusTable } from '../../../../src/storage-node/queues/table/status-table.ts'
 import { MARKS, sequenceOf, turnOf } from '../../../../src/storage-node/queues/table/turn.ts'
+import { Chance } from '../../../harness/chance.ts'
 
 test('the table of statuses has what a sorted list has, while it grows and shrinks, and after a snapshot', () => {
   const chance = new Chance(1)

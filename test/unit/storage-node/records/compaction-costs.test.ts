@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { CompactionRules } from '../../../../src/storage-node/records/compaction/compaction-rules.ts'
 import { KeyTable } from '../../../../src/storage-node/records/compaction/key-table.ts'
 import { KEY_BYTES } from '../../../../src/storage-node/records/compaction/rewriter.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { append, newest, RULES, recordsOf, said } from './compacted.ts'
 import { filesIn, openRecords, SMALL } from './store.ts'
 

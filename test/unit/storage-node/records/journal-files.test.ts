@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { failOnce, MemoryDisk, systemError } from '../../../../harness/disks/memory-disk.ts'
+import { failOnce, MemoryDisk, systemError } from '../../../harness/disks/memory-disk.ts'
 import { batchOf } from './batches.ts'
 import { append, RULES, said } from './compacted.ts'
 import { checkpoint, contentOf, filesIn, logOf, openRecords, SMALL } from './store.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { baseOffsetOf, headerOf, leaderEpochOf } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { type BatchContent, batchOf } from './batches.ts'
 import { contentOf, durable, logOf, openRecords, SMALL } from './store.ts'
 

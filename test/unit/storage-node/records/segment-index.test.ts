@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeded } from '../../../../harness/chance.ts'
 import {
   baseOffsetOf,
   lastOffsetOf,
@@ -8,6 +7,7 @@ import {
   stamp,
 } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { INTERVAL_BYTES, SegmentIndex } from '../../../../src/storage-node/records/segments/segment-index.ts'
+import { seeded } from '../../../harness/chance.ts'
 import { batchOf } from './batches.ts'
 
 test('an index leads to a place close before the batch, for each offset and each time', () => {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
-import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
-import type { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
 import type { Clock } from '../../../../src/shared/io/clock.ts'
 import { lastOffsetOf } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
 import { Records } from '../../../../src/storage-node/records/records.ts'
 import type { RecordsOptions } from '../../../../src/storage-node/records/records-parts.ts'
+import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
+import type { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 
 /** Options so small that a few batches fill a part of the journal, or a segment. */
 export const SMALL = {

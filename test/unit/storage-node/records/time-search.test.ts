@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { baseOffsetOf } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
+import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { batchOf } from './batches.ts'
 import { durable, logOf, openRecords, openRecordsOn, SMALL } from './store.ts'
 

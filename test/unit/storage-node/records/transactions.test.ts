@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
-import fc from '../../../../harness/fast-check.ts'
 import { TRANSACTIONAL } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../../src/shared/protocol/kafka/records.ts'
 import { Transactions } from '../../../../src/storage-node/records/producers/transactions.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
+import fc from '../../../harness/fast-check.ts'
 import { durable, openRecords } from './store.ts'
 
 type Kind = 'write' | 'commit' | 'abort'

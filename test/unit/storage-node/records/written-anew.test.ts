@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
-import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
 import { baseOffsetOf, stamp } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import type { SharedLogParts } from '../../../../src/storage-node/records/partition-log.ts'
@@ -10,6 +8,8 @@ import {
   DamagedRecords,
   UnavailableRecords,
 } from '../../../../src/storage-node/records/unreadable-records.ts'
+import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
+import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { batchOf } from './batches.ts'
 import { contentOf, durable, openRecordsOn, SMALL } from './store.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batch, CODECS } from '../../../../harness/kafka/requests.ts'
 import { recordsToShow } from '../../../../src/storage-node/topics/topic-record.ts'
+import { batch, CODECS } from '../../../harness/kafka/requests.ts'
 
 test('a batch that decompresses to more than 32 MiB shows as one record that says so', async () => {
   const half = { key: null, value: Buffer.alloc(2 ** 24) }

@@ -1,7 +1,6 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
 import { PHASES, type Phase } from '../../../../shared/protocol/rest/job-phases.ts'
-import { phaseCountsOf } from '../../../../shared/protocol/rest/older-words.ts'
 import { isAtLimit, unusualDeadIn } from '../../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
@@ -27,7 +26,7 @@ export function QueueMark({ queue }: { readonly queue: QueueRow }): VNode {
 }
 
 function jobsIn(queue: QueueRow, phase: Phase): VNode {
-  const jobs = phaseCountsOf(queue)[phase]
+  const jobs = queue.phases[phase]
   return (
     <a class={jobs === 0 ? 'faint' : undefined} href={href(['queues', queue.name, 'jobs'], { state: phase })}>
       {count(jobs)}

@@ -8,6 +8,7 @@ import {
   zstdCompressSync,
   zstdDecompress,
 } from 'node:zlib'
+import { fellBack } from '../../../base/fallbacks.ts'
 import type { Decoder } from './chunks.ts'
 
 /**
@@ -137,6 +138,7 @@ export function zlibDecoder(codec: ZlibCodec): Decoder {
     if (chosen === undefined) {
       const fast = privateDecoder(codec)
       chosen = works(fast, codec) ? fast : publicDecoder(codec)
+      if (chosen !== fast) fellBack('decompression in chunks')
     }
     return chosen(compressed)
   }

@@ -8,7 +8,7 @@ import { placeOf } from '../../../queues/table/status-table.ts'
 import { hasMark, isLetterDue, MARKS, marksOf, sequenceOf } from '../../../queues/table/turn.ts'
 import { isJobList, type JobList, originOf, type Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
-import { jobIn, keyHashOf } from '../changes/steps.ts'
+import { jobIn } from '../changes/steps.ts'
 import { ageOf, keyCountsOf, oldestAmong, oldestAvailableMsOf } from '../keys/key-ages.ts'
 import type { Store } from '../store.ts'
 import { LISTED_BYTES, viewWithResult } from './views.ts'
@@ -159,8 +159,7 @@ function* rowsWith(store: Store, which: Exclude<Asked['which'], { phase: unknown
 
 /** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
 function* rowsIn(store: Store, which: Extract<Asked['which'], { phase: unknown }>): Generator<Candidate> {
-  const { phase, after, limit, lettersSince, key, keyHash = keyHashOf(key) } = which
-  // The cursor of a node of release 0.7 has a fraction.
+  const { phase, after, limit, lettersSince, keyHash } = which
   const [first = 0, sortKey, sequence] = after?.split(' ').map(Number) ?? []
   const isReversed = phase === 'completed' || phase === 'dead'
   // The dead-letter queue lists the others.

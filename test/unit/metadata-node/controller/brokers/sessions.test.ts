@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../../harness/chance.ts'
 import { Sessions } from '../../../../../src/metadata-node/controller/brokers/sessions.ts'
+import { Chance } from '../../../../harness/chance.ts'
 
 const TIMEOUT_MS = 6_000
 const INTERVAL_MS = 200

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../../harness/fast-check.ts'
 import { planDecommission } from '../../../../../src/metadata-node/controller/placement/decommission.ts'
 import { Replacements } from '../../../../../src/metadata-node/controller/placement/replacement.ts'
 import type { PlacementView } from '../../../../../src/metadata-node/controller/placement/view.ts'
+import fc from '../../../../harness/fast-check.ts'
 import { applied, type BrokerGiven, crowding, someBrokers, viewOf } from './views.ts'
 
 const SEED = { seed: 20_261_121 }

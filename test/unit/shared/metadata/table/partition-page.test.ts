@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../../harness/chance.ts'
 import {
   PAGE_ROWS,
   PartitionPage,
@@ -8,6 +7,7 @@ import {
   rowInPage,
 } from '../../../../../src/shared/metadata/table/partition-page.ts'
 import { type Partition, PartitionTable } from '../../../../../src/shared/metadata/table/partition-table.ts'
+import { Chance } from '../../../../harness/chance.ts'
 
 function filledPage(seed: number): PartitionPage {
   const chance = new Chance(seed)

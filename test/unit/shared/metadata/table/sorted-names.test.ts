@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../../harness/chance.ts'
 import { SortedNames } from '../../../../../src/shared/metadata/table/sorted-names.ts'
+import { Chance } from '../../../../harness/chance.ts'
 
 test('names are sorted, whatever came and went, and lists that were handed out stay', () => {
   for (let seed = 1; seed <= 50; seed++) {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Chance } from '../../../../../harness/chance.ts'
 import { follow, PAGE_TOPICS, rowsFrom } from '../../../../../src/shared/metadata/table/topic-page.ts'
 import { type Topics, TopicTable } from '../../../../../src/shared/metadata/table/topic-table.ts'
 import type { Topic } from '../../../../../src/shared/metadata/topic.ts'
+import { Chance } from '../../../../harness/chance.ts'
 
 const CONFIGS = [{}, {}, { 'retention.ms': '1' }, { 'retention.ms': '2', 'min.insync.replicas': '2' }]
 const NUMBERS = 3 * PAGE_TOPICS

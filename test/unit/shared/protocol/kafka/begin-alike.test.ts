@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../../harness/fast-check.ts'
 import { batchWith, beginAlike } from '../../../../../src/shared/protocol/kafka/records.ts'
+import fc from '../../../../harness/fast-check.ts'
 
 test('keys or values begin alike only if none is null or shorter, and no record has headers', () => {
   const bytes = fc.oneof(

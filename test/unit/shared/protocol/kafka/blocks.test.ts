@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as lz4 from 'lz4-napi'
 import * as snappy from 'snappy'
-import { Chance } from '../../../../../harness/chance.ts'
 import { lz4Block } from '../../../../../src/shared/protocol/kafka/codecs/lz4-block.ts'
 import { snappyBlock, snappyBytes } from '../../../../../src/shared/protocol/kafka/codecs/snappy-block.ts'
+import { Chance } from '../../../../harness/chance.ts'
 
 const ROOM = 256 * 1024
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { onFallback } from '../../../../../src/shared/base/fallbacks.ts'
 import type { Decoder } from '../../../../../src/shared/protocol/kafka/codecs/chunks.ts'
 import { GZIP, ZSTD, zlibDecoder } from '../../../../../src/shared/protocol/kafka/codecs/zlib-chunks.ts'
 
@@ -33,3 +34,11 @@ for (const [name, codec] of Object.entries({ gzip: GZIP, zstd: ZSTD })) {
       }
     })
 }
+
+test('a process that has to do without the private engines says so once', () => {
+  const told: string[] = []
+  onFallback(path => told.push(path))
+  for (const codec of [GZIP, ZSTD])
+    zlibDecoder({ ...codec, create: ENGINES['is gone'] })(codec.compress(Buffer.from('a')))
+  assert.deepEqual(told.filter(path => path === 'decompression in chunks').length, 1)
+})

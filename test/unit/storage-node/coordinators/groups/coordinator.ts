@@ -1,4 +1,3 @@
-import { MemoryDisk } from '../../../../../harness/disks/memory-disk.ts'
 import type { TopicPartition } from '../../../../../src/shared/base/topic-partition.ts'
 import { HeldPartition } from '../../../../../src/storage-node/broker/held-partition.ts'
 import { ClusterTopics } from '../../../../../src/storage-node/coordinators/groups/cluster-topics.ts'
@@ -8,6 +7,7 @@ import { CoordinatorLog } from '../../../../../src/storage-node/coordinators/run
 import type { JoinRequest } from '../../../../../src/storage-node/groups/classic/messages.ts'
 import type { CommittedOffset } from '../../../../../src/storage-node/groups/offsets.ts'
 import type { Rebalance } from '../../../../../src/storage-node/groups/rebalance.ts'
+import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { FakeClock } from '../../../metadata-node/consensus/fake-clock.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
 import { openRecords } from '../../records/store.ts'

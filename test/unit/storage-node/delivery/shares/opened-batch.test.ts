@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batch, CODECS, record } from '../../../../../harness/kafka/requests.ts'
 import { nodeClock } from '../../../../../src/shared/io/node-clock.ts'
 import { BatchCache } from '../../../../../src/storage-node/delivery/shares/batch-cache.ts'
 import { OpenedBatch } from '../../../../../src/storage-node/delivery/shares/opened-batch.ts'
 import { RecordReader } from '../../../../../src/storage-node/delivery/shares/record-reader.ts'
+import { batch, CODECS, record } from '../../../../harness/kafka/requests.ts'
 
 test('each record of a batch with very many is found, in any order', async () => {
   const opened = await OpenedBatch.of(batch(4_500, { codec: CODECS.zstd }), nodeClock)

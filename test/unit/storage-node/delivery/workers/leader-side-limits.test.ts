@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batch } from '../../../../../harness/kafka/requests.ts'
 import { nodeClock } from '../../../../../src/shared/io/node-clock.ts'
 import { shareRulesFrom } from '../../../../../src/shared/metadata/share-config.ts'
 import { OpenedBatch } from '../../../../../src/storage-node/delivery/shares/opened-batch.ts'
 import { LeaderSide } from '../../../../../src/storage-node/delivery/workers/leader-side.ts'
 import { SharePartition } from '../../../../../src/storage-node/queues/share-partition.ts'
 import { NO_PROGRESS, ShareState } from '../../../../../src/storage-node/queues/share-state.ts'
+import { batch } from '../../../../harness/kafka/requests.ts'
 
 const MIB = 2 ** 20
 const FRESH = { progress: { ...NO_PROGRESS, stateEpoch: 1 }, ranges: [] }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from '../../../../../harness/fast-check.ts'
 import { range, type Subscriber } from '../../../../../src/storage-node/groups/consumer/assignors.ts'
 import {
   areSame,
@@ -10,6 +9,7 @@ import {
   type Partitions,
 } from '../../../../../src/storage-node/groups/consumer/partitions.ts'
 import { uniform } from '../../../../../src/storage-node/groups/consumer/uniform.ts'
+import fc from '../../../../harness/fast-check.ts'
 import { textOf } from './model-client.ts'
 
 const TOPICS = { t: 5, u: 1, v: 7, w: 3 }

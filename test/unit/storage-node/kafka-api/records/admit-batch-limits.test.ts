@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batch, CODECS } from '../../../../../harness/kafka/requests.ts'
 import { nodeClock } from '../../../../../src/shared/io/node-clock.ts'
 import { Turn } from '../../../../../src/shared/protocol/kafka/batch-content.ts'
 import { codecOf } from '../../../../../src/shared/protocol/kafka/record-batch.ts'
 import { admitBatch } from '../../../../../src/storage-node/kafka-api/records/admit-batch.ts'
 import { limitsOf } from '../../../../../src/storage-node/kafka-api/records/batch-faults.ts'
+import { batch, CODECS } from '../../../../harness/kafka/requests.ts'
 import { settle } from '../../../metadata-node/consensus/fake-clock.ts'
 
 const zeros = (mib: number) =>

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batch, record } from '../../../../../harness/kafka/requests.ts'
 import { KAFKA_ERRORS } from '../../../../../src/shared/protocol/kafka/error-codes.ts'
 import { headerOf } from '../../../../../src/shared/protocol/kafka/record-batch.ts'
 import { withJobs } from '../../../../../src/storage-node/kafka-api/records/scheduled-jobs.ts'
+import { batch, record } from '../../../../harness/kafka/requests.ts'
 
 const { MESSAGE_TOO_LARGE, NONE } = KAFKA_ERRORS
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batch, CODECS } from '../../../../../harness/kafka/requests.ts'
 import { headerOf, stamp } from '../../../../../src/shared/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../../../../src/shared/protocol/kafka/records.ts'
 import { RecordRewriter } from '../../../../../src/storage-node/records/compaction/rewriter.ts'
+import { batch, CODECS } from '../../../../harness/kafka/requests.ts'
 
 /** Compacts a value of this size, and a tombstone for it that has stayed long enough. */
 async function compacted(valueBytes: number) {

@@ -1,7 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { KeyView } from '../../../../../shared/protocol/rest/key-schemas.ts'
-import { phaseCountsOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob, JobPage } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import type { PhaseCounts, QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
@@ -28,7 +27,7 @@ export function Jobs({ queue, rights, ofKey }: Props & { readonly ofKey?: KeyVie
   const matches = useMatches()
   const counts =
     matches.filter?.key === undefined
-      ? phaseCountsOf(queue)
+      ? queue.phases
       : ofKey
         ? { completed: null, dead: null, ...ofKey }
         : null
@@ -59,7 +58,7 @@ export function Jobs({ queue, rights, ofKey }: Props & { readonly ofKey?: KeyVie
         queue={queue}
         rights={rights}
         matches={matches}
-        counts={counts ?? phaseCountsOf(queue)}
+        counts={counts ?? queue.phases}
         after={after}
         ask={ask}
       />
@@ -89,9 +88,7 @@ function Found({ queue, rights, matches, counts, after, ask }: FoundProps): VNod
   // The list stands still while jobs are selected, or rows would move away under the pointer.
   const [selection, setSelection] = useState<{ keys: ReadonlySet<string>; of: JobPage } | null>(null)
   const page = selection?.of ?? data
-  const failing = (['dead', 'retrying'] as const).find(
-    one => phases.join() === one && phaseCountsOf(queue)[one],
-  )
+  const failing = (['dead', 'retrying'] as const).find(one => phases.join() === one && queue.phases[one])
   if (page === null) return error === null ? <p class="faint">Searching…</p> : <Problem error={error} />
 
   const selected = selection?.keys ?? new Set<string>()
@@ -101,7 +98,7 @@ function Found({ queue, rights, matches, counts, after, ask }: FoundProps): VNod
       <Problem error={error} />
       {!page.isComplete && <p class="notice">A partition has no leader, so some jobs are missing here.</p>}
       {failing && (
-        <Reasons queue={queue.name} state={failing} jobs={phaseCountsOf(queue)[failing]!} filter={filter} />
+        <Reasons queue={queue.name} state={failing} jobs={queue.phases[failing]!} filter={filter} />
       )}
       {page.jobs.length === 0 ? (
         <Empty>

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { LAWS } from '../judge/judge.ts'
+import { planOf, play, reportFailure } from '../seed.ts'
+import { Tally } from '../tally.ts'
+
+/** Only a seed that breaks a law waits for so long. */
+const PATIENCE_MS = 150_000
+
+/** The first that begins with a contest of weights. */
+const CONTEST = 54
+/** For more: npm run laws. */
+const SEEDS = [1, 2, 3, ...Array.from({ length: 20 }, (_, i) => 11 + i), CONTEST]
+
+const tally = new Tally()
+for (const seed of SEEDS)
+  test(`laws: seed ${seed} breaks none`, async () => {
+    const plan = planOf(seed)
+    const ruling = await play(plan, PATIENCE_MS)
+    tally.add(ruling)
+    if (ruling.open.length > 0) assert.fail(reportFailure(plan, ruling))
+  })
+
+test('laws: each had something to judge in these seeds', () => {
+  assert.deepEqual(
+    LAWS.filter(law => tally.judgedBy(law) === 0).map(({ name }) => name),
+    [],
+  )
+})

@@ -1,0 +1,205 @@
+// Dead flows can be retried, and their jobs stay the same jobs.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { WaitFor } from '../../src/clients/queue-library/verdicts.ts'
+import { isLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
+import { RUN_HEADER } from '../../src/shared/protocol/rest/tracked-limits.ts'
+import { until } from '../harness/until.ts'
+import { flowScene, untilPhase } from './flow-scene.ts'
+import { QUIETLY } from './scene.ts'
+
+const { shared, dmq, describe, newQueues, untilDead } = flowScene()
+
+test('a child that is added again keeps its runId, and that of a flow which is sent anew has another', async () => {
+  const [imports, rows] = await newQueues()
+  const runIds: string[] = []
+  imports.work(() => {})
+  rows.work(({ runId }) => runIds.push(runId) === 1 && Promise.reject(new Reject('a bug')), QUIETLY)
+  const send = () => imports.send(0, { id: 'p', children: [{ queue: rows, id: 'c', value: 1 }] })
+  await send()
+  await untilPhase(imports, 'p', 'dead')
+  await rows.remove('c')
+  await imports.retry('p')
+  await imports.result('p')
+  await imports.result(await send())
+  assert.deepEqual(
+    runIds.map(one => one === runIds[0]),
+    [true, true, false],
+  )
+})
+
+test('the next run of cron leaves a dead flow, which a redrive runs under its own id and runId', async () => {
+  const [billing, invoices] = await newQueues()
+  const closed: string[][] = []
+  let first: string | undefined
+  let isFixed = false
+  invoices.work(
+    ({ value }) => (value === first && !isFixed ? Promise.reject(new Reject('a bug')) : 'sent'),
+    QUIETLY,
+  )
+  billing.work(async job => {
+    first ??= job.runId
+    if (job.waits === 0) throw new WaitFor([{ queue: invoices, value: job.runId }])
+    closed.push([job.id, job.runId, `${(await job.children())[0]!.result}`])
+  })
+  await billing.repeat('hourly', {}, { every: '1h' })
+  await shared.scene.cluster.advance(3_600_000)
+  await untilDead(billing, 1)
+  await shared.scene.cluster.advance(3_600_000)
+  await untilPhase(billing, 'hourly', 'completed')
+  await billing.stopRepeating('hourly')
+
+  isFixed = true
+  await dmq('queue', 'redrive', invoices.name)
+  await until('the child has succeeded', async () => (await invoices.counts()).completed === 2)
+  assert.equal(await dmq('queue', 'redrive', billing.name), '1 job redriven\n')
+  await until('the dead run has ended', async () => closed.length === 2)
+  assert.deepEqual(closed[1], ['hourly', first, 'sent'])
+  await untilDead(billing, 0)
+})
+
+/** Lets the flow `p` die by its child `c`, and resolves with a function that sends it again. */
+async function deadFlow(upper: Queue<any>, lower: Queue<any>) {
+  const send = (value: string) => upper.send(value, { id: 'p', children: [{ queue: lower, id: 'c', value }] })
+  const worker = lower.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
+  await send('old')
+  for (const queue of [upper, lower]) await untilDead(queue, 1)
+  await worker.stop()
+  return () => send('new')
+}
+
+test('a dead flow whose ids are sent again is refused by name while they are taken, and its child is counted no more', async () => {
+  const [upper, lower] = await newQueues()
+  await (await deadFlow(upper, lower))()
+  await untilDead(lower, 0)
+  assert.match(
+    await dmq('queue', 'redrive', upper.name),
+    /1 job stays dead: a job with the same id is unfinished/,
+  )
+  lower.work(({ value }) => value)
+  upper.work(async job => (await job.children())[0]!.result)
+  assert.equal(await upper.result('p'), 'new')
+  assert.equal(await dmq('queue', 'redrive', upper.name), '1 job redriven\n')
+  assert.equal(await upper.result('p'), 'old')
+})
+
+async function writeBack({ name }: Queue<any>, isKept = (_header: string) => true, topic = name) {
+  const { cluster } = shared.scene
+  for (const { key, value, headers } of await cluster.records(`dlq.${name}`))
+    await cluster.produce(topic, {
+      key,
+      value,
+      headers: Object.fromEntries(Object.entries(headers).filter(([one]) => isKept(one))),
+    })
+}
+
+for (const [kind, what, isKept] of [
+  ['direct', 'all its headers', undefined],
+  ['direct', 'the headers of its job', (name: string) => !isLetterHeader({ name })],
+  ['tracked', 'all its headers', undefined],
+] as const)
+  test(`a dead letter that is written back to a ${kind} queue with ${what} becomes a job`, async () => {
+    const [, queue] = await newQueues({ kind })
+    const runIds: string[] = []
+    queue.work(({ runId }) => runIds.push(runId) === 1 && Promise.reject(new Reject('a bug')), QUIETLY)
+    const id = await queue.send(1)
+    await untilDead(queue, 1)
+    await writeBack(queue, isKept)
+    await untilPhase(queue, id, 'completed')
+    assert.deepEqual(runIds, [runIds[0], runIds[0]])
+  })
+
+test('a dead letter that is written back to a tracked queue is listed beside its dead job', async () => {
+  const [, queue] = await newQueues({ kind: 'tracked' })
+  const worker = queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
+  await queue.send(1)
+  await untilDead(queue, 1)
+  await worker.stop()
+  await writeBack(queue)
+  assert.deepEqual(
+    (await queue.jobs({ state: 'all' })).map(({ phase }) => phase),
+    ['available', 'dead'],
+  )
+})
+
+test('a dead letter that is written back and dies too is redriven beside its original', async () => {
+  const [, queue] = await newQueues({ kind: 'plain' })
+  const worker = queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
+  await queue.send(1, { track: true })
+  await untilDead(queue, 1)
+  await writeBack(queue)
+  await untilDead(queue, 2)
+  await worker.stop()
+  await dmq('queue', 'redrive', queue.name)
+  await untilDead(queue, 0)
+  assert.equal((await queue.jobs({ state: 'available' })).length, 2)
+})
+
+test("a direct queue's dead letter that is written to a plain queue and dies there is not the run of its original", async () => {
+  const [, direct] = await newQueues({ kind: 'direct' })
+  const [, plain] = await newQueues({ kind: 'plain' })
+  for (const queue of [direct, plain]) queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
+  await direct.send(1)
+  await untilDead(direct, 1)
+  await writeBack(direct, name => !isLetterHeader({ name }), plain.name)
+  await untilDead(plain, 1)
+  const haveRuns = async ({ name }: Queue<any>) =>
+    (await shared.scene.cluster.records(`dlq.${name}`)).map(({ headers }) => RUN_HEADER in headers)
+  assert.deepEqual([await haveRuns(direct), await haveRuns(plain)], [[true], [false]])
+})
+
+test('the dead letter of a parent that is written back retries its flow, and is dead again if that is gone', async () => {
+  const [upper, lower] = await newQueues()
+  await deadFlow(upper, lower)
+  let runs = 0
+  upper.work(() => ++runs)
+  await writeBack(upper)
+  await untilPhase(lower, 'c', 'available')
+  await untilDead(upper, 0)
+  await upper.remove('p')
+  await writeBack(upper)
+  await untilDead(upper, 1)
+  assert.match((await upper.jobs({ state: 'dead' }))[0]!.reason!, /job in a flow/)
+  assert.equal(runs, 0)
+})
+
+test('the dead letter of a parent that is written back revives neither a cancelled flow nor a later one with its id', async () => {
+  const [upper, lower] = await newQueues()
+  const sendAgain = await deadFlow(upper, lower)
+  const { cluster } = shared.scene
+  const { key, value, headers } = (await cluster.records(`dlq.${upper.name}`))[0]!
+  const seen: unknown[] = []
+  upper.work(job => void seen.push(job.value))
+  const phaseAfterLetter = async (mark: number) => {
+    await cluster.produce(upper.name, { key, value, headers, partition: 0 })
+    await cluster.produce(upper.name, { value: `${mark}`, partition: 0 })
+    await until('the dead letter is taken in', async () => seen.includes(mark))
+    return (await upper.job('p'))!.phase
+  }
+  await upper.cancelFlow('p')
+  assert.equal(await phaseAfterLetter(1), 'dead')
+
+  await sendAgain()
+  await untilPhase(lower, 'c', 'available')
+  await lower.remove('c')
+  await untilPhase(upper, 'p', 'dead')
+  assert.equal(await phaseAfterLetter(2), 'dead')
+})
+
+test('the children of a deleted queue are no finding, and what they had to tell it goes after a day', async () => {
+  const [upper, lower] = await newQueues()
+  await upper.send(0, { children: [{ queue: lower, id: 'c', value: 1 }] })
+  await untilPhase(lower, 'c', 'available')
+  await dmq('queue', 'delete', upper.name, '--yes')
+  lower.work(() => {})
+  await lower.result('c')
+  await until('nothing is said to wait', async () =>
+    /nothing holds it up/.test(await dmq('explain', 'queue', lower.name)),
+  )
+  await until('the report is gone', async () => {
+    await shared.scene.cluster.advance(86_400_000)
+    return (await describe(lower)).ofStatuses.flows === undefined
+  })
+})

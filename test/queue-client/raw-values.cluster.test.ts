@@ -1,0 +1,124 @@
+// On a stream, the data of jobs follows the JSON as bytes. Whatever way a job takes, its worker must get the same data.
+
+import assert from 'node:assert/strict'
+import { after, afterEach, before, test } from 'node:test'
+import { CallStream } from '../../src/clients/queue-library/call-stream.ts'
+import { CALL_BYTES_MAX } from '../../src/shared/protocol/rest/call-frames.ts'
+import { addLine } from '../../src/shared/protocol/rest/client/change-writer.ts'
+import { RAW_VALUES_HEADER } from '../../src/shared/protocol/rest/raw-values.ts'
+import { RawContent } from '../../src/shared/protocol/rest/record-line.ts'
+import { until } from '../harness/until.ts'
+import { RawStream } from './raw-stream.ts'
+import { QUIETLY, Scene } from './scene.ts'
+
+let scene: Scene
+before(async () => {
+  scene = await Scene.start()
+})
+afterEach(() => scene.clear())
+after(() => scene?.[Symbol.asyncDispose]())
+
+const AGREED = { [RAW_VALUES_HEADER]: '1' }
+const open = (headers = {}) => RawStream.open(scene.cluster.urls[0]!, headers)
+const change = (stream: RawStream, queue: string, changes: object[], values = '') =>
+  stream.call('changeTrackedJobs', `/queues/${queue}/tracked/change`, JSON.stringify({ changes }) + values)
+const take = { take: { worker: 'w', request: '1', max: 10, lockMs: 0 } }
+const addsOf = (...values: unknown[]) => values.map(value => ({ add: { value } }))
+
+test('raw values: only text without a zero byte leaves the JSON, and only for a client that has asked', async () => {
+  const stored = ['"ä"\n\\', 'a\0b', { base64: '/w==' }, '', 'last']
+  for (const isAgreed of [true, false]) {
+    const queue = await scene.newQueue({ kind: 'direct' })
+    using stream = await open(isAgreed ? AGREED : {})
+    await change(stream, queue, addsOf('', ...stored.slice(1, -1), ''), `\0${stored[0]}\0\0\0\0last`)
+    const [json, ...values] = (await change(stream, queue, [take])).text.split('\0')
+    assert.deepEqual(
+      [JSON.parse(json!).results[0].taken.jobs.map(({ value }: any) => value), values],
+      isAgreed
+        ? [
+            ['', ...stored.slice(1, -1), ''],
+            [stored[0], '', '', '', 'last'],
+          ]
+        : [stored, []],
+    )
+  }
+})
+
+test('raw values: a call with more or fewer of them than jobs is refused, and adds none', async () => {
+  const queue = await scene.newQueue({ kind: 'direct' })
+  using stream = await open(AGREED)
+  for (const values of ['\0a', '\0a\0b\0c']) {
+    const { status, text } = await change(stream, queue, addsOf('', ''), values)
+    assert.deepEqual(
+      [status, JSON.parse(text).error.message],
+      [400, 'the values behind the JSON of the call are not as many as its jobs'],
+    )
+  }
+  assert.deepEqual(await scene.valuesIn(queue), [])
+})
+
+test('raw values: a sender leaves a value with a zero byte in the JSON', () => {
+  assert.deepEqual([addLine({ value: 'ab' }), addLine({ value: 'a\0b' })], ['{"add":{"value":""}}\0ab', null])
+})
+
+test('raw values: a node keeps a copy of a value, and not its frame', () => {
+  const frame = Buffer.alloc(CALL_BYTES_MAX, 'x')
+  const { bytes } = new RawContent(frame, 10, 20)
+  assert.deepEqual([`${bytes}`, bytes.buffer === frame.buffer], ['x'.repeat(10), false])
+})
+
+test('a take that prefers no headers gets none', async () => {
+  const queue = await scene.newQueue({ kind: 'direct' })
+  const headersWith = async (headers: object, request: string) => {
+    const changes = [
+      { add: { value: 'v', headers: [{ name: 'own', value: '1' }] } },
+      { take: { ...take.take, request } },
+    ]
+    const response = await fetch(`${scene.cluster.urls[0]}/api/v1/storage/queues/${queue}/tracked/change`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...headers },
+      body: JSON.stringify({ changes }),
+    })
+    return ((await response.json()) as any).results[1].taken.jobs[0].headers
+  }
+  assert.deepEqual((await headersWith({}, '1'))[0], { name: 'own', value: '1' })
+  assert.deepEqual(await headersWith({ prefer: 'no-headers' }, '2'), [])
+})
+
+for (const way of ['a stream', 'the stream of an older node', 'plain requests'] as const)
+  test(`raw values: a worker gets what was sent through ${way}`, async t => {
+    const bodies: string[] = []
+    const { call } = CallStream.prototype
+    const calls = t.mock.method(
+      CallStream.prototype,
+      'call',
+      function (this: CallStream, ...args: Parameters<typeof call>) {
+        if (way !== 'a stream') this.takesRawValues = false
+        bodies.push(`${args[0].body}`)
+        return call.apply(this, args)
+      },
+    )
+    const queue = scene
+      .connect({ stream: way !== 'plain requests' })
+      .queue(await scene.newQueue({ kind: 'direct' }))
+    const sent: unknown[] = []
+    const send = (value: unknown) => queue.send(sent[sent.push(value) - 1])
+    await until('a call takes the stream', async () => {
+      await send('first')
+      return way === 'plain requests' || calls.mock.callCount() > 0
+    })
+    bodies.length = 0
+    await Promise.all([{ text: '"}}\0\n\\ä𝄞\ud800' }, '', null, 'x'.repeat(70_000), 0].map(send))
+    // These fit a frame only while they are not escaped once more.
+    await Promise.all(Array.from({ length: 4 }, () => send('"'.repeat(CALL_BYTES_MAX / 12))))
+    assert.ok(bodies.every(({ length }) => length < CALL_BYTES_MAX))
+    assert.equal(
+      bodies.some(body => body.includes('\0')),
+      way === 'a stream',
+    )
+
+    const ran: unknown[] = []
+    queue.work(job => void ran.push(job.value), { ...QUIETLY, concurrency: 1 })
+    await until('all have run', async () => ran.length === sent.length)
+    assert.deepEqual(ran, sent)
+  })

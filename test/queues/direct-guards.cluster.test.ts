@@ -1,0 +1,169 @@
+// What a direct queue refuses or keeps, where its usual paths would not show the lack.
+
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { kindOfChange } from '../../src/shared/protocol/rest/tracked-change-kind.ts'
+import type { Broker } from '../../src/storage-node/broker/broker.ts'
+import { HeldLocks } from '../../src/storage-node/delivery/direct/held-locks.ts'
+import { isStillLeader } from '../../src/storage-node/delivery/job-store/leadership.ts'
+import type { Store } from '../../src/storage-node/delivery/job-store/store.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
+import { ask } from '../harness/http.ts'
+import { receiptsOf, sharedScene } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
+import { callAt } from './leader-calls.ts'
+import { HOUR_MS } from './queue-scene.ts'
+
+const TAKE = { worker: 'w', request: '1', max: 1, lockMs: 0 }
+const TAKING = { take: TAKE, call: 'call', wakes: -1, waitMs: 0, ageMs: 0 }
+
+test('to take jobs is the business of a worker', () => {
+  assert.equal(kindOfChange('take', TAKE), 'work')
+})
+
+describe('the guards of a direct queue', () => {
+  const shared = sharedScene(1)
+  const newQueue = (name: string, settings: Partial<CreateQueueBody> = {}) =>
+    directQueueIn(shared.scene, name, settings)
+  const refusalOf = async (path: string, body: object): Promise<string> =>
+    (await ask('POST', `${shared.scene.cluster.storage[0]!.url}/api/v1/storage/queues/${path}`, body)).body
+      .error?.message
+
+  test('a request takes jobs once', async () => {
+    const queue = await newQueue('twice')
+    await queue.add('a')
+    const changes = [{ take: TAKE }, { take: { ...TAKE, request: '2' } }]
+    assert.match(await refusalOf('twice/tracked/change', { changes }), /2 changes with take; expected one/)
+    assert.deepEqual(await queue.states('a'), ['waiting'])
+  })
+
+  test('a routine of a deposed leader does no work', async t => {
+    const { store } = (await newQueue('routine')).tracked()
+    const work = t.mock.fn(async () => {})
+    const routine = store.routine(store.broker.clock, work)
+    await routine.run()
+    t.mock.getter(store.schedule, 'isOurs', () => false)
+    await routine.run()
+    assert.equal(work.mock.callCount(), 1)
+  })
+
+  test('a removal waits for no round of the intake at a deposed leader', async t => {
+    const { store, direct } = (await newQueue('deposed')).tracked()
+    t.mock.getter(store.schedule, 'isOurs', () => false)
+    void direct.intake.want()
+    const ended = direct.intake.roundEnded().then(() => 'ended')
+    assert.equal(await Promise.race([ended, setImmediate('waits')]), 'ended')
+  })
+
+  test('a receipt without the part that names its job is refused', async () => {
+    const queue = await newQueue('cut')
+    await queue.add('a')
+    const [job] = await shared.scene.take('cut', 1)
+    assert.match(await refusalOf('cut/acknowledge', { accept: [job!.receipt.split('~')[0]] }), /is cut short/)
+  })
+
+  test('a request that began before its worker left gets no job', async () => {
+    const queue = await newQueue('left')
+    await queue.add('a')
+    await shared.scene.acknowledge('left', { leave: { worker: 'w' } })
+    assert.equal(await queue.tracked().direct.take({ ...TAKING, ageMs: HOUR_MS }), 'isOver')
+    assert.deepEqual(await queue.states('a'), ['waiting'])
+  })
+
+  test('nobody gets a job whose lock is not committed', async t => {
+    const queue = await newQueue('uncommitted')
+    await queue.add('a')
+    const { direct, store } = queue.tracked()
+    t.mock.method(store.schedule, 'committed', async () => false)
+    await assert.rejects(direct.take(TAKING), NotLeaderOrNotReady)
+  })
+
+  test('the lock of a removed job is not renewed, and does not end the job that takes its id', async () => {
+    const { scene } = shared
+    const queue = await newQueue('succeeded')
+    await queue.add('a')
+    const old = receiptsOf(await scene.take('succeeded', 1))
+    await queue.change([{ remove: { id: 'a', evenIfActive: true } }])
+    assert.deepEqual(await scene.acknowledge('succeeded', { renew: old }), old)
+
+    await queue.add('a')
+    await scene.take('succeeded', 1, { worker: 'other' })
+    assert.deepEqual(await scene.acknowledge('succeeded', { accept: old }), old)
+    assert.deepEqual(await queue.states('a'), ['active'])
+  })
+
+  test('a request and its repeat that arrive together are carried out once', async () => {
+    const queue = await newQueue('together')
+    await queue.read({})
+    const body = { client: { id: 'client', request: 1 }, changes: [{ add: { value: 'v' } }] }
+    const [first, second] = await Promise.all([
+      callAt(queue.tracked(), 'change', { body }),
+      callAt(queue.tracked(), 'change', { body }),
+    ])
+    assert.deepEqual(second.results, first.results)
+    assert.equal((await queue.read({})).counts.waiting, 1)
+  })
+
+  test('a node that has not heard that the queue is direct begins no record', async () => {
+    const queue = await newQueue('lagging')
+    await queue.read({})
+    const tracked = queue.tracked()
+    const record = { key: null, value: 'v', headers: [], timestamp: 1 }
+    const claim = { partition: 0, offset: 0, stateEpoch: 0, lock: 1, deliveryCount: 1 }
+    const jobs = [{ id: 'a', run: null, isRedriven: false, record, ...claim }]
+
+    assert.deepEqual(await callAt(tracked, 'begin', { worker: 'w', jobs, wanted: 0 }), ['unknown'])
+    assert.deepEqual(await queue.states('a'), [undefined])
+  })
+
+  test('a new leader keeps a lock that has ended for five more seconds', async () => {
+    const queue = await newQueue('inherited')
+    await queue.add('a')
+    await shared.scene.take('inherited', 1)
+    const { store } = queue.tracked()
+    const { table, rules } = store
+    const now = store.schedule.now + 2 * HOUR_MS
+    const later = { table, rules, statusAt: store.statusAt.bind(store), schedule: { now } }
+    const locks = new HeldLocks(later as Store)
+    await locks.load()
+    assert.equal(locks.get('a')!.until, now + 5_000)
+  })
+
+  test('a lock lasts no longer than it was asked for, if the clock is set back', async () => {
+    const queue = await newQueue('set-back', { lockMs: 60_000 })
+    await queue.add('a')
+    await shared.scene.take('set-back', 1)
+    queue.tracked().direct.locks.get('a')!.until += 24 * HOUR_MS
+    await shared.scene.advance(2_000)
+    await shared.scene.advance(61_000)
+    await queue.until({ a: 'waiting' })
+  })
+
+  test('a read needs no commit only if the other replicas know of no later leader', async () => {
+    const queue = await newQueue('proved')
+    await queue.read({})
+    const { schedule, broker } = queue.tracked().store
+    const { leaderEpoch } = schedule.held
+    const image = {
+      topicById: () => ({ rows: [0] }),
+      partition: () => ({ replicas: [1, 2], isr: 3 }),
+      isActive: () => true,
+    }
+    const withResponse = (response: object | null): Promise<boolean> => {
+      const peerClient = { ask: async () => response }
+      const own = { clusterView: { image, brokerId: 1 }, peerClient, timeouts: broker.timeouts }
+      return isStillLeader(own as unknown as Broker, schedule)
+    }
+    const responses = [{ leaderEpoch }, { leaderEpoch: leaderEpoch + 1 }, null]
+    assert.deepEqual(await Promise.all(responses.map(withResponse)), [true, false, false])
+  })
+
+  test('a response ends after two mebibytes', async () => {
+    const queue = await newQueue('large')
+    const value = 'v'.repeat(800_000)
+    for (const id of 'abcd') await queue.change([{ add: { id, value } }])
+    assert.equal((await shared.scene.receive('large', { max: 4 })).length, 3)
+  })
+})

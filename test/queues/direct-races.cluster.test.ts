@@ -1,0 +1,235 @@
+// Calls of a direct queue that come late, at once, or in vain.
+
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
+import { LETTERS_AT_ONCE } from '../../src/storage-node/delivery/shares/dead-letters.ts'
+import { LetterSource } from '../../src/storage-node/jobs/sources/letter-source.ts'
+import { NewestFirst } from '../../src/storage-node/topics/newest-first.ts'
+import { until } from '../harness/until.ts'
+import { sharedScene, valuesOf } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
+import { HOUR_MS } from './queue-scene.ts'
+
+const taking = (worker: string, max: number, call: string) => ({
+  take: { worker, request: '1', max, lockMs: 0 },
+  call,
+  wakes: -1,
+  waitMs: 0,
+  ageMs: 0,
+})
+
+describe('races in a direct queue', () => {
+  const shared = sharedScene(1)
+
+  test('a call gives back what only it has got, and nothing that its repeat has got too', async () => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'late')
+    await queue.add('a')
+    const { direct } = queue.tracked()
+    await direct.take(taking('w', 1, 'lost'))
+    await direct.giveBack('w', 'lost')
+    assert.deepEqual(await queue.states('a'), ['waiting'])
+
+    const jobs = await scene.receive('late', { requestId: '1', isRepeat: true })
+    await direct.take(taking('w', 1, 'late'))
+    await direct.giveBack('w', 'late')
+    assert.deepEqual(await queue.states('a'), ['active'])
+    await scene.accept('late', jobs)
+  })
+
+  test('repeats that come at once stay within the size of a batch', async t => {
+    const queue = await directQueueIn(shared.scene, 'large')
+    const fields = { f: 'x'.repeat(5_000) }
+    for (const worker of 'abc')
+      await queue.change(
+        Array.from({ length: 100 }, (_, i) => ({ add: { id: `${worker}${i}`, value: 'v', fields } })),
+      )
+    const { direct, store } = queue.tracked()
+    for (const worker of 'abc') await direct.take(taking(worker, 100, 'first'))
+    const appends = t.mock.method(store.schedule.held, 'appendAsLeader')
+    const all = await Promise.all([...'abc'].map(worker => direct.take(taking(worker, 100, 'repeat'))))
+    assert.deepEqual(
+      all.map((taken: any) => taken.jobs.length),
+      [100, 100, 100],
+    )
+    assert.deepEqual(
+      appends.mock.calls.filter(({ arguments: [batch] }) => batch.length > store.batchBytesMax),
+      [],
+    )
+  })
+
+  test('a thousand suspects for which no worker has room do not keep the leader busy', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'suspects', { attempts: 2 })
+    for (const part of 'abc') await queue.add(...Array.from({ length: 400 }, (_, i) => `${part}${i}`))
+    await scene.take('suspects', 1_200)
+    await scene.advance(2 * HOUR_MS)
+    await until('all locks have expired', async () => (await queue.read({})).counts.active === 0)
+    const { direct, store } = queue.tracked()
+    assert.equal((await scene.receive('suspects', { max: 1_000 })).length, 1)
+
+    const write = store.writeMany.bind(store)
+    let writes = 0
+    // A loop without a turn would hang this test too.
+    t.mock.method(store, 'writeMany', (...args: Parameters<typeof write>) =>
+      ++writes > 50 ? Promise.reject(new NotLeaderOrNotReady()) : write(...args),
+    )
+    const leaving = new AbortController()
+    const waiting = ['2', '3'].map(request =>
+      direct.take({
+        ...taking('w', 1_000, request),
+        take: { worker: 'w', request, max: 1_000, lockMs: 0 },
+        waitMs: 1_000,
+        left: leaving.signal,
+      }),
+    )
+    await nextTurn()
+    await queue.add('one more')
+    leaving.abort()
+    await Promise.all(waiting)
+    assert.ok(writes < 50, `${writes} transactions`)
+  })
+
+  test('records that the intake cannot store are given back at once', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'deposed')
+    assert.deepEqual(await scene.receive('deposed'), [])
+    const { intake } = queue.tracked().direct
+    const takenIn = t.mock.method(intake, 'takenIn', async () => {
+      intake.routine.stop()
+      throw new NotLeaderOrNotReady()
+    })
+    await scene.send('deposed', ['a'])
+    await until('the intake has failed', async () => {
+      assert.deepEqual(await scene.receive('deposed'), [])
+      return takenIn.mock.callCount() > 0
+    })
+    await until(
+      'the record is available',
+      async () => (await scene.jobs('deposed'))[0]?.state === 'available',
+    )
+  })
+
+  for (const [method, path, isRunningIn] of [
+    ['describeTopics', '', ({ running }: any) => running === 1],
+    ['unfinished', '/job?id=0-0', ({ jobs }: any) => jobs[0].state === 'running'],
+  ] as const)
+    test(`a job that is taken in during ${path === '' ? 'a count' : 'a lookup'} is not missed`, async t => {
+      const { scene } = shared
+      const name = `moving-${method}`
+      const queue = await directQueueIn(scene, name)
+      await scene.send(name, ['a'])
+      await queue.read({})
+      const { queues } = scene.cluster.nodes.running[0]!.jobs
+      const describeTopics = queues.describeTopics.bind(queues)
+      const original: (...args: any[]) => Promise<any> = queues[method].bind(queues)
+      let moving: Promise<unknown> | undefined
+      const move = async () => {
+        await scene.take(name, 1)
+        await until(
+          'its record is accepted',
+          async () => (await describeTopics(name)).partitions[0]!.lag === 0,
+        )
+      }
+      t.mock.method(queues, method, async (...args: any[]) => {
+        if (args[0] === name) moving ??= move()
+        await moving
+        return original(...args)
+      })
+      assert.ok(isRunningIn(await scene.atStorage('GET', `/queues/${name}${path}`)))
+    })
+
+  for (const direct of [true, false])
+    test(`a purge of available jobs spares one that is added after it has begun; direct: ${direct}`, async t => {
+      const { scene } = shared
+      const name = `spared-${direct}`
+      const queue = await directQueueIn(scene, name, { direct, track: true })
+      const { peerClient } = scene.cluster.nodes.running[0]!.broker
+      const askLeaders = peerClient.askLeaders.bind(peerClient)
+      const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
+        const results = await askLeaders(items, call)
+        if (call.message.name !== 'jobs-drop') return results
+        asking.mock.restore()
+        await scene.advance(1_000)
+        await queue.add('new')
+        return results
+      })
+      await scene.write('POST', `/queues/${name}/purge`, { state: 'available' })
+      assert.deepEqual(await queue.states('new'), ['waiting'])
+    })
+
+  test('a purge takes a record that becomes a job between its look at the statuses and at the topic', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'slipping')
+    await scene.send('slipping', ['a'])
+    await scene.advance(1_000)
+    const { peerClient } = scene.cluster.nodes.running[0]!.broker
+    const askLeaders = peerClient.askLeaders.bind(peerClient)
+    const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
+      if (call.message.name !== 'jobs-drop') return askLeaders(items, call)
+      asking.mock.restore()
+      assert.deepEqual(await queue.states('0-0'), [undefined])
+      await scene.acknowledge('slipping', {
+        release: (await scene.take('slipping', 1)).map(({ receipt }) => ({ receipt, delayMs: 0 })),
+      })
+      assert.deepEqual(await queue.states('0-0'), ['waiting'])
+      return askLeaders(items, call)
+    })
+    await scene.write('POST', '/queues/slipping/purge', { state: 'available' })
+    assert.deepEqual(await queue.states('0-0'), [undefined])
+  })
+
+  test('jobs are counted as dead once, however many batches of dead letters are written during the count', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'perishing')
+    const node = scene.cluster.nodes.running[0]!.jobs
+    const send = t.mock.method(node.delivery.letters, 'send', async () => 'it is away')
+    for (const half of 'ab') {
+      await queue.add(...Array.from({ length: LETTERS_AT_ONCE - 1 }, (_, i) => `${half}${i}`))
+      const jobs = await scene.take('perishing', LETTERS_AT_ONCE - 1)
+      await scene.acknowledge('perishing', { reject: jobs.map(({ receipt }) => ({ receipt })) })
+    }
+    const { count } = LetterSource.prototype
+    t.mock.method(LetterSource.prototype, 'count', async function (this: LetterSource, dying: never) {
+      send.mock.restore()
+      await scene.advance(1_000)
+      await until('all are written', async () => queue.tracked().direct.letters.count === 0)
+      return count.call(this, dying)
+    })
+    assert.equal((await scene.describe('perishing')).phases!.dead, 2 * (LETTERS_AT_ONCE - 1))
+  })
+
+  test('a count reads only the newest dead letters, however long the dying jobs have waited for theirs', async t => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'backed-up')
+    const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
+    const send = letters.send.bind(letters)
+    const sends = t.mock.method(letters, 'send', async (): Promise<string | null> => 'it is away')
+    for (const half of 'ab') {
+      await queue.add(...Array.from({ length: LETTERS_AT_ONCE }, (_, i) => `${half}${i}`))
+      const jobs = await scene.take('backed-up', LETTERS_AT_ONCE)
+      await scene.acknowledge('backed-up', { reject: jobs.map(({ receipt }) => ({ receipt })) })
+      await scene.advance(2_000)
+    }
+    sends.mock.mockImplementationOnce(send as never)
+    await until('one batch is written', async () => {
+      await scene.advance(1_000)
+      return queue.tracked().direct.letters.count === LETTERS_AT_ONCE
+    })
+    await until('it is counted', async () => (await scene.describe('backed-up')).dead === LETTERS_AT_ONCE)
+    const steps = t.mock.method(NewestFirst.prototype, 'stepBack')
+    assert.equal((await scene.describe('backed-up')).phases!.dead, 2 * LETTERS_AT_ONCE)
+    assert.equal(steps.mock.callCount(), 1)
+  })
+
+  test('the leader hears of a change of the queue, and on the way back sends its jobs to the topic', async () => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'back')
+    await queue.add('a')
+    assert.equal(queue.tracked().onTopic, null)
+    await scene.configure('back', { 'dmq.share.direct': 'false' })
+    assert.deepEqual(valuesOf(await scene.arrived('back', 1)), ['a'])
+  })
+})

@@ -1,0 +1,436 @@
+// Direct queues, as a worker over HTTP and an operator use them.
+
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import type { OwnSettings } from '../../src/shared/protocol/rest/new-job-schemas.ts'
+import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
+import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
+import { settingsIn } from '../../src/storage-node/delivery/job-store/job-record.ts'
+import { ask } from '../harness/http.ts'
+import { until } from '../harness/until.ts'
+import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
+import { HOUR_MS } from './queue-scene.ts'
+
+describe('a direct queue', () => {
+  const shared = sharedScene(1)
+  const newQueue = (name: string, settings: Partial<CreateQueueBody> = {}) =>
+    directQueueIn(shared.scene, name, settings)
+
+  test('hands out its jobs by priority and in their order, and none enters the topic', async () => {
+    const { scene } = shared
+    const queue = await newQueue('ordered')
+    await queue.change(
+      [5, 0, 1, 5, 0].map((priority, i) => ({
+        add: { id: `${i}`, value: `${priority}-${i}`, key: 'k', priority },
+      })),
+    )
+    const jobs = await scene.take('ordered', 5)
+    assert.deepEqual(valuesOf(jobs), ['0-1', '0-4', '1-2', '5-0', '5-3'])
+    assert.deepEqual([jobs[0]!.partition, jobs[0]!.key, jobs[0]!.deliveryCount], [-1, 'k', 1])
+    const { running, lag, workers, settings } = await scene.describe('ordered')
+    assert.deepEqual(
+      [running, lag, workers, settings!.direct],
+      [5, 5, [{ name: 'w', protocol: 'http', running: 5 }], true],
+    )
+    await scene.accept('ordered', jobs)
+    assert.equal((await queue.read({})).counts.completed, 5)
+    assert.deepEqual(await scene.records('ordered'), [])
+  })
+
+  test('an add shares its batch with the begin, an end with the next begin, and a read writes nothing', async t => {
+    const { scene } = shared
+    const queue = await newQueue('counted')
+    const waiting = scene.take('counted', 1)
+    await queue.untilWaiting(1)
+    await until('the intake has its row', async () => queue.tracked().store.rowOf('intake') !== undefined)
+    const appends = t.mock.method(queue.tracked().store.schedule, 'append')
+    await queue.add('a', 'b')
+    const [first] = await waiting
+    assert.equal(appends.mock.callCount(), 1)
+
+    const [, { taken }] = await queue.change([
+      { end: { id: 'a', lock: first!.status!.lock!, outcome: 'completed' } },
+      { take: { worker: 'w', request: '1', max: 1, lockMs: 0 } },
+    ])
+    assert.deepEqual(valuesOf(taken.jobs), ['b'])
+    assert.equal(appends.mock.callCount(), 2)
+
+    const { end } = queue.tracked().store.schedule.held
+    for (let i = 0; i < 3; i++) assert.deepEqual(await queue.states('a', 'b'), ['completed', 'active'])
+    assert.equal(queue.tracked().store.schedule.held.end, end)
+  })
+
+  for (const direct of [true, false])
+    test(`a burst is dealt among the waiting workers${direct ? '' : ', also through the topic'}`, async () => {
+      const { scene } = shared
+      const name = `dealt-${direct}`
+      const queue = await newQueue(name, { direct })
+      const all = ['x', 'y', 'z'].map(worker =>
+        until(
+          'jobs',
+          async () => (await scene.receive(name, { worker, max: 10, waitMs: 20_000 })).length || undefined,
+        ),
+      )
+      await queue.untilWaiting(3)
+      await queue.add(...'abcdef')
+      assert.deepEqual(await Promise.all(all), [2, 2, 2])
+    })
+
+  test('a repeat gets the same jobs, and a worker that leaves gives them back uncounted', async () => {
+    const { scene } = shared
+    const queue = await newQueue('repeated')
+    await queue.add('a', 'b')
+    const first = await scene.receive('repeated', { requestId: '1' })
+    assert.deepEqual(
+      receiptsOf(await scene.receive('repeated', { requestId: '1', isRepeat: true })),
+      receiptsOf(first),
+    )
+    await scene.acknowledge('repeated', { leave: { worker: 'w' } })
+    const [again] = await scene.receive('repeated', { worker: 'other' })
+    assert.deepEqual([again!.value, again!.deliveryCount, again!.status!.stalls], ['a', 1, 0])
+    assert.deepEqual(await scene.acknowledge('repeated', { accept: receiptsOf(first) }), receiptsOf(first))
+  })
+
+  test('a renewed lock lasts, an expired one puts its job first, and a late worker may end it until another has begun', async () => {
+    const { scene } = shared
+    const queue = await newQueue('expiring', { lockMs: HOUR_MS, attempts: 10 })
+    await queue.add('late', 'lost', 'renewed', 'behind')
+    const [late, lost, renewed] = await scene.take('expiring', 3)
+    await scene.advance(0.75 * HOUR_MS)
+    assert.deepEqual(await scene.acknowledge('expiring', { renew: [renewed!.receipt] }), [])
+    await scene.advance(0.5 * HOUR_MS)
+    await queue.until({ late: 'waiting', lost: 'waiting', renewed: 'active' })
+
+    assert.deepEqual(await scene.acknowledge('expiring', { renew: [lost!.receipt] }), [lost!.receipt])
+    await scene.accept('expiring', [late!])
+    const [again] = await scene.take('expiring', 1, { worker: 'other' })
+    assert.deepEqual([again!.value, again!.status!.stalls], ['lost', 1])
+    assert.deepEqual(await scene.acknowledge('expiring', { accept: [lost!.receipt] }), [lost!.receipt])
+    assert.deepEqual(await queue.states('late', 'lost'), ['completed', 'active'])
+  })
+
+  test('a poison job runs alone for its last attempt, and then is dead', async () => {
+    const { scene } = shared
+    const queue = await newQueue('poisoned', { attempts: 2 })
+    await queue.add('a', 'b')
+    await scene.take('poisoned', 2)
+    await scene.advance(2 * HOUR_MS)
+    await queue.until({ a: 'waiting', b: 'waiting' })
+    const [alone, ...others] = await scene.receive('poisoned', { max: 2 })
+    assert.deepEqual([others, await scene.receive('poisoned', { max: 2 })], [[], []])
+    await scene.accept('poisoned', await scene.take('poisoned', 1, { worker: 'other' }))
+    await scene.advance(2 * HOUR_MS)
+    await scene.untilDead('poisoned', 1)
+    assert.deepEqual(valuesOf(await scene.records('dlq.poisoned')), [alone!.value])
+  })
+
+  test('a pause, a limit of running jobs, a rate and a hold keep jobs back', async () => {
+    const { scene } = shared
+    const queue = await newQueue('limited', { maxRunning: 2, partitions: 3 })
+    const limitedBy = async () => [
+      await scene.receive('limited', { max: 9 }),
+      (await scene.describe('limited')).limitedBy,
+    ]
+    await queue.add(...'abcdef')
+    const jobs = await scene.receive('limited', { max: 9 })
+    assert.deepEqual([jobs.length, await limitedBy()], [2, [[], 'running']])
+
+    const release = jobs.map(({ receipt }) => ({
+      receipt,
+      counts: false,
+      delayMs: HOUR_MS,
+      holdsQueue: true,
+    }))
+    await scene.acknowledge('limited', { release })
+    assert.deepEqual(await limitedBy(), [[], 'hold'])
+    await scene.known(scene.write('POST', '/queues/limited/pause'))
+    await scene.advance(2 * HOUR_MS)
+    assert.deepEqual(await limitedBy(), [[], null])
+
+    await scene.known(scene.create({ name: 'limited', maxRunning: 9, rate: '1/1h', burst: 3 }))
+    await scene.known(scene.write('POST', '/queues/limited/resume'))
+    assert.deepEqual(
+      [(await scene.receive('limited', { max: 9 })).length, await limitedBy()],
+      [3, [[], 'rate']],
+    )
+  })
+
+  test('the list of records has its jobs too, and their positions name them', async () => {
+    const { scene } = shared
+    const queue = await newQueue('listed')
+    await queue.add('a', 'b', 'c')
+    await scene.take('listed', 1)
+    const jobs = await scene.jobs('listed')
+    assert.deepEqual(
+      jobs.map(({ state, worker, record }) => `${state} ${worker} ${record!.value}`),
+      ['running w a', 'available null b', 'available null c'],
+    )
+    assert.equal((await scene.write('GET', '/queues/listed/jobs?state=available&limit=1')).hasMore, true)
+    await scene.atStorage('POST', '/queues/listed/remove', {
+      partition: jobs[1]!.partition,
+      offset: jobs[1]!.offset,
+    })
+    assert.deepEqual(await queue.states('a', 'b', 'c'), ['active', undefined, 'waiting'])
+  })
+
+  test('a resume ends a hold', async () => {
+    const { scene } = shared
+    const queue = await newQueue('held')
+    await queue.add('a', 'b')
+    const [{ receipt }] = (await scene.take('held', 1)) as any
+    await scene.acknowledge('held', { release: [{ receipt, delayMs: HOUR_MS, holdsQueue: true }] })
+    assert.deepEqual(await scene.receive('held'), [])
+    await scene.known(scene.write('POST', '/queues/held/resume'))
+    assert.deepEqual(valuesOf(await scene.receive('held')), ['b'])
+  })
+
+  test('a removed job counts as running until its worker has ended it', async () => {
+    const { scene } = shared
+    const queue = await newQueue('removed', { maxRunning: 1 })
+    await queue.add('a', 'b')
+    const jobs = await scene.take('removed', 1)
+    const { partition, offset } = jobs[0]!
+    await scene.atStorage('POST', '/queues/removed/remove', { partition, offset })
+    assert.deepEqual([await queue.states('a'), await scene.receive('removed')], [[undefined], []])
+    await scene.accept('removed', jobs)
+    assert.deepEqual(valuesOf(await scene.take('removed', 1)), ['b'])
+  })
+
+  test('a redrive retries the status of a dead letter, or adds its job again if that is no longer kept', async () => {
+    const { scene } = shared
+    const queue = await newQueue('redriven', { historyMax: 1 })
+    for (const id of ['gone', 'kept']) {
+      await queue.change([
+        { add: { id, name: 'n', key: 'k', value: id, headers: [{ name: 'h', value: 'v' }] } },
+      ])
+      await scene.kill('redriven', 1)
+    }
+    await scene.advance(HOUR_MS)
+    await queue.until({ gone: undefined, kept: 'failed' })
+    await scene.untilDead('redriven', 2)
+    await queue.redrive()
+    const jobs = (await scene.take('redriven', 2)).sort((a, b) => (a.value! < b.value! ? -1 : 1))
+    assert.deepEqual(
+      jobs.map(({ key, headers: [header], status }) => [
+        status!.id,
+        status!.name,
+        key,
+        header,
+        status!.failures.length,
+      ]),
+      [
+        ['gone', 'n', 'k', { name: 'h', value: 'v' }, 0],
+        ['kept', 'n', 'k', { name: 'h', value: 'v' }, 1],
+      ],
+    )
+    await scene.untilDead('redriven', 0)
+    assert.deepEqual([await scene.receive('redriven'), await scene.records('redriven')], [[], []])
+  })
+
+  /** Resolves with the only attempt of a job that has died, and whose status is no longer kept. */
+  async function leaveOnlyLetter(
+    name: string,
+    queue: Awaited<ReturnType<typeof newQueue>>,
+    job: { id: string } & OwnSettings,
+  ) {
+    const { scene } = shared
+    await queue.change([{ add: { ...job, value: 'a' } }])
+    const [first] = await scene.take(name, 1)
+    await scene.acknowledge(name, { reject: [{ receipt: first!.receipt, reason: 'no good' }] })
+    await scene.untilDead(name, 1)
+    await scene.advance(HOUR_MS)
+    await queue.until({ [job.id]: undefined })
+    return first
+  }
+
+  for (const [name, now, kept] of [
+    ['now-ordered', { order: 'key' }, 99],
+    ['now-ordered-topic', { direct: false, order: 'key' }, undefined],
+    ['now-limited-topic', { direct: false, maxRunningPerKey: 2 }, undefined],
+  ] as const)
+    test(`a job is added again from its dead letter without the settings that its queue now refuses: ${name}`, async () => {
+      const { scene } = shared
+      const queue = await newQueue(name, { historyMax: 0 })
+      await leaveOnlyLetter(name, queue, { id: 'a', priority: 7, attempts: 99 })
+      await scene.known(scene.create({ name, ...now }))
+      const { reopened, unusable } = await scene.write('POST', `/queues/${name}/redrive`, {})
+      assert.deepEqual([reopened, unusable], [1, 0])
+      const { store } = queue.tracked()
+      const status = (await store.statusAt(store.rowOf('status', 'a')))!
+      assert.deepEqual([status.priority, status.attemptsMax], [0, kept])
+    })
+
+  test('a job that is added again from its dead letter has its runId and its own settings', async () => {
+    const { scene } = shared
+    const queue = await newQueue('revived', { historyMax: 0 })
+    const backoff = { mode: 'fixed', firstMs: 2 * HOUR_MS, maxMs: 2 * HOUR_MS } as const
+    // Its runId is longer than any id.
+    const id = 'a'.repeat(TRACKED_LIMITS.idLength)
+    const first = await leaveOnlyLetter('revived', queue, { id, priority: 7, attempts: 9, backoff })
+    await queue.redrive()
+
+    const [again] = await scene.take('revived', 1)
+    const runIdOf = (job: typeof first) => job!.headers.find(({ name }) => name === 'dmq-run-id')!.value
+    assert.equal(runIdOf(again), runIdOf(first))
+    const { store } = queue.tracked()
+    const status = (await store.statusAt(store.rowOf('status', id)))!
+    assert.deepEqual([status.priority, status.attemptsMax, status.backoff], [7, 9, backoff])
+    for (const forged of ['{"attempts":0}', '{"id":"b"}', '{', 'null'])
+      assert.deepEqual(settingsIn(`run 1 0 settings=${forged}`, store), {})
+  })
+
+  test('the runId that a record brings is cut at its own limit, not at that of an id', async () => {
+    const { scene } = shared
+    await newQueue('long-run')
+    const long = `${'😀'.repeat(TRACKED_LIMITS.runIdLength)}r`
+    await scene.send('long-run', [{ value: 'a', headers: [{ name: 'dmq-run-id', value: long }] }])
+    const [taken] = await scene.take('long-run', 1)
+    assert.equal(headersOf(taken!)['dmq-run-id'], long.slice(0, -1))
+  })
+
+  test('a job is added again from a dead letter that a producer has given too long a runId', async () => {
+    const { scene } = shared
+    const queue = await newQueue('long-letter', { historyMax: 0 })
+    await leaveOnlyLetter('long-letter', queue, { id: 'a' })
+    const [letter] = await scene.recordsOf('dlq.long-letter')
+    await scene.write('POST', '/queues/long-letter/purge', { dead: true })
+    const long = `${'😀'.repeat(TRACKED_LIMITS.runIdLength)}r`
+    const headers = [...letter.headers, { name: 'dmq-run-id', value: long }]
+    await scene.send('dlq.long-letter', [{ value: 'a', headers }])
+    await queue.redrive()
+    assert.deepEqual(await queue.states('a'), ['waiting'])
+    const [again] = await scene.take('long-letter', 1)
+    assert.equal(headersOf(again!)['dmq-run-id'], long.slice(0, -1))
+  })
+
+  test('a dead job is kept until its dead letter is written, also if another takes its id', async t => {
+    const { scene } = shared
+    const queue = await newQueue('dying', { historyMax: 0 })
+    const send = t.mock.method(
+      scene.cluster.nodes.running[0]!.jobs.delivery.letters,
+      'send',
+      async () => 'it is away',
+    )
+    await queue.add('a', 'b')
+    const jobs = await scene.take('dying', 2)
+    await scene.acknowledge('dying', { reject: jobs.map(({ receipt }) => ({ receipt, reason: 'broken' })) })
+    await queue.change([{ add: { id: 'a', value: 'new', replaces: ['failed'] } }])
+    await scene.advance(HOUR_MS)
+    await until('the fault is told', async () => (await scene.describe('dying')).letterFault === 'it is away')
+    assert.equal((await scene.describe('dying')).dying, 2)
+    send.mock.restore()
+    await scene.advance(1_000)
+    await scene.untilDead('dying', 2)
+    assert.deepEqual(valuesOf(await scene.records('dlq.dying')).sort(), ['a', 'b'])
+    assert.deepEqual(valuesOf(await scene.take('dying', 1)), ['new'])
+  })
+
+  test('takes in the records of its topic, and only so many while they wait', async () => {
+    const { scene } = shared
+    const queue = await newQueue('fed', { partitions: 2 })
+    const values = Array.from({ length: TAKEN_IN_MAX + 300 }, (_, i) => `${i}`)
+    await scene.send('fed', values)
+    const jobs = await scene.take('fed', 1)
+    await until('the intake is full', async () => (await queue.read({})).counts.waiting >= TAKEN_IN_MAX - 1)
+    await until(
+      'all are counted once',
+      async () => (await scene.describe('fed')).available === values.length - 1,
+    )
+    assert.ok((await queue.read({})).counts.waiting <= TAKEN_IN_MAX)
+    assert.deepEqual(
+      (await scene.describe('fed')).workers.map(({ name }) => name),
+      ['w'],
+    )
+    jobs.push(...(await scene.take('fed', values.length - 1)))
+    assert.deepEqual(valuesOf(jobs).sort(), values.sort())
+  })
+
+  test('a record whose acceptance was lost does not run again when its job is gone', async t => {
+    const { scene } = shared
+    const queue = await newQueue('once')
+    const { leaders } = scene.cluster.nodes.running[0]!.jobs
+    const acknowledge = t.mock.method(leaders, 'acknowledge', () => new Promise(() => {}))
+    await scene.send('once', ['a'])
+    const [{ status }] = (await scene.take('once', 1)) as any
+    await queue.change([
+      { end: { id: status.id, lock: status.lock, outcome: 'completed', keep: { count: 0 } } },
+    ])
+    assert.deepEqual(await queue.states(status.id), [undefined])
+    acknowledge.mock.restore()
+
+    await scene.bounce(1, ['once', 'once.scheduled'])
+    await scene.send('once', ['b'])
+    assert.deepEqual(valuesOf(await scene.take('once', 1)), ['b'])
+    await until('only that is left', async () => (await scene.describe('once')).lag === 1)
+    assert.deepEqual(await scene.receive('once'), [])
+  })
+
+  test('a running queue becomes direct and goes back, and each job runs once', async () => {
+    const { scene } = shared
+    const queue = await newQueue('switched', { direct: false })
+    await queue.add('running', 'waiting')
+    const [running] = await scene.take('switched', 1)
+    await scene.send('switched', ['plain'])
+    await scene.known(scene.create({ name: 'switched', direct: true }))
+    await queue.add('direct')
+    const jobs = await scene.take('switched', 3)
+    assert.deepEqual(valuesOf(jobs).sort(), ['direct', 'plain', 'waiting'])
+    await scene.accept('switched', [running!])
+
+    await queue.add('back')
+    await scene.known(scene.create({ name: 'switched', direct: false }))
+    const [back] = await scene.take('switched', 1)
+    assert.deepEqual([back!.value, back!.partition], ['back', 0])
+    await scene.accept('switched', [...jobs, back!])
+    await scene.drained('switched')
+    assert.equal((await queue.read({})).counts.completed, 5)
+  })
+
+  test('a worker of several queues gets the jobs of the first that has any', async () => {
+    const { scene } = shared
+    const [first, last] = [await newQueue('first'), await newQueue('last')]
+    await scene.known(scene.create({ name: 'middle', partitions: 1 }))
+    const queues = [{ name: 'first' }, { name: 'middle' }, { name: 'last' }]
+    const receive = async (body: object) =>
+      (await scene.atStorage('POST', '/jobs/receive', { queues, worker: 'w', ...body })).queues.map(
+        ({ records }: any) => valuesOf(records),
+      )
+    const waiting = receive({ waitMs: 20_000, requestId: '1' })
+    await last.add('l')
+    assert.deepEqual(await waiting, [[], [], ['l']])
+    await first.add('f')
+    await scene.send('middle', ['m'])
+    assert.deepEqual(await receive({ requestId: '1', isRepeat: true }), [[], [], ['l']])
+    assert.deepEqual(await receive({}), [['f'], [], []])
+    assert.deepEqual(await receive({ requestId: '2', waitMs: 20_000 }), [[], ['m'], []])
+    await first.add('g')
+    assert.deepEqual(await receive({ requestId: '2', isRepeat: true }), [[], ['m'], []])
+  })
+
+  test('an add is validated by the rules of the topic', async () => {
+    const queue = await newQueue('validated', {
+      topicConfig: { 'confluent.value.schema.validation': 'true' },
+    })
+    const [{ error }] = await queue.change([{ add: { id: 'a', value: 'no schema' } }])
+    assert.match(`${error.code} ${error.message}`, /^INVALID_RECORD the value names no schema/)
+    assert.deepEqual(await queue.states('a'), [undefined])
+  })
+
+  test('is needed for fairness, and `ifNew` leaves a topic that exists as it is', async () => {
+    const { scene } = shared
+    const create = (body: object) =>
+      ask('POST', `${scene.cluster.storage[0]!.url}/api/v1/storage/queues`, body)
+    assert.match(
+      (await create({ name: 'keyed', fair: true })).body.error.message,
+      /fair needs a direct queue.*--direct/,
+    )
+    await scene.known(scene.create({ name: 'old' }))
+    for (const name of ['old', 'new']) await scene.known(scene.create({ name, direct: 'ifNew' }))
+    assert.deepEqual(
+      [(await scene.describe('old')).settings!.direct, (await scene.describe('new')).settings!.direct],
+      [false, true],
+    )
+  })
+})

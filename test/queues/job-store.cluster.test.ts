@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import type { Written } from '../../src/storage-node/delivery/job-store/transaction.ts'
+import { Invariants } from '../../src/storage-node/delivery/leader/invariants.ts'
+import { until } from '../harness/until.ts'
+import { sharedScene, valuesOf } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
+
+describe('the store of jobs', () => {
+  const shared = sharedScene(1)
+  const flowIn = (queue: string) => ({
+    add: { id: 'p', value: 'p', descendants: [{ queue, id: 'c', value: 'c' }] },
+  })
+
+  test('an operation that has to wait for a record is taken back, and takes effect once', async t => {
+    const queue = await directQueueIn(shared.scene, 'cold')
+    await queue.add('a', 'b')
+    const { store } = queue.tracked()
+    t.mock.method(store, 'recentAt', () => undefined)
+    t.mock.method(store.schedule, 'recordAtOnce', () => null)
+    const { lastTurn } = await store.counters()
+    let runs = 0
+    const ended = t.mock.fn()
+    const seen = await store.write(transaction => {
+      runs += 1
+      const turn = transaction.count('lastTurn')
+      const event = transaction.emit({ event: 'seen' })
+      transaction.effects.add('postponed', 'a')
+      transaction.whenEnded(ended)
+      transaction.newRows += 1
+      for (const id of 'ab')
+        transaction.put({ ...transaction.status(id)!, stalls: transaction.status(id)!.stalls + 1 })
+      return [turn - lastTurn, event, transaction.effects.length, transaction.newRows]
+    })
+    assert.deepEqual([runs > 2, seen, ended.mock.callCount()], [true, [1, 0, 1, 1], 1])
+    assert.deepEqual(
+      (await queue.read({ ids: ['a', 'b'] })).jobs.map(job => job!.stalls),
+      [1, 1],
+    )
+  })
+
+  test('a request whose changes stand or fall together leaves nothing if its last one is refused', async () => {
+    const queue = await directQueueIn(shared.scene, 'whole')
+    await queue.add('first')
+    const { end } = queue.tracked().store.schedule.held
+    const changes = [
+      { add: { id: 'a', value: 'a' } },
+      { note: { name: 'n', value: 'v' } },
+      { remove: { id: 'none' } },
+    ]
+    const { results } = await shared.scene.atStorage('POST', '/queues/whole/tracked/change', {
+      changes,
+      ifNotes: [],
+    })
+    assert.deepEqual(
+      results.map(({ error }: any) => error.code),
+      Array(3).fill('UNKNOWN_JOB'),
+    )
+    assert.equal(queue.tracked().store.schedule.held.end, end)
+  })
+
+  test('the data of recent jobs keeps no memory that the rest of the node has used meanwhile', async () => {
+    const queue = await directQueueIn(shared.scene, 'trickle')
+    const ids = [...'abcdefghijklmnop']
+    for (const id of ids) {
+      await queue.change([{ add: { id, key: `key ${id}`, value: id, delayMs: 3_600_000 } }])
+      // Other requests use up the block from which Node takes all small buffers.
+      for (let i = 0; i < 4; i++) Buffer.allocUnsafe(Buffer.poolSize / 4)
+    }
+    const { store } = queue.tracked()
+    const assertKeptTogether = async () => {
+      const statuses = await Promise.all(ids.map(id => store.statusAt(store.rowOf('status', id))))
+      const all = statuses.map(status => store.recentDataAt(status!.dataAt)!)
+      const parts = all.flatMap(({ value, headers }) => [value!, headers![0]!.value!])
+      assert.deepEqual(
+        parts.map(String),
+        ids.flatMap(id => [id, `key ${id}`]),
+      )
+      assert.ok(new Set(parts.map(({ buffer }) => buffer)).size <= 2)
+      for (const status of statuses) store.forgetAt(status!.dataAt)
+    }
+    await assertKeptTogether()
+    for (const id of ids) await store.keepAtHand(store.rowOf('status', id)!)
+    await assertKeptTogether()
+  })
+
+  test('a direct queue builds what carries jobs through its topic only while jobs are there', async () => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'switched', { direct: false })
+    await queue.add('a')
+    await until('it is in the topic', async () => queue.tracked().store.table.count('waiting') === 1)
+    await scene.configure('switched', { 'dmq.share.direct': 'true' })
+    const hasItAfterRestart = async () => {
+      await scene.bounce(1, ['switched', 'switched.scheduled'])
+      await queue.read({})
+      return queue.tracked().onTopic !== null
+    }
+    assert.equal(await hasItAfterRestart(), true)
+    const jobs = await scene.take('switched', 1)
+    await scene.accept('switched', jobs)
+    assert.deepEqual([valuesOf(jobs), await hasItAfterRestart()], [['a'], false])
+  })
+
+  test('the invariants notice a lock, a lane, a row and a link that differ from the table', async t => {
+    const queue = await directQueueIn(shared.scene, 'checked', { fair: true })
+    await queue.change([flowIn('checked'), { add: { id: 'k', value: 'k', key: 'key' } }])
+    await shared.scene.take('checked', 1)
+    const { store, direct } = queue.tracked()
+    const invariants = new Invariants(store, direct.locks)
+    const parent = (await store.statusAt(store.rowOf('status', 'p')))!
+    const check = (status = parent, newRows = 0) =>
+      invariants.check({ statuses: new Map([['p', status]]), newRows } as never as Written)
+    check()
+
+    assert.throws(
+      () => check({ ...parent, children: { ...parent.children!, open: 2 } }),
+      /counts 2 open children, and has 1/,
+    )
+    const [lane] = store.keys.required.all
+    lane!.scheduled += 1
+    assert.throws(() => check(), /counts 1 as scheduled, and the table 0/)
+    lane!.scheduled -= 1
+    const size = t.mock.getter(direct.locks, 'size', () => 0)
+    assert.throws(() => check(), /0 direct locks are held, and 1 rows have one/)
+    size.mock.restore()
+    await queue.add('more')
+    assert.throws(() => check(), /1 jobs and links are added, and capacity was taken for 0/)
+    check(parent, 1)
+  })
+})

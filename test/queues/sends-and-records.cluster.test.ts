@@ -1,0 +1,113 @@
+// Order by key in a direct queue, between the jobs that are sent to it and the records of its topic.
+
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { inspectLogs } from '../../src/shared/protocol/peers/queue-messages.ts'
+import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
+import { IntakeRow } from '../../src/storage-node/delivery/direct/intake-row.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
+import { BARRIER_ROWS } from '../../src/storage-node/queues/tracked/barriers.ts'
+import { until } from '../harness/until.ts'
+import { sharedScene, valuesOf } from './delivery-scene.ts'
+import { named, queueIn } from './many-jobs-scene.ts'
+
+describe('sends and records of one key', () => {
+  const shared = sharedScene(2)
+  const ordered = (name: string, more = {}) =>
+    queueIn(shared.scene, name, 'direct', { order: 'key', replicationFactor: 2, ...more })
+
+  async function run(queue: string, count: number): Promise<unknown[]> {
+    const values = []
+    while (values.length < count) {
+      const jobs = await shared.scene.take(queue, 1)
+      values.push(...valuesOf(jobs))
+      await shared.scene.accept(queue, jobs)
+    }
+    return values
+  }
+
+  test('run in the order of their acknowledgements, also at another leader, and leave no barrier', async () => {
+    const queue = await ordered('mixed', { partitions: 3 })
+    await queue.write(['1', '2'], 'k')
+    await queue.send(['3'], 'k')
+    await queue.write(['4'], 'k')
+    await queue.send(['5', '6'], 'k')
+    await queue.write(['7'], 'k')
+    await shared.scene.bounce(await shared.scene.leaderOf('mixed.scheduled'), ['mixed', 'mixed.scheduled'])
+    assert.deepEqual(await run('mixed', 7), [...'1234567'])
+    const { table } = queue.tracked().store
+    assert.equal(
+      table.countUpTo('counters', BARRIER_ROWS.sortKey),
+      table.countUpTo('counters', BARRIER_ROWS.sortKey - 1),
+    )
+  })
+
+  test('the intake takes many records of one key in a round, also after it has given them back', async t => {
+    const queue = await ordered('many')
+    const ids = named('record', 300)
+    await queue.write(ids, 'k')
+    for (const { jobs } of shared.scene.cluster.nodes.running)
+      t.mock.method(jobs.schedules, 'freeCapacity', () => Promise.reject(new NotLeaderOrNotReady()), {
+        times: 1,
+      })
+    assert.deepEqual(await run('many', 3), ids.slice(0, 3))
+    await until('all are taken in', async () => (await queue.read({})).counts.waiting === 297)
+    assert.equal((await IntakeRow.load(queue.tracked().store)).round, 2)
+    assert.deepEqual(
+      (await queue.read({ page: { state: 'waiting', limit: 1_000 } })).jobs.map(job => job!.id),
+      ids.slice(3),
+    )
+  })
+
+  test('a send is taken while the topic has no leader, and waits for the records there', async t => {
+    const queue = await ordered('away')
+    await queue.write(['1'], 'k')
+    await queue.send(['2'], 'k')
+    await queue.write(['3'], 'k')
+    const { peerClient } = queue.tracked().store.broker
+    const askLeaders = peerClient.askLeaders.bind(peerClient)
+    const away = t.mock.method(peerClient, 'askLeaders', async (items: any[], call: any) =>
+      call.message === inspectLogs ? items.map(() => UNKNOWN) : askLeaders(items, call),
+    )
+    await queue.send(['4'], 'k')
+    await queue.send(['5'], 'k')
+    await queue.tracked().direct.intake.want()
+    away.mock.restore()
+    assert.deepEqual(await run('away', 5), [...'12345'])
+  })
+
+  test('a send does not wait for records that are purged', async () => {
+    const queue = await ordered('purged')
+    await queue.write(['gone'], 'other')
+    await queue.send(['stays'], 'k')
+    await queue.changeAll({ action: 'purge', state: 'unfinished', filter: { key: 'other' } })
+    assert.deepEqual(await run('purged', 1), ['stays'])
+  })
+
+  test('a send waits for a record that has come while the first answer after an outage was on its way', async t => {
+    const queue = await ordered('back')
+    await queue.write(['1'], 'k')
+    await queue.send(['2'], 'k')
+    const { peerClient } = queue.tracked().store.broker
+    const askLeaders = peerClient.askLeaders.bind(peerClient)
+    const [answered, arrives] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    let isAway = true
+    t.mock.method(peerClient, 'askLeaders', async (items: any[], call: any) => {
+      if (call.message !== inspectLogs || items[0]?.next !== Number.MAX_SAFE_INTEGER)
+        return askLeaders(items, call)
+      if (isAway) return items.map(() => UNKNOWN)
+      const results = await askLeaders(items, call)
+      answered.resolve()
+      await arrives.promise
+      return results
+    })
+    await queue.send(['other'], 'other')
+    await queue.change([{ remove: { id: 'other' } }])
+    isAway = false
+    await answered.promise
+    await queue.write(['3'], 'k')
+    await queue.send(['4'], 'k')
+    arrives.resolve()
+    assert.deepEqual(await run('back', 4), [...'1234'])
+  })
+})

@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { connect } from '../../src/clients/queue-library/index.ts'
+import { until } from '../harness/until.ts'
+import { type DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
+
+/** Returns the sum of all samples of a metric whose lines match. */
+async function metricAt(url: string, line: RegExp): Promise<number> {
+  const lines = (await (await fetch(`${url}/metrics`)).text()).split('\n').filter(one => line.test(one))
+  return lines.reduce((sum, one) => sum + Number(one.split(' ').at(-1)), 0)
+}
+
+function syncsAt(scene: DeliveryScene): Promise<number> {
+  return metricAt(scene.cluster.storage[0]!.url, /^dmq_records_sync_duration_seconds_count/)
+}
+
+async function untilWaiting(scene: DeliveryScene, name: string, worker: string): Promise<void> {
+  await until('the worker waits', async () =>
+    (await scene.describe(name)).workers.some(one => one.name === worker),
+  )
+}
+
+describe('a job for a worker that waits', () => {
+  const shared = sharedScene(1)
+
+  /** Resolves with the fewest syncs between a send and the worker's response. Others, such as those of upkeep, only add to them. */
+  async function syncsIn(scene: DeliveryScene, name: string): Promise<number> {
+    const all: number[] = []
+    for (const worker of ['a', 'b', 'c', 'd', 'e']) {
+      const waiting = scene.receive(name, { worker, waitMs: 60_000 })
+      await untilWaiting(scene, name, worker)
+      const before = await syncsAt(scene)
+      await scene.send(name, [{ key: worker, value: worker }])
+      assert.deepEqual(valuesOf(await waiting), [worker])
+      all.push((await syncsAt(scene)) - before)
+    }
+    return Math.min(...all)
+  }
+
+  test('is stored and locked in one sync', async () => {
+    await shared.scene.create({ name: 'idle', partitions: 1 })
+    assert.equal(await syncsIn(shared.scene, 'idle'), 1)
+  })
+
+  test('takes two in a direct queue from its add to its end', async () => {
+    const { scene } = shared
+    const queue = await directQueueIn(scene, 'direct')
+    const all: number[] = []
+    for (const worker of ['a', 'b', 'c', 'd', 'e']) {
+      const waiting = scene.receive('direct', { worker, waitMs: 60_000 })
+      await untilWaiting(scene, 'direct', worker)
+      const before = await syncsAt(scene)
+      await queue.add(worker)
+      await scene.accept('direct', await waiting)
+      assert.deepEqual(await queue.states(worker), ['completed'])
+      all.push((await syncsAt(scene)) - before)
+    }
+    assert.equal(Math.min(...all), 2)
+  })
+
+  test('takes two where keys matter', async () => {
+    await shared.scene.create({ name: 'ordered', partitions: 1, order: 'key' })
+    assert.equal(await syncsIn(shared.scene, 'ordered'), 2)
+  })
+})
+
+describe('the parts of a queue on three brokers', () => {
+  const shared = sharedScene(3)
+
+  test("a queue and its schedule are led by its coordinator's node, until leaders would become uneven", async () => {
+    const { scene } = shared
+    await scene.create({ name: 'first', partitions: 1 })
+    const coordinator = await scene.coordinatorOf('first')
+    assert.deepEqual(
+      [await scene.leaderOf('first'), await scene.leaderOf('first.scheduled')],
+      [coordinator, coordinator],
+    )
+
+    for (let i = 0, made = 0; made < 8; i++)
+      if ((await scene.coordinatorOf(`crowd-${i}`)) === coordinator) {
+        await scene.create({ name: `crowd-${i}`, partitions: 1 })
+        made += 1
+      }
+    const { image } = scene.cluster.nodes
+    const leaders = image.topicNames
+      .map(name => image.topic(name)!)
+      .flatMap(topic => image.partitionsOf(topic))
+      .map(({ replicas }) => replicas[0])
+    const counts = [1, 2, 3].map(id => leaders.filter(one => one === id).length)
+    assert.ok(Math.max(...counts) - Math.min(...counts) <= 4, `${counts}`)
+  })
+
+  test('the library goes to the leader, and on to the next one', async t => {
+    const { scene } = shared
+    await scene.create({ name: 'near', partitions: 1 })
+    const urlOf = (id: number) => scene.cluster.storage.find(({ entry }) => entry.id === id)!.url
+    const leader = await scene.leaderOf('near')
+    const others = [1, 2, 3].filter(id => id !== leader)
+    t.mock.method(Math, 'random', () => 0)
+    await using dmq = connect({ urls: [...others, leader].map(urlOf), timeoutMs: 150_000 })
+    const queue = dmq.queue('near')
+    const sendsAt = (id: number) => metricAt(urlOf(id), /^dmq_http_requests_total.*records\/:topic.*/)
+    const reaches = (id: number) =>
+      until(`broker ${id} gets the sends`, async () => {
+        const before = await sendsAt(id)
+        await queue.send('job')
+        return (await sendsAt(id)) > before
+      })
+    await reaches(others[0]!)
+    await reaches(leader)
+    await scene.cluster.kill(leader)
+    await reaches(await scene.leaderOf('near'))
+  })
+})

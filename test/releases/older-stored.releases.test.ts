@@ -1,4 +1,0 @@
-import { RELEASES } from './releases.ts'
-import { testDataOf } from './stored/opens.ts'
-
-for (const name of RELEASES.slice(0, -1)) testDataOf(name)

@@ -1,0 +1,119 @@
+import { foundByTest, type Mutation } from './mutation.ts'
+
+const TEST = 'test/queues/flows.cluster.test.ts'
+
+function mutation(id: string, file: string, find: string, replace: string): Mutation {
+  const edits = [{ file: `src/storage-node/${file}`, find, replace }]
+  return { id: `flows: ${id}`, bugClass: 'JOBS', edits, brokers: 4, scenario: 'flows' }
+}
+
+/** Its seeds may also restore their flows, and raise the level. */
+function mixed(planted: Mutation): Mutation {
+  return { ...planted, draws: ['tiers', 'copies', 'upgrades'] }
+}
+
+/** At least one for each rule by which the leaders of a flow's queues agree. */
+export const FLOWS_BUGS: readonly Mutation[] = [
+  foundByTest(
+    TEST,
+    mutation(
+      'a late request is carried out after a later one',
+      'delivery/flows/inbox.ts',
+      "if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))",
+      'if (false)',
+    ),
+  ),
+  mutation(
+    'the response to an earlier add confirms a link',
+    'delivery/flows/outbox.ts',
+    'else if (isLatest(sent)) this.#due.delete(sent.high)',
+    'else this.#due.delete(sent.high)',
+  ),
+  foundByTest(
+    TEST,
+    mutation(
+      'a report is taken for a link that is not confirmed',
+      'delivery/flows/take-report.ts',
+      "if (!isConfirmed(link, transaction)) return 'later'",
+      "if (false) return 'later'",
+    ),
+  ),
+  mutation(
+    'the short way drops a report that its parent has not taken',
+    'delivery/flows/short-way.ts',
+    "return result === 'done'",
+    'return true',
+  ),
+  mutation(
+    'the short way counts a link as delivered without its child',
+    'delivery/flows/short-way.ts',
+    "if (link?.jobs?.length !== 1 || store.rules.isOrdered || (link.jobs[0]!.reserves ?? 'no') !== 'no')\n    return false",
+    'if (link?.jobs?.length !== 1) return true',
+  ),
+  mutation(
+    'a repeated add brings back a child that has reported',
+    'delivery/flows/child-side.ts',
+    "const reported = transaction.row<StoredReport>('report', reportName({ parent, id }))",
+    'const reported = undefined as StoredReport | undefined',
+  ),
+  mutation(
+    'a new leader does not send the open links again',
+    'delivery/flows/flows.ts',
+    "this.#send([...outgoingOf('reports', reports, names), ...this.#liveLinks(names)])",
+    "this.#send(outgoingOf('reports', reports, names))",
+  ),
+  mutation(
+    'a response deletes a later report of its child',
+    'delivery/flows/outbox.ts',
+    'if (row?.offset !== sent.offset) return',
+    'if (row === undefined) return',
+  ),
+  mutation(
+    'a parent runs while one child is open',
+    'queues/tracked/parent-steps.ts',
+    'return open === 0 && isRetrying === undefined',
+    'return open <= 1 && isRetrying === undefined',
+  ),
+  mixed(
+    mutation(
+      'a redrive runs cancelled flows',
+      'delivery/bulk/rules.ts',
+      "action === 'retry' && isCancelled(status)",
+      'false',
+    ),
+  ),
+  mixed(
+    mutation(
+      'the runId of a child comes from the clock',
+      'delivery/job-store/changes/child-run-id.ts',
+      'starts: 0, runId, ',
+      'starts: 0, ',
+    ),
+  ),
+  mixed(
+    mutation(
+      'children get the spare rows anew in each write',
+      'delivery/leader/schedules.ts',
+      'capacity: () => this.#balanceOf(schedule)',
+      'capacity: () => this.capacityOf(schedule)',
+    ),
+  ),
+  foundByTest(
+    TEST,
+    mutation(
+      'the add behind a cancel passes for a retry',
+      'delivery/flows/child-side.ts',
+      "type === 'cancel' && round > known.parent.round",
+      'false',
+    ),
+  ),
+  {
+    ...mutation(
+      'a send overtakes the records of its key',
+      'delivery/direct/topic-barriers.ts',
+      'this.#isOrdered ? this.#raise(this.#store.target!) : null',
+      'null',
+    ),
+    scenario: 'keys',
+  },
+]

@@ -1,0 +1,194 @@
+import { PREFER_PARTIAL } from '../../../src/shared/protocol/rest/job-limits.ts'
+import type {
+  AcknowledgeAnswer,
+  AcknowledgeBody,
+  ReceivedJob,
+} from '../../../src/shared/protocol/rest/job-schemas.ts'
+import type { Chance } from '../../harness/chance.ts'
+import { excused } from '../excuses.ts'
+import type { Delivery, QueueInvariants } from '../invariants/queues.ts'
+import { violated } from '../invariants/violation.ts'
+import type { Queue, QueuesRun } from './run.ts'
+
+/** The first is shorter than a node's own patience, so that repeats meet requests that are still under way. */
+const TIMEOUTS_MS = [1_500, 1_500, 8_000]
+const TRIES = 3
+/** Errors that a request may meet while nodes fail, or have old metadata. */
+const PASSING = [503, 504]
+
+type Held = { readonly receipt: string; readonly delivery: Delivery; readonly judge: QueueInvariants }
+type Said = { readonly body: AcknowledgeBody; readonly heard: (answer: AcknowledgeAnswer) => void }
+type Answer = AcknowledgeAnswer & { readonly records?: readonly ReceivedJob[] }
+
+/** A worker over HTTP. It asks any node, and does everything that a worker may: it also forgets jobs, and is late. */
+export class Worker {
+  readonly #run: QueuesRun
+  readonly #queue: Queue
+  readonly #chance: Chance
+  #name: string
+  #requests = 0
+
+  constructor(run: QueuesRun, queue: Queue, chance: Chance) {
+    this.#run = run
+    this.#queue = queue
+    this.#chance = chance
+    this.#name = chance.uuid()
+  }
+
+  async work(): Promise<never> {
+    const [run, chance] = [this.#run, this.#chance]
+    for (let unsaid: Said | null = null; ; ) {
+      const held = await this.#receive(unsaid)
+      unsaid = null
+      await run.sleep(chance.exponential(run.queuePlan.thinkMs))
+      if (held.length === 0) continue
+      if (run.isAtPeace) await this.#acknowledge(this.#outcomesOf(held))
+      else if (chance.happens(0.04)) await this.#leave()
+      else if (!chance.happens(0.05)) {
+        while (chance.happens(0.1)) {
+          await run.sleep(chance.between(0, 1.2 * run.queuePlan.lockMs))
+          if (chance.happens(0.8)) await this.#acknowledge(this.#renewalOf(held))
+        }
+        unsaid = this.#outcomesOf(held)
+        if (chance.happens(0.3)) continue
+        await this.#acknowledge(unsaid)
+        unsaid = null
+      }
+    }
+  }
+
+  async #receive(unsaid: Said | null): Promise<Held[]> {
+    const [run, chance, { group, topic, judges }] = [this.#run, this.#chance, this.#queue]
+    const asked = {
+      topic,
+      worker: this.#name,
+      max: chance.pick([1, 2, 6]),
+      waitMs: chance.pick([0, 200, 700]),
+      requestId: `${++this.#requests}`,
+      ...unsaid?.body,
+    }
+    let dropped: Held[] = []
+    for (let tries = 0; tries < TRIES; tries++) {
+      const askedAt = run.timeline.now
+      const answer = await this.#post(`${group}/receive`, { ...asked, isRepeat: tries > 0 })
+      if (answer === null) continue
+      const gotAt = run.timeline.now
+      unsaid?.heard(answer)
+      const held = answer.records!.map(
+        ({ receipt, partition, offset, value, deliveryCount: count, lockMs }): Held => {
+          const judge = judges[partition]!
+          const heldUntil = judge.lockEnd(askedAt, lockMs)
+          const delivery = {
+            offset,
+            value: `${value ?? ''}`,
+            count,
+            askedAt,
+            gotAt,
+            holder: this.#name,
+            lock: receipt,
+            heldUntil,
+          }
+          run.delivered(judge, delivery)
+          return { receipt, delivery, judge }
+        },
+      )
+      if (held.length > asked.max && !excused('repeat-gives-more-jobs', tries > 0))
+        violated('Q5', `${held.length} jobs come where ${asked.max} were asked for`)
+      if (held.some(({ receipt }) => dropped.some(one => one.receipt === receipt)))
+        run.coverage.add('jobsRecalled')
+      // The response is lost on its last metres.
+      if (run.isAtPeace || held.length === 0 || !chance.happens(0.1)) return held
+      dropped = held
+      // Nobody runs these jobs. A repeat gives back those whose records cannot be read then, and locks the others anew.
+      for (const { judge, delivery } of dropped) judge.ending(delivery, false)
+    }
+    return []
+  }
+
+  #outcomesOf(held: readonly Held[]): Said {
+    const [run, chance] = [this.#run, this.#chance]
+    const sentAt = run.timeline.now
+    const all = held.map(one => {
+      const type =
+        run.isAtPeace || chance.happens(0.6)
+          ? 'accept'
+          : chance.pick(['release', 'release', 'release', 'giveBack', 'reject'])
+      const { heldUntil } = one.delivery
+      one.judge.ending(one.delivery, type === 'accept')
+      return { ...one, type, heldUntil, delayMs: chance.pick([undefined, undefined, 0, 2_000]) }
+    })
+    const ofType = (...types: string[]) => all.filter(({ type }) => types.includes(type))
+    const body = {
+      accept: ofType('accept').map(({ receipt }) => receipt),
+      reject: ofType('reject').map(({ receipt }) => ({ receipt, reason: 'no good' })),
+      release: ofType('release', 'giveBack').map(({ receipt, type, delayMs }) => ({
+        receipt,
+        counts: type === 'release',
+        ...(delayMs === undefined ? {} : { delayMs }),
+      })),
+    }
+    const heard = ({ lost, undecided = [] }: AcknowledgeAnswer): void => {
+      const { now } = run.timeline
+      for (const { receipt, delivery, judge, type, heldUntil, delayMs = run.queuePlan.backoffMs } of all)
+        if (undecided.includes(receipt)) run.coverage.add('receiptsUndecided')
+        else if (lost.includes(receipt)) {
+          run.coverage.add('receiptsLost')
+          if (type === 'accept') judge.refused(delivery)
+          judge.lost(delivery, heldUntil, now, type !== 'accept')
+        } else if (type === 'accept' || type === 'reject') {
+          judge.finished(delivery, now, type === 'accept')
+          run.coverage.add('jobsAccepted')
+        } else if (type === 'release' && now < heldUntil) judge.released(delivery, sentAt, delayMs, now)
+    }
+    return { body, heard }
+  }
+
+  #renewalOf(held: readonly Held[]): Said {
+    const run = this.#run
+    const sentAt = run.timeline.now
+    const heard = ({ lost, undecided = [] }: AcknowledgeAnswer): void => {
+      for (const { receipt, delivery, judge } of held)
+        if (lost.includes(receipt)) judge.lost(delivery, delivery.heldUntil, run.timeline.now)
+        else if (!undecided.includes(receipt)) {
+          delivery.heldUntil = judge.lockEnd(sentAt, run.queuePlan.lockMs)
+          run.coverage.add('locksRenewed')
+        }
+    }
+    return { body: { renew: held.map(({ receipt }) => receipt) }, heard }
+  }
+
+  async #leave(): Promise<void> {
+    const { topic, judges } = this.#queue
+    for (const judge of judges) judge.left(this.#name)
+    await this.#acknowledge({ body: { leave: { worker: this.#name, topic } }, heard() {} })
+    this.#name = this.#chance.uuid()
+  }
+
+  async #acknowledge({ body, heard }: Said): Promise<void> {
+    for (let tries = 0; tries < TRIES; tries++) {
+      const answer = await this.#post(`${this.#queue.group}/acknowledge`, body)
+      if (answer !== null) return heard(answer)
+    }
+  }
+
+  /** Null: there is no answer, or one that says to try again. */
+  async #post(path: string, body: object): Promise<Answer | null> {
+    const run = this.#run
+    const { id } = this.#chance.pick(run.world.machines)
+    // Workers of 0.4 know no undecided receipts.
+    const headers = this.#chance.happens(0.5) ? PREFER_PARTIAL : {}
+    const request = {
+      method: 'POST',
+      path: `/api/v1/storage/queues/${path}`,
+      body: JSON.stringify(body),
+      headers,
+    }
+    const answer = await run.records.ask(id, request, this.#chance.pick(TIMEOUTS_MS))
+    run.trace.note(id, path, () => `${request.body} -> ${JSON.stringify(answer)}`)
+    if (answer?.status === 200) return answer.body as Answer
+    if (answer !== null && !PASSING.includes(answer.status))
+      violated('Q6', `${path} is refused: ${JSON.stringify(answer.body)}`)
+    await run.sleep(this.#chance.exponential(50))
+    return null
+  }
+}
