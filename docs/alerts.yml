@@ -390,7 +390,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Jobs in the schedule {{ $labels.topic }} are due, and not delivered.
-          runbook: dmq queue scheduled, with the name of its queue, says why.
+          runbook: dmq explain, with the name of its queue, says why.
       - alert: DmqScheduleNearlyFull
         expr: dmq_schedule_room < 40000
         for: 5m

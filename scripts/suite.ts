@@ -39,7 +39,7 @@ export async function runSuite(
   }
 
   const kept: string[] = []
-  const progress = new Progress(process.env.DMQ_TEST_PROGRESS)
+  const progress = Progress.of(process.env.DMQ_TEST_PROGRESS)
   const left = files.filter(file => !progress.hasPassed(file))
   if (left.length < files.length) console.log(`${files.length - left.length} files have passed before.`)
   await inTurns(left, concurrency, async file => {

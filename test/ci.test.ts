@@ -78,20 +78,28 @@ test('CI: a run that goes on repeats what has failed or has not ended, and remem
   const folder = mkdtempSync(join(tmpdir(), 'dmq-progress-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'commit', 'steps')
-  const first = new Progress(path)
+  let isCurrent = true
+  const first = new Progress(path, () => isCurrent)
   await first.attempt('passes', async () => true)
   await first.attempt('fails', async () => false)
   void first.attempt('is interrupted', () => new Promise(() => {}))
 
-  const second = new Progress(path)
+  const second = new Progress(path, () => isCurrent)
   const ran: string[] = []
   for (const name of ['passes', 'fails', 'is interrupted'])
     assert.equal(await second.attempt(name, async () => ran.push(name) > 0), true)
   assert.deepEqual(ran, ['fails', 'is interrupted'])
   assert.deepEqual(
-    second.of('fails').map(({ hasPassed }) => hasPassed),
+    second.resultsOf('fails').map(({ hasPassed }) => hasPassed),
     [false, true],
   )
+
+  const edited = second.attempt('passes only after an edit', async () => {
+    isCurrent = false
+    return true
+  })
+  await assert.rejects(edited, /the files have changed during the run/)
+  assert.equal(new Progress(path, () => true).hasPassed('passes only after an edit'), false)
 })
 
 test('CI: a part that needs a special runner gets the one of its variable, or is left out with a warning', () => {

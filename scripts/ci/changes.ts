@@ -22,7 +22,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   'src/clients/bullmq-backend/': ['bullmq', 'laws', 'releases'],
   'src/clients/console/': ['security'],
   'src/clients/copy/': ['cluster', 'copy', 'releases', 'schemas', 'security', 'simulator', 'tiers'],
-  'src/clients/queue-library/': [...LIBRARIES, 'queues', 'security'],
+  'src/clients/queue-library/': JOBS,
   'src/shared/schemas/': ['cli', 'releases', 'schemas'],
   'src/storage-node/delivery/': JOBS,
   'src/storage-node/jobs/': JOBS,
@@ -57,25 +57,37 @@ function foldersOf(file: string): readonly string[] | undefined {
   return Object.entries(TESTED_IN).find(([start]) => file.startsWith(start))?.[1]
 }
 
-/** Returns what differs from `DMQ_CI_BASE`, or else from where this branch has left `origin/main`. On that branch: what the last commit has changed. */
-export function changedFiles(): string[] {
+/**
+ * Returns what differs from `DMQ_CI_BASE`, or else from where this branch has left `origin/main`. On that branch, or without it: what the
+ * last commit has changed. Null: `DMQ_CI_BASE` names no earlier commit, as in the first push of a branch.
+ */
+export function changedFiles(): { readonly base: string; readonly files: string[] } | null {
   const forkFrom = (branch: string): string | null => {
     try {
       const fork = git('merge-base', branch, 'HEAD')
       return fork === git('rev-parse', 'HEAD') ? null : fork
     } catch {
-      // A clone need not have that branch, and the first push of a branch names no commit before it.
       return null
     }
   }
-  const base = forkFrom(process.env.DMQ_CI_BASE || 'origin/main') ?? 'HEAD~'
+  const named = process.env.DMQ_CI_BASE
+  const base = named ? forkFrom(named) : (forkFrom('origin/main') ?? 'HEAD~')
+  if (base === null) return null
   const untracked = git('ls-files', '--others', '--exclude-standard')
-  return `${git('diff', '--name-only', '--no-renames', base)}\n${untracked}`.split('\n').filter(Boolean)
+  return {
+    base,
+    files: `${git('diff', '--name-only', '--no-renames', base)}\n${untracked}`.split('\n').filter(Boolean),
+  }
 }
 
 /** Returns the commit that is checked out, or null if the files differ from it. */
 export function cleanCommit(): string | null {
   return git('status', '--porcelain') === '' ? git('rev-parse', 'HEAD') : null
+}
+
+/** True if the tracked files are still those of this commit. Tests may leave other files for a while. */
+export function isStillAt(commit: string): boolean {
+  return git('status', '--porcelain', '--untracked-files=no') === '' && git('rev-parse', 'HEAD') === commit
 }
 
 function git(...args: string[]): string {

@@ -18,7 +18,7 @@ const isGate = args.length === 0
 const commit = args[0] === 'all' ? cleanCommit() : null
 const kept = (name: string): string | undefined =>
   commit === null ? undefined : join(root, '.dmq', 'ci', commit, name)
-const progress = new Progress(kept('steps'))
+const progress = Progress.of(kept('steps'))
 
 if (args[0] === 'list') console.log(`${listOf('PART', PARTS)}\n\n${listOf('WEEKLY', WEEKLY)}`)
 else if (args[0] === 'github-jobs')
@@ -45,7 +45,10 @@ function named(name: string): readonly Part[] {
 }
 
 function gate(): readonly Part[] {
-  const folders = foldersToTest(changedFiles())
+  const change = changedFiles()
+  const folders = change === null ? 'all' : foldersToTest(change.files)
+  const since = change === null ? 'DMQ_CI_BASE names no earlier commit' : `since ${change.base}`
+  console.log(`Cluster tests (${since}): ${`${folders}` || 'none'}`)
   if (folders === 'all') return [...ALWAYS, clusterPart()]
   return folders.length === 0 ? ALWAYS : [...ALWAYS, clusterPart(folders)]
 }
@@ -87,8 +90,12 @@ async function runPart(part: Part): Promise<boolean> {
 
 /** A test that fails and then passes has found something, so a later pass does not hide the failure. */
 function rowOf({ name, steps }: Part, hasPassed: boolean): string[] {
-  const results = steps.flatMap(step => progress.of(step))
-  const passed = results.every(result => result.hasPassed) ? 'passed' : 'passed, after a failure'
+  const results = steps.flatMap(step => progress.resultsOf(step))
+  // A step that was interrupted has no result, but its files have.
+  const hasFailed =
+    results.some(result => !result.hasPassed) ||
+    steps.some((_, i) => Progress.of(kept(`${name}-${i}`)).hasFailures)
+  const passed = !hasFailed ? 'passed' : 'passed, after a failure'
   const seconds = results.reduce((sum, result) => sum + result.seconds, 0)
   return [name, hasPassed ? passed : 'FAILED', `${Math.round(seconds)}`]
 }

@@ -104,3 +104,21 @@ test('the command line parser takes every example of every --help and of every p
   }
   assert.deepEqual(mistakes, [])
 })
+
+test('the runbooks of the alerts name only commands that exist', () => {
+  const { commands } = createProgram()
+  const named = readFileSync(join(root, 'docs/alerts.yml'), 'utf8').matchAll(
+    /\bdmq ([a-z-]+)(?: ([a-z-]+))?/g,
+  )
+  const unknown = Array.from(named).filter(([, first, second]) => {
+    const group = commands.find(one => one.name() === first)
+    if (group === undefined) return true
+    // A sentence may go on behind a command that needs no verb.
+    const needsVerb = ['queue', 'job', 'cron', 'topic', 'group', 'broker'].includes(first!)
+    return needsVerb && !group.commands.some(one => one.name() === second)
+  })
+  assert.deepEqual(
+    unknown.map(([line]) => line),
+    [],
+  )
+})

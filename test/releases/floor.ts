@@ -11,3 +11,14 @@ export async function namesTheRemedy(node: NodeProcess, level: number): Promise<
   assert.equal(status, 503)
   assert.match(body.reasons.join(), remedy)
 }
+
+/** A write is refused with the remedy. If it waited, it would be stored after its sender has given up. */
+export async function refusesWrites(node: NodeProcess, topic: string): Promise<void> {
+  const response = await fetch(`${node.url}/api/v1/storage/records/${topic}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-ndjson' },
+    body: '{"value":"refused"}\n',
+  })
+  assert.equal(response.status, 503)
+  assert.match(await response.text(), /dmq features upgrade/)
+}

@@ -7,7 +7,7 @@ import { allEvicted } from '../harness/tiers.ts'
 import { until } from '../harness/until.ts'
 import { prepareInFolder } from '../tiers/folder-scene.ts'
 import { findingOf, read, write } from '../tiers/scene.ts'
-import { namesTheRemedy } from './floor.ts'
+import { namesTheRemedy, refusesWrites } from './floor.ts'
 import { extract } from './stored/archive.ts'
 
 /**
@@ -23,6 +23,8 @@ async function saved(name: 'original' | 'clone') {
 async function upgrade(cluster: Cluster): Promise<void> {
   for (const node of cluster.all) node.start()
   await namesTheRemedy(cluster.storage[0]!, 18)
+  await refusesWrites(cluster.storage[0]!, 'x')
+  assert.match(await cluster.dmq('features', 'upgrade', '--dry-run'), /^every node that responds supports/)
   await cluster.dmq('features', 'upgrade')
   await cluster.ready()
 }

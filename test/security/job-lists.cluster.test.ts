@@ -119,6 +119,11 @@ describe('rights on the list of all jobs, and on changes of many', () => {
     await lacks(/DESCRIBE.*mails/, 'sender', '/queues/mails/search')
   })
 
+  test('needsContent refuses a user who would get jobs without their contents', async () => {
+    await lacks(/READ.*dlq.mails/, 'operator', `${QUEUE}/search?state=dead&needsContent=true`)
+    assert.deepEqual(await shown('manager', 'needsContent=true'), await shown('manager'))
+  })
+
   test('a filter needs READ on all that it searches', async () => {
     for (const filter of ['search=value', 'jobName=x', 'reason=x', 'where=a%3D1']) {
       for (const user of ['viewer', 'operator'])

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import { commandLine } from '../../../shared/base/command-line.ts'
+import { SERVED_FROM } from '../../../shared/metadata/features.ts'
 import type { FeaturesSchema } from '../../../shared/protocol/rest/feature-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
@@ -38,10 +39,9 @@ export function features(program: Command): void {
         const validateOnly = options.dryRun === true
         const body = { features: { [feature]: level }, validateOnly }
         const answer = await client.call(routes.updateFeatures, { body })
+        const asked = (known?.finalized ?? 0) < SERVED_FROM ? 'every node that responds' : 'every node'
         print(answer.features, () =>
-          validateOnly
-            ? `every node supports ${feature} ${level}: nothing was changed`
-            : featuresText(answer),
+          validateOnly ? `${asked} supports ${feature} ${level}: nothing was changed` : featuresText(answer),
         )
       })
     })

@@ -68,15 +68,18 @@ async function whyNot(
   { name, kind, url }: Asked,
   levels: FeatureLevels,
 ): Promise<string | null> {
-  const ranges =
-    url === undefined ? 'its address is not known' : await ask(context, kind, url).catch(whyUntold)
-  // Below the floor nothing is served, and a node that is away must not prolong that. It can only come back with this release.
-  if (typeof ranges === 'string')
-    return supports(context.metadata.image.cluster, SERVED_FROM)
-      ? `${name} does not tell what it supports (${ranges})`
-      : null
+  const told =
+    url === undefined
+      ? { why: 'its address is not known', isAway: true }
+      : await ask(context, kind, url).catch(untold)
+  if ('why' in told) {
+    const { why, isAway } = told
+    // Below the floor nothing is served, and a node that is away must not prolong that. It can only come back with this release.
+    const isPassedOver = isAway && !supports(context.metadata.image.cluster, SERVED_FROM)
+    return isPassedOver ? null : `${name} does not tell what it supports (${why})`
+  }
   for (const [feature, level] of Object.entries(levels)) {
-    const range = ranges.get(feature)
+    const range = told.get(feature)
     if (range === undefined) return `${name} does not know ${feature}`
     if (level > range.max || level < range.min)
       return `${name} supports ${feature} ${range.min} to ${range.max}`
@@ -93,8 +96,8 @@ async function ask({ http }: Context, kind: NodeKind, url: string): Promise<Rang
   return new Map(features.map(({ feature, supported }) => [feature, supported]))
 }
 
-function whyUntold(error: unknown): string {
+function untold(error: unknown): { readonly why: string; readonly isAway: boolean } {
   const answer = error instanceof RequestFailed ? error.answer : null
-  if (answer === null) return reasonOf(error)
-  return `it answered ${answer.status}`
+  if (answer === null) return { why: reasonOf(error), isAway: true }
+  return { why: `it answered ${answer.status}`, isAway: false }
 }

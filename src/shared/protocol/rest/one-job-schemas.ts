@@ -107,6 +107,9 @@ export const SearchJobsQuery = Type.Object(
     ...NameQuery.properties,
     state: Type.Optional(StateWord),
     ...DeadFilter.properties,
+    needsContent: flag(
+      'true: a caller who may not read these jobs is refused, as with a filter. Left out: it gets them without their contents',
+    ),
     after: Type.Optional(Cursor),
     limit: Type.Optional(positive('the maximum number of jobs. Left out: 100', LISTED_MAX)),
   },

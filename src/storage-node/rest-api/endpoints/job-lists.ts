@@ -15,7 +15,7 @@ export const handleSearchJobs = storageEndpoint(routes.searchJobsAtStorage, asyn
   const queue = await openToList(context, call)
   const phases = PHASES_OF[query.state ?? 'all']
   const filter = jobTestOf(query)
-  if (filter !== null) requireSearch(context, caller, queue.topics, phases)
+  if (filter !== null || query.needsContent === true) requireSearch(context, caller, queue.topics, phases)
   const { jobs, ...page } = await queue.list({
     phases,
     filter,

@@ -142,7 +142,8 @@ export const handleDeleteRecords = storageEndpoint(
 )
 
 function accessOf(context: StorageContext, topic: string): RecordAccess {
-  if (context.node.image.topic(topic) !== undefined) return context
+  // Below the floor a write would wait for the raise, long after its sender has given up.
+  if (context.node.image.topic(topic) !== undefined && context.node.belowFloor === null) return context
   requireServing(context)
   throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} does not exist`)
 }

@@ -93,6 +93,8 @@ function partsOf(pattern: string): string[] {
   return parts.map((part, i) => (part === '?' && /day/.test(FIELDS[i]?.name ?? '') ? '*' : part))
 }
 
+const INTERVALS: Readonly<Record<string, string>> = { second: '90s', minute: '90m', hour: '36h' }
+
 /** Says why a valid pattern would run more often than it seems to: a step begins anew where its field does. Null: it would not. */
 export function longStepIn(pattern: string): string | null {
   for (const [i, part] of partsOf(pattern).entries()) {
@@ -101,7 +103,7 @@ export function longStepIn(pattern: string): string | null {
     const count = words?.length ?? max - min + 1
     const step = Math.max(...part.split(',').map(item => Number(item.split('/')[1] ?? 1)))
     if (step > count)
-      return `the cron pattern ${JSON.stringify(pattern.slice(0, 100))} has a step of ${step} for the ${name}, which has only ${count} values, so it would run more often than that. Give an interval, such as every "90m"`
+      return `the cron pattern ${JSON.stringify(pattern.slice(0, 100))} has a step of ${step} for the ${name}, which has only ${count} values, so it would run more often than that. Give an interval, such as every "${INTERVALS[name] ?? '90d'}"`
   }
   return null
 }

@@ -44,6 +44,12 @@ export function runsFrom(timing: Timing, first: number, count: number): number[]
  */
 function nextInZone(cron: Cron, zone: TimeZone, after: number): number | null {
   const end = after + SEARCH_MS
+  // The search below begins an hour early for a whole day before the clocks go back, which is 3,600 steps for a pattern of seconds.
+  const offset = zone.offsetAt(after)
+  const soon = cron.isFixedTime ? null : nextWallTime(cron, after + offset, after + offset + DAY_MS)
+  if (soon !== null && soon - offset <= after + DAY_MS && zone.offsetAt(soon - offset) === offset)
+    return soon - offset
+
   const from = after + Math.min(zone.offsetAt(after), zone.offsetAt(after + DAY_MS))
   let best: number | null = null
   for (let wall = nextWallTime(cron, from, end); wall !== null; wall = nextWallTime(cron, wall, end)) {

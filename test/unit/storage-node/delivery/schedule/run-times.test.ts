@@ -101,3 +101,17 @@ test('a sixth field, which comes first, gives the seconds, also when clocks chan
   ])
   assert.match(longStepIn('*/90 * * * * *')!, /a step of 90 for the second/)
 })
+
+test('a step that is too long is refused with an interval of its own unit', () => {
+  const advice = (cron: string) => /every "(.*)"$/.exec(longStepIn(cron)!)![1]
+  assert.deepEqual(['*/90 * * * * *', '*/90 * * * *', '0 */36 * * *'].map(advice), ['90s', '90m', '36h'])
+})
+
+test('a pattern of every second runs in each second, through both changes of the clocks', () => {
+  for (const change of ['2027-03-28T01:00:00Z', '2027-10-31T01:00:00Z'].map(Date.parse))
+    for (const after of [change - 7_200_000, change - 2_000, change + 3_598_000])
+      assert.deepEqual(
+        runsAfter({ cron: '* * * * * *', zone: 'Europe/Berlin' }, after, 4),
+        [1, 2, 3, 4].map(seconds => after + 1_000 * seconds),
+      )
+})
