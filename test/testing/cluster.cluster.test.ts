@@ -174,7 +174,7 @@ test('an error has the line of the test that it comes from, and is printed once'
   await using cluster = await startCluster({ topics: { bills: 1 } })
   const error = await cluster.records('bills', { atLeast: 1, withinMs: 0 }).catch((caught: Error) => caught)
   const printed = inspect(error)
-  assert.match(printed, /^Error: .*bills has 0 records of 1[\s\S]*cluster\.long\.test\.ts/)
+  assert.match(printed, /^Error: .*bills has 0 records of 1[\s\S]*cluster\.cluster\.test\.ts/)
   assert.equal(printed.split('Last in the cluster').length, 2)
 })
 

@@ -39,7 +39,7 @@ test('five attempts in an hour need no sleep, and end in a dead letter', async (
   await cluster.drained('mails', PATIENTLY)
   const letters = await cluster.deadLetters('mails')
   const reason = letters[0]!.reason!
-  assert.match(reason, /^AssertionError: refused 5 .*; at .*queues\.details\.test\.ts/)
+  assert.match(reason, /^AssertionError: refused 5 .*; at .*queues\.cluster\.test\.ts/)
   assert.deepEqual(letters, [
     { id, key: 'ada', value: { to: 'ada' }, headers: { trace: 't-1' }, attempts: 5, reason },
   ])
