@@ -1,4 +1,4 @@
-// The first minutes of a user, on any system. It runs `npm start` and the README's first sample, and then ends npm
+// npm run first-run: the first minutes of a user, on any system. It runs `npm start` and the README's first sample, and then ends npm
 // alone, as the stop button of an editor does. The cluster must stop in order. Arguments go to `npm start`.
 
 import assert from 'node:assert/strict'

@@ -25,7 +25,7 @@ jobs:
         with:
           node-version: 22
           package-manager-cache: false
-      - run: node scripts/bootstrap.mjs scripts/first-run.ts
+      - run: npm run first-run
       - run: npm run pack
       - id: test
         name: ${{ runner.os == 'Windows' && 'npm test (known to fail on Windows; does not block)' || 'npm test' }}

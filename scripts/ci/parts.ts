@@ -49,7 +49,7 @@ export const ALWAYS: readonly Part[] = [
   {
     name: 'package',
     about: "npm start, the README's samples, and an install of the packed package",
-    steps: [`.ci/as-laptop ${script('first-run.ts')}`, script('installs.ts pack')],
+    steps: ['.ci/as-laptop npm run --silent first-run', script('installs.ts pack')],
   },
 ]
 

@@ -1,7 +1,7 @@
 import type { Kubernetes } from '../kubernetes.ts'
 import type { Release } from '../release.ts'
 
-/** What a part of `kubernetes.long.ts` works with. Its steps build on each other, since a new release costs time. */
+/** What a part of `chart.outside.test.ts` works with. Its steps build on each other, since a new release costs time. */
 export type Part = {
   readonly kubernetes: Kubernetes
   readonly release: Release
