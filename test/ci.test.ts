@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { parse } from 'yaml'
 import { foldersToTest, TESTED_IN } from '../scripts/ci/changes.ts'
 import { githubJobs } from '../scripts/ci/github-jobs.ts'
-import { KINDS, TESTS_BY_OTHER_NAMES, testFiles } from '../scripts/ci/kinds.ts'
+import { KINDS, type Kind, TESTS_BY_OTHER_NAMES, testFiles } from '../scripts/ci/kinds.ts'
 import { PARTS, WEEKLY } from '../scripts/ci/parts.ts'
 import { Progress } from '../scripts/ci/progress.ts'
 import { projectFiles } from './harness/files.ts'
@@ -39,7 +39,7 @@ test('CI: the release check has twelve parts at most, and runs each test file on
   const run = PARTS.flatMap(({ steps }) => steps).flatMap(step => {
     const [, kind, folders] = /--kind (\w+)(.*)/.exec(step) ?? []
     if (kind === undefined) return step.endsWith('npm test') ? testFiles('unit') : []
-    return testFiles(kind as any, folders ? folders.trim().split(' ') : undefined)
+    return testFiles(kind as Kind, folders ? folders.trim().split(' ') : undefined)
   })
   assert.deepEqual(run.sort(), projectFiles('test/**/*.test.ts'))
 })

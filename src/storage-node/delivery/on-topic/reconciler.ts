@@ -63,8 +63,7 @@ export class Reconciler {
     if (!isLastPass && boundary === undefined) this.#purges += 1
     this.#repairsAt = now + PURGE_PAUSE_MS
 
-    // A job whose lock has ended is available, and its status says active. The first pass looks too: where share consumers leave no
-    // trace, a record that was dropped passes for accepted.
+    // A job whose lock has ended is available, and its status says active.
     if (boundary === undefined && !wanted.phases.includes('running')) await this.#check(table.slice('active'))
     const stepped = await work()
     if (isLastPass && stepped.left === 0 && --this.#purges <= 0) this.#repairsAt = 0
