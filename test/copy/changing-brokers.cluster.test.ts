@@ -71,6 +71,8 @@ describe('a copy goes on when brokers change between two of its steps', () => {
   })
 
   test('a broker of the target is decommissioned: nobody waits for it', async () => {
+    // The test before has restarted it, and a topic may be created before its replicas are back.
+    await until('101 is back', async () => (await cluster.read('/brokers/101')).body.status === 'ONLINE')
     await cluster.write('POST', '/brokers/102/decommission')
     await target.topics()
     await target.ensure(
