@@ -1,4 +1,5 @@
 import { connect, type Socket } from 'node:net'
+import { PROTOCOL } from '../../src/metadata-node/consensus/message-codec.ts'
 import type { NodeProcess } from '../harness/node-process.ts'
 
 /** HTTP as bytes, for requests that no client library would send. */
@@ -130,4 +131,11 @@ function parse(text: string): unknown {
   } catch {
     return null
   }
+}
+
+/** What a metadata node says of itself when it dials another one. */
+export const DIALER_HEADERS = {
+  'DMQ-Protocol': `${PROTOCOL.oldest}-${PROTOCOL.newest}`,
+  'DMQ-Url': 'http://localhost:1',
+  'DMQ-Process': 'process disk',
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer, request, type Server } from 'node:http'
 import { type AddressInfo, createServer as createTcpServer, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { PROTOCOL } from '../../src/metadata-node/consensus/message-codec.ts'
 import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
@@ -10,6 +11,7 @@ import { FRAME_BYTES_MAX, FrameSocket } from '../../src/shared/io/frame-socket.t
 import { NodeNetwork, type Protocols, STREAM_PATH } from '../../src/shared/io/node-network.ts'
 import fc from '../harness/fast-check.ts'
 import { until } from '../harness/until.ts'
+import { DIALER_HEADERS } from './raw-http.ts'
 
 /** Tests the streams between metadata nodes: frames on a socket, and the handshake before them. */
 class FakeSocket extends Duplex {
@@ -99,6 +101,7 @@ test('a frame over the limit ends the stream before any of it is kept', () => {
   }
 })
 
+const PROCESS = { incarnationId: 'process', directoryUuid: 'disk' }
 const key = new ClusterKey('one key of sufficient length')
 
 type Acceptor = { server: Server; port: number; frames: [number, string][]; streams: Set<FrameSocket> }
@@ -110,7 +113,7 @@ async function accepting(
   accepted = key,
   protocols: Protocols = PROTOCOL,
 ): Promise<Acceptor> {
-  const network = new NodeNetwork(nodeId, `http://node${nodeId}`, accepted, protocols)
+  const network = new NodeNetwork(nodeId, `http://node${nodeId}`, accepted, protocols, null, PROCESS)
   const server = createServer((_, response) => response.writeHead(404).end())
   const frames: [number, string][] = []
   const streams = new Set<FrameSocket>()
@@ -139,7 +142,14 @@ function dialling(nodeId: number, to: number, port: number, dialled = key, proto
     closed: [],
     frames: [],
   }
-  const connection = new NodeNetwork(nodeId, `http://node${nodeId}`, dialled, protocols).connect(
+  const connection = new NodeNetwork(
+    nodeId,
+    `http://node${nodeId}`,
+    dialled,
+    protocols,
+    null,
+    PROCESS,
+  ).connect(
     { nodeId: to, host: 'localhost', port },
     {
       opened(protocol) {
@@ -264,7 +274,13 @@ test('an acceptor is not fooled by its own proof, nor by one of an earlier strea
 
 /** Does the first half of the handshake by hand. */
 async function fetchUpgrade(port: number): Promise<{ proof: string; socket: Socket }> {
-  const headers = { Connection: 'Upgrade', Upgrade: 'dmq-raft', 'DMQ-Node': '1 2', 'DMQ-Nonce': 'x' }
+  const headers = {
+    Connection: 'Upgrade',
+    Upgrade: 'dmq-raft',
+    'DMQ-Node': '1 2',
+    'DMQ-Nonce': 'x',
+    ...DIALER_HEADERS,
+  }
   const dial = request({ host: 'localhost', port, path: STREAM_PATH, headers, agent: false }).end()
   const [response, socket] = (await once(dial, 'upgrade')) as [{ headers: Record<string, string> }, Socket]
   socket.on('error', () => {})
@@ -281,7 +297,8 @@ test('a sender is told when too much waits for a receiver that does not read', a
     t.after(() => socket.destroy())
     const proof = key.prove('acceptor', '1', '2', request.headers['dmq-nonce'] as string, 'n')
     socket.write(
-      `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: dmq-raft\r\nDMQ-Nonce: n\r\nDMQ-Proof: ${proof}\r\n\r\n`,
+      `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: dmq-raft\r\nDMQ-Nonce: n\r\nDMQ-Proof: ${proof}\r\n` +
+        `DMQ-Protocol: ${PROTOCOL.newest}\r\nDMQ-Process: process disk\r\n\r\n`,
     )
   })
   await once(server.listen(0, 'localhost'), 'listening')
@@ -293,4 +310,33 @@ test('a sender is told when too much waits for a receiver that does not read', a
   while (sent < 100 && connection.send(frame)) sent += 1
   assert.ok(sent >= 16 && sent < 40, `${sent} MiB were taken`)
   connection.close()
+})
+
+test('a node of a release that names no process gets no stream, and both sides say what to do', async t => {
+  const acceptor = await accepting(t, 2)
+  const { 'DMQ-Process': _, ...others } = DIALER_HEADERS
+  const headers = {
+    Connection: 'Upgrade',
+    Upgrade: 'dmq-raft',
+    'DMQ-Node': '1 2',
+    'DMQ-Nonce': 'x',
+    ...others,
+  }
+  const dial = request({ host: 'localhost', port: acceptor.port, path: STREAM_PATH, headers, agent: false })
+  const [response] = await once(dial.end(), 'response')
+  assert.match(await text(response), /older release, stop it/)
+
+  const server = createServer().on('upgrade', (request, socket) => {
+    const proof = key.prove('acceptor', '1', '2', request.headers['dmq-nonce'] as string, 'n')
+    socket.on('error', () => {})
+    socket.end(
+      `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: dmq-raft\r\nDMQ-Nonce: n\r\nDMQ-Proof: ${proof}\r\n\r\n`,
+    )
+  })
+  await once(server.listen(0, 'localhost'), 'listening')
+  t.after(() => server.close())
+  const { observed } = dialling(1, 2, (server.address() as AddressInfo).port)
+  await until('it is closed', async () => observed.closed.length > 0)
+  assert.equal(observed.opened, false)
+  assert.match(JSON.stringify(observed.closed), /its release is too old/)
 })

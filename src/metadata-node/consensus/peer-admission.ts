@@ -4,17 +4,17 @@ import type { Strangers } from '../../shared/base/strangers.ts'
 import type { Network, PeerProcess, Target } from '../../shared/io/network.ts'
 import { isCopy, type Peers } from './peers.ts'
 
-/** A process that has opened a stream, and proved the cluster key. Releases before 0.5 name no process. */
+/** A process that has opened a stream, and proved the cluster key. */
 export type Dialer = {
   readonly nodeId: number
-  readonly url: string | null
-  readonly process?: PeerProcess | undefined
+  readonly url: string
+  readonly process: PeerProcess
   /** Returns whether its stream is still open. */
   readonly isOpen: () => boolean
 }
 
-/** What was found at an address. `process` left out: a release before 0.5. */
-type Found = { readonly target: Target; readonly process: PeerProcess | undefined }
+/** What was found at an address. */
+type Found = { readonly target: Target; readonly process: PeerProcess }
 
 const REMEMBERED_MAX = 64
 
@@ -51,9 +51,8 @@ export class PeerAdmission {
   /** Resolves with whether the stream may be used. A process that is not known yet costs one more handshake. */
   async admits(dialer: Dialer): Promise<boolean> {
     const { nodeId: id, url, process } = dialer
-    const incarnationId = process?.incarnationId ?? null
-    const known = incarnationId === null ? undefined : this.#refused.get(incarnationId)
-    const reason = known ?? (await this.#objection(dialer))
+    const { incarnationId } = process
+    const reason = this.#refused.get(incarnationId) ?? (await this.#objection(dialer))
     // A process that has ended meanwhile was no copy: its successor has answered.
     if (!dialer.isOpen()) return false
     if (reason === null) {
@@ -61,7 +60,7 @@ export class PeerAdmission {
       return true
     }
 
-    if (incarnationId !== null) this.#remember(incarnationId, reason)
+    this.#refused.set(incarnationId, reason)
     this.#strangers.refused({ kind: 'metadata', id, url, incarnationId }, reason)
     return false
   }
@@ -69,14 +68,12 @@ export class PeerAdmission {
   /** Null: nothing speaks against the dialer. */
   async #objection(dialer: Dialer): Promise<string | null> {
     const { nodeId, process } = dialer
-    if (process !== undefined && this.processOf(nodeId)?.incarnationId === process.incarnationId) return null
+    if (this.processOf(nodeId)?.incarnationId === process.incarnationId) return null
 
     const all = await Promise.all(this.#addressesOf(dialer).map(target => this.#probe(target, dialer)))
     const found = all.filter(one => one !== null)
-    if (found.some(one => one.process?.incarnationId === process?.incarnationId)) return null
-    const original = found.find(
-      one => one.process === undefined || process === undefined || isCopy(one.process, process),
-    )
+    if (found.some(one => one.process.incarnationId === process.incarnationId)) return null
+    const original = found.find(one => isCopy(one.process, process))
     if (original === undefined) return null
     return `metadata node ${nodeId} answers at ${hostPort(original.target.host, original.target.port)}, as another process`
   }
@@ -101,7 +98,7 @@ export class PeerAdmission {
    * one in turn, so the streams of one dialer share a probe.
    */
   #probe(target: Target, { process }: Dialer): Promise<Found | null> {
-    const key = `${target.nodeId} ${target.host} ${target.port} ${process?.incarnationId}`
+    const key = `${target.nodeId} ${target.host} ${target.port} ${process.incarnationId}`
     const probe =
       this.#probes.get(key) ??
       new Promise<Found | null>(resolve => {
@@ -116,9 +113,5 @@ export class PeerAdmission {
       }).finally(() => this.#probes.delete(key))
     this.#probes.set(key, probe)
     return probe
-  }
-
-  #remember(incarnationId: string, reason: string): void {
-    this.#refused.set(incarnationId, reason)
   }
 }

@@ -16,7 +16,7 @@ export type PeersEvents = {
 export type AcceptedStream = {
   readonly protocol: number
   readonly connection: Connection
-  readonly process?: PeerProcess | undefined
+  readonly process: PeerProcess
 }
 
 const RETRY_MS = { first: 20, max: 500 }
@@ -76,14 +76,14 @@ export class Peers {
   #closeStreamsOfCopies(nodeId: number): void {
     const found = this.processOf(nodeId)
     for (const { connection, process } of [...(this.#accepted.get(nodeId) ?? [])])
-      if (found !== undefined && process !== undefined && isCopy(process, found)) connection.close()
+      if (found !== undefined && isCopy(process, found)) connection.close()
   }
 
   targetOf(nodeId: number): Target | undefined {
     return this.#links.get(nodeId)?.target
   }
 
-  /** Returns the process at the node's address. Undefined: there is no stream to it, or it does not say. */
+  /** Returns the process at the node's address. Undefined: there is no stream to it. */
   processOf(nodeId: number): PeerProcess | undefined {
     const link = this.#links.get(nodeId)
     return link?.open ? link.process : undefined

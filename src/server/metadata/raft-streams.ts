@@ -32,12 +32,12 @@ export class RaftStreams {
     let state: 'unchecked' | 'admitted' | 'closed' = 'unchecked'
     const waiting: Buffer[] = []
 
-    const check = async (nodeId: number, stream: Accepted, url: string | null): Promise<void> => {
+    const check = async (nodeId: number, stream: Accepted, url: string): Promise<void> => {
       const isOpen = (): boolean => state !== 'closed'
       if (!(await admission.admits({ nodeId, url, process: stream.process, isOpen })) || !isOpen())
         return void setTimeout(() => stream.connection.close(), REFUSED_MS).unref()
       state = 'admitted'
-      if (url !== null) addresses.announced(nodeId, url)
+      addresses.announced(nodeId, url)
       node.streamOpened(nodeId, stream)
       for (const bytes of waiting.splice(0)) node.frame(nodeId, bytes)
     }

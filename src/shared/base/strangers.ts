@@ -4,7 +4,7 @@ import { withoutScheme } from './node-address.ts'
 export type Sender = {
   readonly kind: 'metadata' | 'storage'
   readonly id: number
-  /** New at each start. Null: it is of a release before 0.5, or a command that has the key. */
+  /** New at each start. Null: it is a command that has the key. */
   readonly incarnationId: string | null
   /** Where it says that it serves. Null: it does not say. */
   readonly url: string | null

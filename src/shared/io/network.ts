@@ -13,8 +13,8 @@ export type Target = { readonly nodeId: number; readonly host: string; readonly 
 export type PeerProcess = { readonly incarnationId: string; readonly directoryUuid: string }
 
 export type ConnectionEvents = {
-  /** `protocol`: the newest version that both ends speak. `peer` left out: the other end is of a release before 0.5. */
-  opened(protocol: number, peer?: PeerProcess): void
+  /** `protocol`: the newest version that both ends speak. */
+  opened(protocol: number, peer: PeerProcess): void
   frame(bytes: Buffer): void
   /** Called once, whether or not the connection was ever open. `refused`: a host answered that nobody listens at the port. */
   closed(reason: string, refused: boolean): void

@@ -24,7 +24,7 @@ const PROOF_TIMEOUT_MS = 2_000
  * dialer   -> first frame: hash(key, "dialer", from, to, a, b)
  * ```
  *
- * Each side also sends `DMQ-Process: <incarnation id> <directory UUID>`. The nonces are fresh on both sides, so a recorded handshake is worth nothing. A release that names no protocols speaks 1.
+ * Each side also sends `DMQ-Process: <incarnation id> <directory UUID>`. The nonces are fresh on both sides, so a recorded handshake is worth nothing.
  */
 export class NodeNetwork implements Network {
   readonly #nodeId: number
@@ -40,10 +40,10 @@ export class NodeNetwork implements Network {
     url: string,
     key: ClusterKey,
     protocols: Protocols,
-    dial: Dial | null = null,
-    process?: PeerProcess,
+    dial: Dial | null,
+    process: PeerProcess,
   ) {
-    this.#process = process === undefined ? '' : `${process.incarnationId} ${process.directoryUuid}`
+    this.#process = `${process.incarnationId} ${process.directoryUuid}`
     this.#dial = dial
     this.#nodeId = nodeId
     this.#url = url
@@ -86,7 +86,14 @@ export class NodeNetwork implements Network {
         return
       }
 
-      const protocol = Number(response.headers['dmq-protocol'] ?? 1)
+      const process = processIn(response)
+      if (process === null) {
+        socket.destroy()
+        finish('it names no process, so its release is too old: stop it, and start it with this one')
+        return
+      }
+
+      const protocol = Number(response.headers['dmq-protocol'])
       if (!speaks(this.#protocols, protocol)) {
         socket.destroy()
         finish(`it speaks protocol ${protocol}, this node ${rangeOf(this.#protocols)}`)
@@ -95,7 +102,7 @@ export class NodeNetwork implements Network {
 
       stream = new FrameSocket(socket as Socket, frame => events.frame(frame), finish)
       stream.send(Buffer.from(this.#key.prove(...parts('dialer', ends, acceptorNonce))))
-      events.opened(protocol, processIn(response))
+      events.opened(protocol, process)
       stream.accept(head)
     })
     dial.end()
@@ -141,7 +148,7 @@ export class NodeNetwork implements Network {
 
       clearTimeout(deadline)
       stream.frameBytesMax = FRAME_BYTES_MAX
-      opened = { protocol, connection: stream, process: processIn(incoming) }
+      opened = { protocol, connection: stream, process: ends.process }
       events.proven(ends.from, opened, ends.url)
     }
 
@@ -160,8 +167,8 @@ export class NodeNetwork implements Network {
 
 export type AcceptedEvents = {
   opened(stream: FrameSocket): void
-  /** The dialer has proved the key; now the stream goes both ways. `url`: where it says that it serves; null for earlier releases. */
-  proven(from: number, stream: Accepted, url: string | null): void
+  /** The dialer has proved the key; now the stream goes both ways. `url`: where it says that it serves. */
+  proven(from: number, stream: Accepted, url: string): void
   frame(from: number, bytes: Buffer): void
   /** `proven`: the stream that the event `proven` named; null: the dialer never proved the key. */
   closed(stream: FrameSocket, proven: { readonly from: number; readonly stream: Accepted } | null): void
@@ -170,7 +177,7 @@ export type AcceptedEvents = {
 export type Accepted = {
   readonly protocol: number
   readonly connection: Connection
-  readonly process: PeerProcess | undefined
+  readonly process: PeerProcess
 }
 
 /** The versions of the Raft protocol that a release speaks. */
@@ -186,7 +193,7 @@ function rangeOf({ oldest, newest }: Protocols): string {
 
 /** The two ends of a stream and the dialer's nonce; an offer also says what the dialer told of itself. */
 type Ends = { readonly from: number; readonly to: number; readonly dialerNonce: string }
-type Offer = Ends & { readonly protocols: Protocols; readonly url: string | null }
+type Offer = Ends & { readonly protocols: Protocols; readonly url: string; readonly process: PeerProcess }
 
 function parts(
   side: 'dialer' | 'acceptor',
@@ -210,27 +217,29 @@ function requestHeaders({ from, to, dialerNonce }: Ends, { oldest, newest }: Pro
   }
 }
 
-const UPGRADE_EXPECTED = `a stream needs the headers "Upgrade: ${STREAM_PROTOCOL}", "DMQ-Node: <from> <to>" and "DMQ-Nonce"`
+const UPGRADE_EXPECTED = `a stream needs the headers "Upgrade: ${STREAM_PROTOCOL}", "DMQ-Node: <from> <to>", "DMQ-Nonce", "DMQ-Protocol", "DMQ-Url" and "DMQ-Process". If this node is of an older release, stop it, and start it with the release of the others`
 
 /** The dialler shows this to its operator, who knows the address that it dialled. */
 function otherNodeText(own: number, wanted: number): string {
   return `metadata node ${own} runs at this address, not node ${wanted}. Start it with --node-id ${wanted}, or correct the address of node ${wanted} in services.json`
 }
 
-function endsOf({ headers }: IncomingMessage): Offer | null {
+function endsOf(incoming: IncomingMessage): Offer | null {
+  const { headers } = incoming
   const nodes = /^(\d{1,10}) (\d{1,10})$/.exec(String(headers['dmq-node'] ?? ''))
   const dialerNonce = headers['dmq-nonce']
   if (headers.upgrade?.toLowerCase() !== STREAM_PROTOCOL) return null
   if (nodes === null || typeof dialerNonce !== 'string' || dialerNonce.length > 64) return null
-  const offered = /^(\d{1,5})-(\d{1,5})$/.exec(String(headers['dmq-protocol'] ?? '1-1'))
-  if (offered === null) return null
+  const offered = /^(\d{1,5})-(\d{1,5})$/.exec(String(headers['dmq-protocol']))
+  const url = headers['dmq-url']
+  const process = processIn(incoming)
+  if (offered === null || typeof url !== 'string' || process === null) return null
   const protocols = { oldest: Number(offered[1]), newest: Number(offered[2]) }
-  const url = typeof headers['dmq-url'] === 'string' ? headers['dmq-url'] : null
-  return { from: Number(nodes[1]), to: Number(nodes[2]), dialerNonce, protocols, url }
+  return { from: Number(nodes[1]), to: Number(nodes[2]), dialerNonce, protocols, url, process }
 }
 
-function processIn({ headers }: IncomingMessage): PeerProcess | undefined {
+function processIn({ headers }: IncomingMessage): PeerProcess | null {
   const [, incarnationId, directoryUuid] =
     /^(\S{1,64}) (\S{1,64})$/.exec(String(headers['dmq-process'])) ?? []
-  return incarnationId === undefined ? undefined : { incarnationId, directoryUuid: directoryUuid! }
+  return incarnationId === undefined ? null : { incarnationId, directoryUuid: directoryUuid! }
 }

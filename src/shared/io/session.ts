@@ -28,7 +28,7 @@ export type Hello = {
   readonly brokerId: number
   readonly brokerEpoch: number
   readonly incarnationId: string
-  /** Between storage nodes: the address of this process, and the incarnation id of the one that it means. Releases before 0.5 leave both out. */
+  /** Between storage nodes: the address of this process, and the incarnation id of the one that it means. */
   readonly url?: string | undefined
   readonly to?: string | undefined
 }

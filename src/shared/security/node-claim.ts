@@ -4,7 +4,7 @@ import type { Caller, NodeName } from './caller.ts'
 /** The header in which a node says which one it is. */
 export const CLAIM_HEADER = 'dmq-caller'
 
-/** What tells a node from a copy of it. Commands and releases before 0.5 leave it out. */
+/** What tells a node from a copy of it. Commands leave it out. */
 export type ProcessClaim = Pick<Sender, 'incarnationId' | 'url' | 'clusterId'>
 
 /** `for`: the caller whose request the node passes on. */

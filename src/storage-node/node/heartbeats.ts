@@ -21,7 +21,7 @@ export type Heard = {
   readonly kind: 'heard'
   readonly currentVersion: number
   readonly instructions: readonly string[]
-  /** Undefined: the controller is of a release before 0.5. */
+  /** Undefined: this node has registered without an incarnation id. */
   readonly metadataNodes: HeartbeatAnswer['metadataNodes']
   /** Metadata of this node, as the heartbeat reported it. */
   readonly said: { readonly version: number; readonly stateHash: string }

@@ -135,8 +135,7 @@ export class MetadataSenders {
 
   /** Asks all trusted nodes at once, and waits for no more once one has named the sender. */
   async #ask(sender: Sender): Promise<Verdict> {
-    const { metadataNodes } = this.#parts
-    const { urls } = metadataNodes
+    const { urls } = this.#parts.metadataNodes
     const isVouched = (): boolean => this.#incarnationIds.has(sender.incarnationId!)
     const answered = new Set<string>()
     const askOne = async (url: string): Promise<void> => {
@@ -146,9 +145,6 @@ export class MetadataSenders {
     await Promise.any(urls.map(askOne)).catch(() => {})
 
     const { url } = sender
-    // Nodes of earlier releases name no processes, but they name the controller.
-    if (!isVouched() && url !== null && !urls.includes(url) && (await metadataNodes.namesController(url)))
-      await this.#askAt(url)
     if (isVouched()) return { kind: 'vouched' }
     if (url === null || !urls.includes(url)) return { kind: 'stranger', reason: this.#unnamedText() }
     return answered.has(url)

@@ -4,7 +4,14 @@ import { STREAM_PATH, STREAM_PROTOCOL } from '../../../src/shared/io/node-networ
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { assertError, METADATA, send, settled } from '../contract.ts'
-import { exchange, jsonRequest, type RawAnswer, RawConnection, requestText } from '../raw-http.ts'
+import {
+  DIALER_HEADERS,
+  exchange,
+  jsonRequest,
+  type RawAnswer,
+  RawConnection,
+  requestText,
+} from '../raw-http.ts'
 import { BROKER, cluster, metadata, refused, storage, TOPIC } from './shared-cluster.ts'
 
 const NOT_HTTP: Readonly<Record<string, string>> = {
@@ -138,6 +145,7 @@ refused('slow, silent and half-open clients keep nobody else waiting', async () 
       Upgrade: STREAM_PROTOCOL,
       'DMQ-Node': '2 1',
       'DMQ-Nonce': 'x',
+      ...DIALER_HEADERS,
     }),
   ]
   const open: RawConnection[] = []

@@ -5,10 +5,10 @@ import { STREAM_PATH, STREAM_PROTOCOL } from '../../../src/shared/io/node-networ
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { assertError, assertSound, key, METADATA } from '../contract.ts'
-import { exchange, RawConnection, requestText } from '../raw-http.ts'
+import { DIALER_HEADERS, exchange, RawConnection, requestText } from '../raw-http.ts'
 import { cluster, MIB, metadata, refused, storage } from './shared-cluster.ts'
 
-const UPGRADE = { Connection: 'Upgrade', Upgrade: STREAM_PROTOCOL }
+const UPGRADE = { Connection: 'Upgrade', Upgrade: STREAM_PROTOCOL, ...DIALER_HEADERS }
 
 refused('an upgrade without the right headers is 400, and the connection is ended', async () => {
   const wrong: Record<string, string>[] = [

@@ -1,11 +1,16 @@
 import type { AcceptedStream } from '../../../src/metadata-node/consensus/peers.ts'
-import type { Connection, ConnectionEvents } from '../../../src/shared/io/network.ts'
+import type { Connection, ConnectionEvents, PeerProcess } from '../../../src/shared/io/network.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { Planned } from './timeline.ts'
 import type { Endpoint, VirtualNetwork } from './virtual-network.ts'
 
 /** Longest time after a cut is mended until lost frames are sent again. */
 const RESEND_MS_MAX = 200
+
+/** No two simulated processes of one network run on copies of one disk. */
+function processOf({ nodeId }: Endpoint): PeerProcess {
+  return { incarnationId: `process-${nodeId}`, directoryUuid: `disk-${nodeId}` }
+}
 
 /**
  * One stream, dialled by one process and accepted by another. Frames keep their order. On a cut link they wait: if it
@@ -71,6 +76,7 @@ export class VirtualConnection implements Connection {
     const protocol = Math.min(this.dialer.newestProtocol, acceptor.newestProtocol)
     this.#accepted = {
       protocol,
+      process: processOf(this.dialer),
       connection: {
         send: frame => this.#sendBack(frame),
         close: () => this.#break('closed by the other side'),
@@ -82,7 +88,7 @@ export class VirtualConnection implements Connection {
       this.dialer.life.enter('frame', () => {
         if (this.#state !== 'dialling') return
         this.#state = 'open'
-        this.#events.opened(protocol)
+        this.#events.opened(protocol, processOf(acceptor))
       }),
     )
   }

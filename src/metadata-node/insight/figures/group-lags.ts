@@ -3,14 +3,7 @@ import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { CoordinatedGroups } from '../../../shared/protocol/rest/figure-schemas.ts'
 import { type Committed, GroupLosses, nameOf, totalLoss } from './group-losses.ts'
-import {
-  type Lag,
-  type RetentionLimits,
-  recordsBehind,
-  retentionUsedBy,
-  totalLag,
-  UNKNOWN_LAG,
-} from './lag.ts'
+import { type Lag, type RetentionLimits, retentionUsedBy, totalLag, UNKNOWN_LAG } from './lag.ts'
 import type { CommittedAt, GroupLag, Position, StorageNodes } from './round.ts'
 
 /** A count costs the leader a read. So a round asks for it in so many partitions of a group. In others, offsets stand in for records until their turn. */
@@ -127,11 +120,11 @@ export class GroupLags {
       for (const one of [...uncounted, ...stale].slice(0, COUNTED_MAX)) due.set(keyOf(one), one)
     })
     for (const one of await storage.positions([...due.values()])) {
-      const { ageMs, offset = one.end } = one
+      const { ageMs } = one
       const countedAt = clock.monotonic()
       counts.set(keyOf(one), {
         ...one,
-        records: recordsBehind(one, offset),
+        records: one.lag!,
         countedAt,
         madeAt: countedAt - ageMs,
       })

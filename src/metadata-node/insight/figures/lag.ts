@@ -20,11 +20,6 @@ export function retentionUsedBy(
   return Math.round(1_000 * Math.max(byTime, retentionBytesUsed)) / 1_000
 }
 
-/** Returns the records behind an offset, as the leader has counted them. Leaders of earlier releases tell only whether there are any. */
-export function recordsBehind({ lag, ageMs, end }: Position, offset: number): number {
-  return lag ?? (ageMs === 0 ? 0 : Math.max(0, end - offset))
-}
-
 /** Returns the lag of a group from those of its partitions. It is not known if it has committed nothing, or one of them is not. */
 export function totalLag(partitions: readonly Lag[]): Lag {
   if (partitions.length === 0) return UNKNOWN_LAG

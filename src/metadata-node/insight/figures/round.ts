@@ -12,6 +12,7 @@ export type Position = CommittedAt & {
   readonly start: number
   readonly end: number
   readonly ageMs: number
+  /** Set if an offset was asked. */
   readonly lag?: number
 } & Pick<
     PositionsAnswer['positions'][number],

@@ -179,6 +179,7 @@ export class Lookout {
     const url = leader === null || leader === nodeId ? undefined : urlOf(leader)
     if (url === undefined) return null
     const node = { http, url, timeoutMs: CONTROLLER_MS }
+    // A controller that was just elected has judged no servers yet.
     const judged = callNode(node, routes.listServers).catch(() => null)
     return Promise.all([callNode(node, routes.showQuorum), callNode(node, routes.listBrokers), judged]).then(
       ([quorum, { brokers }, servers]) => ({ quorum, brokers, servers }),

@@ -20,7 +20,7 @@ import { visibleGroup } from '../../../shared/rest/rights/visible.ts'
 import { onCluster, onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { totalLoss } from '../../insight/figures/group-losses.ts'
-import { recordsBehind, retentionUsedBy, totalLag, UNKNOWN_LAG } from '../../insight/figures/lag.ts'
+import { retentionUsedBy, totalLag, UNKNOWN_LAG } from '../../insight/figures/lag.ts'
 import {
   askAll,
   askCoordinator,
@@ -66,7 +66,7 @@ export async function groupWithLag(
     if (at === undefined) return { ...each, end: null, ...UNKNOWN_LAG }
     const waits = at.waitsForTransaction ? { waitsForTransaction: true } : {}
     const lag = {
-      lag: recordsBehind(at, each.offset),
+      lag: at.lag!,
       lagMs: at.ageMs,
       retentionUsed: retentionUsedBy(at.ageMs, at),
     }

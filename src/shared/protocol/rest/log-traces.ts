@@ -55,7 +55,7 @@ export const LogTraces = Type.Object(
     isBlank: Type.Boolean({ description: 'true: its data directory was empty at that recovery' }),
     partitions: Type.Array(LogTrace),
   },
-  { description: 'left out by releases before 0.7' },
+  { description: 'a broker that keeps no records leaves it out' },
 )
 export type LogTraces = Static<typeof LogTraces>
 

@@ -86,7 +86,7 @@ export function renderImage(image: Image) {
 
 /** Builds `image`, which is empty, from a rendered one. The caller compares the state hashes. */
 export function readImage(image: Image, view: ImageView): void {
-  // A controller of an earlier release does not send `cluster`.
+  // The REST contract has no `cluster`, and neither have the first copies on disk.
   if (view.cluster !== undefined) image.putCluster(checked(view.cluster))
   image.putSecurity(view.security ?? [])
   for (const broker of view.brokers) image.putBroker(brokerOf(broker))

@@ -104,12 +104,10 @@ export class PeerRecords {
     const offset = Math.max(baseOffset, held.localStart)
     const { batches, aborted } = await this.#read(brokerId, held, offset, { isolationLevel: READ_COMMITTED })
     const batch = batches[0]!
-    // An older release does not say what was aborted.
-    const isUntold = isTransactional(batch) && aborted === null
-    if (isUntold || leaderEpochOf(batch) !== leaderEpoch) throw new NotAtPeer(brokerId)
+    if (leaderEpochOf(batch) !== leaderEpoch) throw new NotAtPeer(brokerId)
     if (
       isTransactional(batch) &&
-      aborted!.some(one => one.producerId === producerId && one.firstOffset <= baseOffset)
+      aborted?.some(one => one.producerId === producerId && one.firstOffset <= baseOffset)
     )
       return []
 

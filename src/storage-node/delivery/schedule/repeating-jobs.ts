@@ -42,7 +42,7 @@ export type Definition = Settings & {
 export type Repeat = { readonly record: ReadRecord; readonly state: RepeatState }
 
 /**
- * Names a repeating job. `queue` null: the request does not say whose it means, as those of release 0.5 do not. Undefined: that of
+ * Names a repeating job. `queue` null: the request does not say whose it means. Undefined: that of
  * the queue with the name of the target. `version`: an end of the log. If a client has changed this name since, the request may be a late
  * original, and is refused.
  */

@@ -85,7 +85,7 @@ export const handleStopRepeat = storageEndpoint(routes.stopRepeat, async (contex
   const schedule = scheduleOf(context, call.params.topic)
   const { queue, isBullmq } = call.body
   const owner = ownerIn(schedule, queue)
-  // Never by its name alone: a program of 0.6 may stop all repeating jobs that it does not know.
+  // Never by its name alone: a program of `dmq-queue` may stop all repeating jobs that it does not know.
   if (isBullmq === true) return { wasRepeating: !owner && (await stopScheduler(context, call, schedule)) }
   requireRight(context, call, onTopic('WRITE', schedule.name))
   return { wasRepeating: (await change(context, call, { action: 'stop' })) !== 'missing' }

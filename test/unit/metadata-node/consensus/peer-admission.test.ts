@@ -10,8 +10,8 @@ const [HOME, ELSEWHERE] = ['http://home:9091', 'http://elsewhere:9091']
 
 /** Node 2 is configured at `home`. */
 class Bench {
-  /** Processes by host. `'old'`: one of a release that names none. */
-  readonly running = new Map<string, PeerProcess | 'old'>()
+  /** Processes by host. */
+  readonly running = new Map<string, PeerProcess>()
   readonly probed: string[] = []
   readonly strangers = new Strangers(Date.now, () => {})
   linked: PeerProcess | undefined
@@ -20,11 +20,7 @@ class Bench {
     connect: ({ host }, events) => {
       this.probed.push(host)
       const found = this.running.get(host)
-      setImmediate(() =>
-        found === undefined
-          ? events.closed('refused', true)
-          : events.opened(3, found === 'old' ? undefined : found),
-      )
+      setImmediate(() => (found === undefined ? events.closed('refused', true) : events.opened(3, found)))
       return { send: () => true, close: () => {} }
     },
   }
@@ -39,19 +35,16 @@ class Bench {
     this.strangers,
   )
 
-  admits(process: PeerProcess | undefined, url: string, isOpen = true): Promise<boolean> {
+  admits(process: PeerProcess, url: string, isOpen = true): Promise<boolean> {
     return this.#admission.admits({ nodeId: 2, url, process, isOpen: () => isOpen })
   }
 }
 
-const CASES: [string, PeerProcess | 'old' | null, PeerProcess | undefined, boolean][] = [
+const CASES: [string, PeerProcess | null, PeerProcess, boolean][] = [
   ['the process at the known address, under an alias', ORIGINAL, ORIGINAL, true],
   ['a node that has moved', null, COPY, true],
   ['a copy', ORIGINAL, COPY, false],
   ['another disk with the same id, which Raft judges', ORIGINAL, { ...COPY, directoryUuid: 'empty' }, true],
-  ['a copy that runs an older release', ORIGINAL, undefined, false],
-  ['a copy of a node of an older release', 'old', COPY, false],
-  ['a node of an older release', 'old', undefined, true],
 ]
 for (const [name, atHome, dialer, isAdmitted] of CASES)
   test(`peer admission: ${isAdmitted ? 'admits' : 'refuses'} ${name}`, async () => {

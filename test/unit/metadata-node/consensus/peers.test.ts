@@ -6,6 +6,8 @@ import type { Envelope, Message } from '../../../../src/metadata-node/raft/messa
 import type { Connection, ConnectionEvents, Network, Target } from '../../../../src/shared/io/network.ts'
 import { FakeClock } from './fake-clock.ts'
 
+const PROCESS = { incarnationId: 'process', directoryUuid: 'disk' }
+
 const TARGETS: Target[] = [2, 3].map(nodeId => ({ nodeId, host: 'h', port: 9000 + nodeId }))
 const HEARTBEAT: Message = { type: 'heartbeat', term: 1, session: 1, commit: 0, round: 1, successors: [] }
 const PART: Message = {
@@ -58,7 +60,7 @@ class Bench implements Network {
 
   open(nodeId: number, protocol = 9): Dialled {
     const dialled = this.to(nodeId)
-    dialled.events.opened(protocol)
+    dialled.events.opened(protocol, PROCESS)
     return dialled
   }
 
@@ -67,7 +69,11 @@ class Bench implements Network {
   /** Opens a stream that the other node has dialled. */
   streamOpened(nodeId: number, protocol = 2): { sent: Buffer[] } {
     const sent: Buffer[] = []
-    const stream = { protocol, connection: { send: (frame: Buffer) => sent.push(frame) > 0, close() {} } }
+    const stream = {
+      protocol,
+      process: PROCESS,
+      connection: { send: (frame: Buffer) => sent.push(frame) > 0, close() {} },
+    }
     this.accepted.push({ nodeId, stream, sent })
     this.peers.streamOpened(nodeId, stream)
     return { sent }
@@ -79,7 +85,7 @@ class Bench implements Network {
     const [closed] = at < 0 ? [] : this.accepted.splice(at, 1)
     this.peers.streamClosed(
       nodeId,
-      closed?.stream ?? { protocol: 2, connection: { send: () => false, close() {} } },
+      closed?.stream ?? { protocol: 2, process: PROCESS, connection: { send: () => false, close() {} } },
     )
   }
 

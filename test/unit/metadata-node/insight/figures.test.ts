@@ -115,7 +115,12 @@ test('lag leaves out the end of a transaction, is unknown without a leader, and 
     reads.push(...wanted.flatMap(({ offset }) => offset ?? []))
     return wanted
       .filter(({ partition }) => partition < 2)
-      .map(one => ({ ...one, start: 0, end: 10, ageMs: one.offset === 9 ? 0 : 5_000 }))
+      .map(one => ({
+        ...one,
+        start: 0,
+        end: 10,
+        ...(one.offset === 9 ? { ageMs: 0, lag: 0 } : { ageMs: 5_000, lag: 10 - one.offset }),
+      }))
   }
   const lags = new GroupLags({ clock, storage: { positions } as any, hasTransactions: () => true })
   const groups = [
