@@ -113,6 +113,19 @@ async function runKeys() {
   assert.equal((await jobs.keys())[0].key, 'a')
 }
 
+async function runEvents() {
+  const jobs = await connection.createQueue('billing', { topic: 'orders', where: 'isPaid = true' })
+  await jobs.publish({ isPaid: false })
+  await jobs.publish({ isPaid: true, account: 2n ** 62n + 1n }, { key: 'a' })
+  const runs = []
+  jobs.work(({ value, bytes }) => void runs.push([value.account, ...bytes.key]), QUIET)
+  await until(() => runs.length === 1)
+  assert.equal(await jobs.replay({ from: 'earliest' }), 2)
+  await until(() => runs.length === 2)
+  assert.deepEqual(runs[1], [2n ** 62n + 1n, 97])
+}
+
+await runEvents()
 await runPlainJobs()
 await runKeys()
 await runFlows()

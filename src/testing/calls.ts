@@ -51,7 +51,8 @@ export class Calls extends ClusterCalls {
         await restore(options.from, nodes.controllerUrls)
         await nodes.reached(nodes.image.version)
       }
-      if (security !== undefined) await nodes.reached(await secure(nodes.controllerUrls, nodes.key, security))
+      if (security !== undefined)
+        await nodes.reached(await secure(nodes.controllerUrls, nodes.key, security, queues))
       await calls.createFirst(calls.#first)
       return calls
     } catch (error) {

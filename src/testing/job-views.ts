@@ -6,6 +6,7 @@ import { isLetterHeader, LETTER_HEADERS } from '../shared/protocol/kafka/dead-le
 import { SCHEDULE_HEADERS } from '../shared/protocol/kafka/scheduled-record.ts'
 import type { JobView, ShownRecord } from '../shared/protocol/rest/letter-schemas.ts'
 import { phaseOf } from '../shared/protocol/rest/older-words.ts'
+import { whyStopped } from '../shared/protocol/rest/queue-counts.ts'
 import type { QueueView } from '../shared/protocol/rest/queue-view-schemas.ts'
 import { bytesOf } from '../shared/protocol/rest/record-line.ts'
 import type { Content } from '../shared/protocol/rest/record-schemas.ts'
@@ -84,6 +85,8 @@ export function whyUnfinished(
   const causes = [
     !view.isComplete && 'A partition has no leader.',
     view.isPaused && 'The queue is paused.',
+    view.unread && `Unread events of its topic: ${view.unread}.`,
+    view.subscription && whyStopped(view.subscription),
     view.limitedBy &&
       view.limitedBy !== 'running' &&
       `Its ${view.limitedBy} keeps them back. cluster.advance(ms) lets time pass.`,

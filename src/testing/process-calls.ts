@@ -70,7 +70,7 @@ export class ProcessCalls extends ClusterCalls {
         await calls.#known(await calls.#newestVersion())
       }
       if (security !== undefined)
-        await calls.#known(await secure(nodes.controllerUrls, new ClusterKey(KEY), security))
+        await calls.#known(await secure(nodes.controllerUrls, new ClusterKey(KEY), security, options.queues))
       await calls.createFirst(options)
       return calls
     } catch (error) {

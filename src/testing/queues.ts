@@ -2,6 +2,7 @@ import type { ClusterKey } from '../shared/io/cluster-key.ts'
 import { HttpClient } from '../shared/io/http-client.ts'
 import { callNode } from '../shared/protocol/rest/client/call.ts'
 import { asFailure, RequestFailed } from '../shared/protocol/rest/client/request-failed.ts'
+import { READY_MAX } from '../shared/protocol/rest/job-limits.ts'
 import { type JobView, LISTED_MAX } from '../shared/protocol/rest/letter-schemas.ts'
 import type { QueueView } from '../shared/protocol/rest/queue-view-schemas.ts'
 import type { PartsArgument } from '../shared/protocol/rest/request.ts'
@@ -39,7 +40,9 @@ export class Queues {
   }
 
   async create(name: string, { partitions = 1, ...settings }: QueueOptions): Promise<void> {
-    const topic = await this.#ask(routes.describeTopic, { params: { name } }).catch(unlessUnknownTopic)
+    const topic = await this.#ask(routes.describeTopic, { params: { name: settings.topic ?? name } }).catch(
+      unlessUnknownTopic,
+    )
     const size = topic === null ? { partitions } : {}
     await this.#ask(routes.createQueue, { body: { name, ...size, ...settings } })
   }
@@ -54,7 +57,7 @@ export class Queues {
   }
 
   async jobs(queue: string): Promise<UnfinishedJob[]> {
-    const view = await this.#view(queue)
+    const view = await this.#whenRead(queue)
     // A job that moves from the schedule to the queue meanwhile is then seen twice, and not never.
     const scheduled = ((await this.#schedule(view, LISTED_MAX))?.jobs ?? []).map(scheduledJobOf)
     const listed: JobView[] = []
@@ -81,6 +84,20 @@ export class Queues {
       ...tracked,
       ...scheduled.filter(({ id }) => !ids.has(id)),
     ]
+  }
+
+  /** A test expects the jobs of the events that it has just written. A subscription that has enough jobs reads no more. */
+  #whenRead(queue: string): Promise<QueueView> {
+    const look = async (): Promise<QueueView | null> => {
+      const view = await this.#view(queue)
+      const { unread = 0, available, blocked, subscription } = view
+      return unread === 0 || subscription?.stoppedBy || available + blocked >= READY_MAX ? view : null
+    }
+    return until(
+      look,
+      PATIENCE_MS,
+      () => `queue ${queue} does not read its topic. ${this.#parts.nodes.lastLogLines}`,
+    )
   }
 
   /** In the order in which jobs move. */
@@ -118,8 +135,9 @@ export class Queues {
       queue,
       'idle',
       within,
-      ({ lag, waiting, blocked, available, limitedBy }) =>
-        lag === waiting + blocked + (limitedBy ? available : 0),
+      // Unread events may wait for the same limit, once enough of them are jobs.
+      ({ lag, waiting, blocked, available, unread = 0, limitedBy }) =>
+        lag === waiting + blocked + (limitedBy ? available + (available > 0 ? unread : 0) : 0),
     )
   }
 

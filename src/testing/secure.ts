@@ -9,7 +9,7 @@ import { USER } from '../shared/security/caller.ts'
 import { claimsOf } from '../shared/security/node-claim.ts'
 import { credentialsOf } from '../shared/security/passwords.ts'
 import { KAFKA_LISTENER } from '../storage-node/broker/listener.ts'
-import type { AclOptions, SecurityOptions } from './types.ts'
+import type { AclOptions, ClusterOptions, SecurityOptions } from './types.ts'
 import { PATIENCE_MS } from './until.ts'
 import { usersOf } from './users.ts'
 
@@ -30,14 +30,16 @@ export async function secure(
   urls: readonly string[],
   key: ClusterKey,
   security: SecurityOptions,
+  queues: ClusterOptions['queues'] = {},
 ): Promise<number> {
+  const topicsOfQueues = new Map(Object.entries(queues).map(([name, { topic = name }]) => [name, topic]))
   const http = new HttpClient({ identify: claimsFor(key) })
   const client = clusterClient(urls, PATIENCE_MS, http)
   try {
     for (const [name, { password, roles = [], acls: more = [], ...application }] of usersOf(security)) {
       const principal = `${USER}${name}`
       const acls = [
-        ...applicationAcls(principal, application),
+        ...applicationAcls(principal, { ...application, topicsOfQueues }),
         ...more.map(rule => aclOfRule(principal, rule)),
       ]
       await client.call(routes.createUser, { body: { name, secret: false, roles, acls } })

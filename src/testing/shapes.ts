@@ -91,6 +91,13 @@ const SHAPES = {
   } satisfies Shape<AclOptions>,
   topic: { partitions: WHOLE, replicas: WHOLE, config: TEXTS } satisfies Shape<TopicOptions>,
   queue: {
+    topic: TEXT,
+    from: {
+      expected: "a text such as 'latest', or { group }",
+      fits: value => isText(value) || isObject(value),
+    },
+    where: TEXT,
+    keyBy: TEXT,
     partitions: WHOLE,
     attempts: WHOLE,
     lockMs: WHOLE,

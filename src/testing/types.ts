@@ -76,6 +76,14 @@ export type TopicOptions = {
 
 /** The settings of `dmq queue create`, with its defaults. */
 export type QueueOptions = {
+  /** The topic whose events become its jobs. Default: its name. */
+  readonly topic?: string
+  /** `earliest`, `latest`, a time ago such as `7d`, a time in ISO 8601, or a consumer group. Default: `earliest`. */
+  readonly from?: string | { readonly group: string }
+  /** Only the events that match become jobs, such as `type = "uploaded"`. */
+  readonly where?: string
+  /** The field of an event's value that is the key of its job. */
+  readonly keyBy?: string
   /** Default: 1. */
   readonly partitions?: number
   /** Deliveries of a job before it is dead. Default: 5. */

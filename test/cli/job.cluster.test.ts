@@ -33,7 +33,7 @@ test('help: dmq queue lists only what concerns a queue, and the connection comes
       .split('Commands:')[1]!
       .match(/(?<=^ {2})[a-z-]+/gm)!
       .join(' '),
-    'create list describe pause resume limit keys set-key redrive purge receive delete help',
+    'create list describe pause resume limit keys set-key redrive replay purge receive delete help',
   )
   for (const command of commands.filter(({ options }) =>
     options.some(({ long }) => long === '--bootstrap'),

@@ -91,7 +91,7 @@ describe('dmq queue', () => {
     assert.match(await queue('purge', 'short'), /^2 unfinished jobs and 0 scheduled jobs would be dropped/)
     assert.match(
       await queue('delete', 'short'),
-      /would be deleted\nwith all records of: dlq.short\ntopics that stay: .*events/,
+      /would be deleted\nwith all records of: short.scheduled, dlq.short\ntopics that stay: .*events/,
     )
     assert.equal((await json('receive', 'short', '--max', '5', '--wait', '60s')).length, 2)
 

@@ -318,7 +318,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
 
   test('a change of all jobs counts none in the schedule of a topic that other queues read too', async () => {
     await scene.create({ name: 'orders' })
-    await scene.create({ name: 'billing', topic: 'orders' })
+    await scene.create({ name: 'billing', topic: 'orders', direct: false })
     await scene.schedule('orders', 'later', HOUR_MS)
     await scene.send('orders', ['fails'])
     const [job] = await scene.take('billing', 1, { topic: 'orders' })

@@ -119,17 +119,29 @@ describe('dmq copy of a queue', () => {
     assert.deepEqual(statesOf(await here!.jobs('hooks')), statesOf(before))
   })
 
-  test('a renamed restore beside the original leaves a second queue on its topic alone', async () => {
+  test('a renamed restore beside the original leaves the other queues on its topic alone, unless they are renamed too', async () => {
     const backup = join(folder, 'twofold')
     await here!.create({ name: 'twofold' })
-    await here!.create({ name: 'audit', topic: 'twofold' })
+    await here!.create({ name: 'audit', topic: 'twofold', direct: false })
+    for (const name of ['search', 'index']) await here!.create({ name, topic: 'twofold' })
     await here!.send('twofold', ['a'])
     await copy(`${from} --to ${backup} --topic twofold`)
-    await copy(`--from ${backup} --to ${source.url} --finish --rename twofold=twofold-then`)
+    const restore = `--from ${backup} --to ${source.url} --finish --rename index=index-then`
+    assert.match(await refusedCopy(restore), /would run the events of the live topic twofold/)
+    assert.match(
+      await copy(`${restore} --rename twofold=twofold-then`),
+      /the queue search exists in the target/,
+    )
     const topicsOf = async (queue: string) => (await here!.describe(queue)).topics
     assert.deepEqual(
-      [await topicsOf('audit'), await topicsOf('twofold-then')],
-      [['twofold'], ['twofold-then']],
+      await Promise.all(['audit', 'search', 'index', 'twofold-then', 'index-then'].map(topicsOf)),
+      [['twofold'], ['twofold'], ['twofold'], ['twofold-then'], ['twofold-then']],
+    )
+    await here!.send('twofold', ['live'])
+    await here!.send('twofold-then', ['then'])
+    assert.deepEqual(
+      (await here!.take('index-then', 2)).map(({ value }) => value),
+      ['a', 'then'],
     )
   })
 
@@ -229,8 +241,8 @@ describe('dmq copy of a queue', () => {
   })
 
   test('a group that is at work in the target keeps its configs', async () => {
-    await here!.create({ name: 'both', topic: 'old', partitions: 1, attempts: 9 })
-    await there!.create({ name: 'both', topic: 'new', partitions: 1, attempts: 3 })
+    await here!.create({ name: 'both', topic: 'old', direct: false, partitions: 1, attempts: 9 })
+    await there!.create({ name: 'both', topic: 'new', direct: false, partitions: 1, attempts: 3 })
     const output = await copy(`${from} --to ${target.url} --topic old`)
     assert.match(output, /group both: share\.delivery\.count\.limit is 3 at the target, and 9 by the source/)
     assert.equal((await configOf(target, 'both'))['share.delivery.count.limit'], '3')

@@ -74,23 +74,22 @@ async function runOnEvents(t: TestContext, code: string): Promise<{ own: Cluster
   return { own, sample }
 }
 
-test('events-as-jobs.md: each event starts one mail and one webhook, also if it is written twice', async t => {
-  const { own } = await runOnEvents(t, samplesOf('events-as-jobs')[1]!)
-  await until('the events have their webhooks', async () => {
-    const jobs = await own.jobs('webhooks').catch(() => [])
-    return jobs.length === 2
+test('events-as-jobs.md: each queue gets the events of its filter, and a replay runs them again in one', async t => {
+  const [, teams, replay] = samplesOf('events-as-jobs')
+  const quiet = teams!.replace(/^audit\.work.*\n/m, '')
+  const invoiced = 'while ((await invoices.counts()).completed === 0);\n'
+  const { own, sample } = await runOnEvents(t, quiet + invoiced + replay)
+  await until('both have run', async () => {
+    await using dmq = connect({ urls: own.urls })
+    return (
+      (
+        await dmq
+          .queue('invoices')
+          .counts()
+          .catch(() => null)
+      )?.completed === 2
+    )
   })
-  await own.produce('orders', { key: 'o-1', value: '{"status":"placed"}' })
-  await own.drained('orders', { withinMs: 120_000 })
-  for (const queue of ['mails', 'webhooks'])
-    assert.deepEqual((await own.jobs(queue)).map(job => job.id).sort(), ['o-1.paid', 'o-1.placed'])
-})
-
-test('events-as-jobs.md: a further queue gets each event, and cannot be direct', async t => {
-  const { own, sample } = await runOnEvents(t, samplesOf('events-as-jobs')[2]!)
-  await sample.prints('audit: o-1 is placed', 'audit: o-1 is paid')
-  await using dmq = connect({ urls: own.urls })
-  await assert.rejects(dmq.createQueue('audit', { topic: 'orders', direct: true }), {
-    code: 'INVALID_CONFIG',
-  })
+  assert.deepEqual((await own.jobs('audit')).map(job => job.key).sort(), ['paid', 'placed', 'shipped'])
+  assert.equal(sample.child.exitCode, null)
 })

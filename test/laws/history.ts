@@ -101,6 +101,8 @@ export type Intent = {
   /** The codes with which it may be refused. */
   readonly mayFailWith?: readonly string[] | undefined
   readonly mustFail?: boolean | undefined
+  /** `other`: another team has made the call, on its own queue. `replay`: the queue `audit` reads its topic again. */
+  readonly by?: 'other' | 'replay' | undefined
 }
 
 /** What it has reported. */
@@ -153,6 +155,8 @@ export type View = {
   readonly counts: Readonly<Record<string, Partial<Counts>>>
   readonly isBullmq: boolean
   readonly isPaused: boolean
+  /** Events that are no jobs yet. */
+  readonly unread: number
   /** The age of the oldest job that waits for a worker or for its key, as the alerts see it. */
   readonly oldestMs: number
   /** Links from parents to their children. */
@@ -183,7 +187,32 @@ export type Standstill = {
   readonly views: Readonly<Record<string, View>>
 }
 
-export type Event = Sent | Run | Act | Listing | Leap | Standstill
+/** Of an event: its key and the values of its headers in hexadecimal, and its value as JSON. */
+export type Data = {
+  readonly key: string | null
+  readonly value: string
+  readonly headers: readonly string[]
+}
+
+/** An event in the topic `feed` is acknowledged. `position`: as `0-17`. */
+export type Written = {
+  readonly type: 'written'
+  readonly at: Tick
+  readonly position: string
+  readonly data: Data
+}
+
+/** The handler of another team's queue has begun. `key`: as text. */
+export type Received = {
+  readonly type: 'received'
+  readonly at: Tick
+  readonly queue: string
+  readonly runId: string
+  readonly key: string | null
+  readonly data: Data
+}
+
+export type Event = Sent | Run | Act | Listing | Leap | Standstill | Written | Received
 
 export type History = { readonly world: World; readonly events: readonly Event[] }
 
@@ -215,6 +244,10 @@ function textOf(event: Event, jobs: readonly string[]): string {
     }
     case 'listing':
       return `${event.call} ${event.queue} ${scopeText(event.scope)}: ${event.names.length} jobs (at ${event.heard})`
+    case 'written':
+      return `the event ${event.position} is written: ${JSON.stringify(event.data)}`
+    case 'received':
+      return `${event.queue} runs ${event.runId}: ${JSON.stringify(event.data)}`
     case 'leap':
       return `the clock leaps by ${event.ms / 1_000} s${event.endsLocks ? ', and locks end' : ''}`
     case 'standstill': {

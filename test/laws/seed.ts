@@ -17,10 +17,11 @@ import { Scene } from './run/scene.ts'
 import { CRONS, contest, SENDS } from './run/sends.ts'
 import { LawIsBroken, Stage } from './run/stage.ts'
 import type { Steps } from './run/step.ts'
+import { startTeams, TEAMS } from './run/teams.ts'
 import { TRACE_HEADER, Workers } from './run/workers.ts'
 import { drawWorld, HOUR_MS, hasContest, staysDirect, type World, worldText } from './world.ts'
 
-export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS }
+export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS }
 
 /** Each has its own seed, so that leaving one out does not change what the others draw. */
 export type DrawnStep = { readonly index: number; readonly name: string; readonly seed: number }
@@ -56,6 +57,7 @@ export function planOf(seed: number): Plan {
 export async function play({ seed, world, steps }: Plan, patienceMs: number): Promise<Ruling> {
   await using scene = await Scene.start(world)
   using _ = world.has.tracing ? traceSends() : null
+  if (world.has.teams) await startTeams(scene)
   const drafts = new Drafts(world)
   await using workers = new Workers(scene, drafts, seed)
   const stage = new Stage(scene, drafts, workers, patienceMs)

@@ -9,6 +9,9 @@ export const HOUR_MS = 3_600_000
 /** The operator's own queues. Children go to both. */
 export const QUEUES = ['main', 'side'] as const
 
+/** Queues of other teams, with their topics. Nobody works `team`, and the others have a worker that never pauses. */
+export const READERS = { audit: 'main', team: 'main', 'feed-a': 'feed', 'feed-b': 'feed' } as const
+
 export type Library = 'dmq-queue' | 'bullmq'
 
 export type Settings = {
@@ -70,7 +73,7 @@ const FEATURES = {
   switches: 0.12,
   tracing: 0.15,
 }
-export type Feature = keyof typeof FEATURES
+export type Feature = keyof typeof FEATURES | 'teams'
 
 /** A send takes these too. */
 const ODD_KEYS = ['', 'k'.repeat(1_200), 'ü "/?&=']
@@ -110,6 +113,7 @@ export function drawWorld(chance: Chance): World {
   workers.push({ library: chance.pick(libraries), queues: ['side'], concurrency: 4, prefetch: 0 })
   const weight = settings.fair && chance.happens(0.5) ? chance.pick([5, 10]) : 1
   const brokers = room === null && chance.happens(0.08) ? 3 : 1
+  has.teams = chance.happens(0.35) && isDirect && !has.switches && room === null
   return { kind, owner, senders: libraries, workers, brokers, settings, keys, weight, room, has }
 }
 

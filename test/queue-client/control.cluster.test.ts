@@ -78,6 +78,7 @@ describe('one job', () => {
     const { tracked, ...counts } = await queue.counts()
     assert.equal(tracked?.completed, byKind({ direct: 1, plain: undefined, tracked: 1 }))
     assert.deepEqual(counts, {
+      unread: 0,
       available: 1,
       running: 1,
       retrying: 1,
@@ -164,7 +165,7 @@ describe('one job', () => {
   })
 
   test('an id with several jobs is refused with their places', async () => {
-    const queue = await newQueue()
+    const queue = await newQueue({ isSwitched: true })
     for (const value of ['1', '2'])
       await cluster.produce(queue.name, { value, headers: { 'dmq-job-id': 'twice' } })
     const { code, message } = await failureOf(queue.remove('twice'))
@@ -292,7 +293,7 @@ describe('limits', () => {
 
   testOnce('a topic does not grow while a second queue on it has such a limit', async () => {
     const [{ name }, other] = [await newQueue(), await newQueue()]
-    await scene.connect().createQueue(`${name}-audit`, { topic: name, maxRunning: 1 })
+    await scene.connect().createQueue(`${name}-audit`, { topic: name, direct: false, maxRunning: 1 })
     const grow = (topic: string) => metadata('POST', `/topics/${topic}/partitions`, { numPartitions: 4 })
     assert.match(
       (await grow(name)).body.error.message,

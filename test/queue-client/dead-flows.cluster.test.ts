@@ -101,7 +101,7 @@ for (const [kind, what, isKept] of [
   ['tracked', 'all its headers', undefined],
 ] as const)
   test(`a dead letter that is written back to a ${kind} queue with ${what} becomes a job`, async () => {
-    const [, queue] = await newQueues({ kind })
+    const [, queue] = await newQueues({ kind, isSwitched: true })
     const runIds: string[] = []
     queue.work(({ runId }) => runIds.push(runId) === 1 && Promise.reject(new Reject('a bug')), QUIETLY)
     const id = await queue.send(1)
@@ -110,6 +110,17 @@ for (const [kind, what, isKept] of [
     await untilPhase(queue, id, 'completed')
     assert.deepEqual(runIds, [runIds[0], runIds[0]])
   })
+
+test('a dead letter that is written back to a queue with a cursor is a new event, and its job stays dead', async () => {
+  const [queue] = await newQueues()
+  const runIds: string[] = []
+  queue.work(({ runId }) => runIds.push(runId) === 1 && Promise.reject(new Reject('a bug')), QUIETLY)
+  const id = await queue.send(1)
+  await untilDead(queue, 1)
+  await writeBack(queue)
+  await untilPhase(queue, '0-0', 'completed')
+  assert.deepEqual([runIds.slice(1), (await queue.job(id))!.phase], [['0-0'], 'dead'])
+})
 
 test('a dead letter that is written back to a tracked queue is listed beside its dead job', async () => {
   const [, queue] = await newQueues({ kind: 'tracked' })
@@ -150,8 +161,8 @@ test("a direct queue's dead letter that is written to a plain queue and dies the
   assert.deepEqual([await haveRuns(direct), await haveRuns(plain)], [[true], [false]])
 })
 
-test('the dead letter of a parent that is written back retries its flow, and is dead again if that is gone', async () => {
-  const [upper, lower] = await newQueues()
+test('in a switched queue, the dead letter of a parent that is written back retries its flow, and is dead again if that is gone', async () => {
+  const [lower, upper] = await newQueues({ isSwitched: true })
   await deadFlow(upper, lower)
   let runs = 0
   upper.work(() => ++runs)
@@ -166,7 +177,7 @@ test('the dead letter of a parent that is written back retries its flow, and is 
 })
 
 test('the dead letter of a parent that is written back revives neither a cancelled flow nor a later one with its id', async () => {
-  const [upper, lower] = await newQueues()
+  const [lower, upper] = await newQueues({ isSwitched: true })
   const sendAgain = await deadFlow(upper, lower)
   const { cluster } = shared.scene
   const { key, value, headers } = (await cluster.records(`dlq.${upper.name}`))[0]!

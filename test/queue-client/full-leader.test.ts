@@ -8,7 +8,7 @@ const status = { id: 'parent', lock: 1, position: { partition: -1, offset: 0 } }
 test('children for which the leader has no room cost their parent no attempt, unlike those that are refused', async () => {
   const verdictAfter = (code: string) => {
     const calls = { tryChange: async () => ({ error: { code, message: 'no' } }) }
-    const job = { queue: 'jobs', status: status as never, isLossy: false }
+    const job = { queue: 'jobs', status: status as never, codec: { format: 'json', isLossy: false } as const }
     return new OwnChildren(calls as never, job, new AbortController())
       .waitFor([{ value: 1 }])
       .catch(chosenVerdict)

@@ -69,7 +69,10 @@ for (const [kind, settings] of Object.entries(KINDS)) {
       await until(`${count} have run`, async () => runs === count)
       await scene.cluster.drained(name, PATIENTLY)
     }
-    const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${name}/outcomes?jobs=0:0,0:1`
+    const storage = `${scene.cluster.urls[0]}/api/v1/storage`
+    const [{ lastRuns }] = (await ask('GET', `${storage}/schedules/${name}.scheduled/repeats`)).body.repeats
+    const positions = lastRuns.toReversed().map(({ partition, offset }: any) => `${partition}:${offset}`)
+    const url = `${storage}/queues/${name}/outcomes?jobs=${positions}`
     const { jobs } = (await (await fetch(url)).json()) as { jobs: { outcome: string; reason: string }[] }
     assert.deepEqual(
       jobs.map(({ outcome, reason }) => [outcome, reason]),
@@ -125,11 +128,11 @@ test('a record that a direct queue has taken in is found and removed by its part
     found.map(job => [job!.id, job!.phase]),
     [
       ['0-0', 'retrying'],
-      ['twice~0-1', 'retrying'],
+      ['0-1', 'retrying'],
     ],
   )
   for (const position of positions) assert.equal(await queue.remove(position), true)
-  assert.equal((await queue.job(positions[1]!))!.phase, 'done', 'another job has its id')
+  assert.equal(await queue.job(positions[1]!), null, 'another job has its id')
   assert.deepEqual(
     (await queue.jobs()).map(({ value }) => value),
     [1],
@@ -163,8 +166,8 @@ test('records that bring the same id are told apart by their positions', async (
   )
   queue.work(() => Promise.reject(new Error('not now')), QUIETLY)
   await until('both are retrying', async () => (await queue.counts()).retrying === 2)
-  assert.deepEqual([await queue.remove(positions[1]!), await queue.remove(positions[1]!)], [true, false])
-  assert.equal((await queue.job(positions[0]!))!.value, 1)
+  assert.equal(await queue.remove(positions[1]!), true)
+  assert.deepEqual([(await queue.job(positions[0]!))!.value, await queue.job(positions[1]!)], [1, null])
 })
 
 test('dmq job send says so if a job of a direct queue has the id', async () => {

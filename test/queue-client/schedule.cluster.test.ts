@@ -6,7 +6,7 @@ import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { served } from '../queues/queue-scene.ts'
-import { byKind, holdsOn, testOnce } from './kind.ts'
+import { byKind, holdsOn, KIND, testOnce } from './kind.ts'
 import { type Exchange, failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 const DAY_MS = 24 * HOUR_MS
@@ -179,6 +179,14 @@ describe('unique jobs', () => {
 
 describe('repeating jobs', () => {
   const daily = { cron: '30 2 * * *', zone: 'Europe/Berlin' }
+  /** Resolves with what names one of the unfinished runs. */
+  async function runIn(queue: Queue<unknown>, index: number) {
+    const { id, partition, offset } = await until(
+      'the run is in the queue',
+      async () => (await queue.jobs())[index],
+    )
+    return KIND === 'direct' ? id! : { partition: partition!, offset: offset! }
+  }
 
   test('each run has the name as its id and its due time; missed ones are merged into one', async () => {
     const queue = await newQueue()
@@ -237,21 +245,22 @@ describe('repeating jobs', () => {
     const jobs = runAll(queue)
     await cluster.drained(queue.name, PATIENTLY)
     // No two unfinished jobs of a direct queue have the same id.
-    const direct = ['alone', 'alone~0-4', 'many', 'many~0-2', 'many~0-3']
+    const direct = ['alone', 'alone~', 'many', 'many~', 'many~']
     const plain = ['alone', 'alone', 'many', 'many', 'many']
-    assert.deepEqual(jobs.map(({ id }) => id).sort(), byKind({ direct, plain, tracked: plain }))
+    assert.deepEqual(
+      jobs.map(({ id }) => id.replace(/~.+/, '~')).sort(),
+      byKind({ direct, plain, tracked: plain }),
+    )
     assert.equal(new Set(jobs.map(({ runId }) => runId)).size, 5)
   })
 
   test('a run is skipped while the last usual one is unfinished, though an extra one is finished', async () => {
     const queue = await newQueue()
-    const lies = (offset: number) =>
-      until(`run ${offset} is in the queue`, () => queue.job({ partition: 0, offset }))
     await queue.repeat('alone', 1, { every: '7d' })
     await cluster.advance(7 * DAY_MS)
-    await lies(0)
+    await runIn(queue, 0)
     await queue.runNow('alone')
-    await queue.remove(await lies(1))
+    await queue.remove(await runIn(queue, 1))
     await cluster.advance(7 * DAY_MS)
     assert.equal((await queue.repeats())[0]!.skipped, 1)
   })
@@ -260,7 +269,7 @@ describe('repeating jobs', () => {
     const queue = await newQueue()
     await queue.repeat('alone', 1, { every: '7d' })
     await cluster.advance(7 * DAY_MS)
-    const first = await until('its run', () => queue.job({ partition: 0, offset: 0 }))
+    const first = await runIn(queue, 0)
     await queue.stopRepeating('alone')
     await restart()
     await queue.repeat('alone', 2, { every: '7d' })
@@ -268,7 +277,7 @@ describe('repeating jobs', () => {
     assert.equal((await queue.repeats())[0]!.skipped, 1)
     await queue.remove(first)
     await cluster.advance(7 * DAY_MS)
-    assert.equal((await until('the next run', () => queue.job({ partition: 0, offset: 1 }))).value, 2)
+    assert.equal((await queue.job(await runIn(queue, 0)))!.value, 2)
   })
 
   test('a pause outlasts a stop, a new definition and a restart, lets an extra run pass, and brings no missed run', async () => {
@@ -326,13 +335,13 @@ describe('repeating jobs', () => {
       ask('GET', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}/outcomes?${query}`),
     )
     assert.deepEqual(
-      jobs.map(({ outcome, reason }: any, i: number) => [lastRuns[i].offset, outcome, reason]),
+      jobs.map(({ outcome, reason }: any) => [outcome, reason]),
       [
-        [5, 'unfinished', null],
-        [4, 'dead', 'no report'],
-        [3, 'done', null],
-        [2, 'done', null],
-        [1, 'done', null],
+        ['unfinished', null],
+        ['dead', 'no report'],
+        ['done', null],
+        ['done', null],
+        ['done', null],
       ],
     )
   })
@@ -360,42 +369,46 @@ describe('repeating jobs', () => {
     assert.equal(later, 'unknown')
   })
 
-  test('a queue neither sees, replaces, runs nor stops those of another queue on its topic, which end with that', async () => {
-    const first = await newQueue()
-    const second = await scene.connect().createQueue(`${first.name}-audit`, { topic: first.name })
-    await first.repeat('nightly', 1, daily)
-    await second.repeat('own', 2, daily)
-    await second.repeat('nightly', 2, { cron: '@yearly' })
-    await first.repeat('own', 1, { cron: '0 0 29 2 *' })
-    const cronsOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ cron }) => cron)
-    await restart()
-    assert.deepEqual(
-      [await cronsOf(first), await cronsOf(second)],
-      [
-        [daily.cron, '0 0 29 2 *'],
-        ['@yearly', daily.cron],
-      ],
-    )
-    const jobs = runAll(first)
-    await second.runNow('nightly')
-    const { id, value, runId } = await until('its run', async () => jobs[0])
-    assert.deepEqual([id, value, runId.endsWith(`Z@${second.name}`)], ['nightly', 2, true])
+  for (const direct of [true, false])
+    test(`a queue neither sees, replaces, runs nor stops those of another queue on its topic, which end with that; direct: ${direct}`, async () => {
+      const first = await newQueue()
+      const second = await scene.connect().createQueue(`${first.name}-audit`, { topic: first.name, direct })
+      await first.repeat('nightly', 1, daily)
+      await second.repeat('own', 2, daily)
+      await second.repeat('nightly', 2, { cron: '@yearly' })
+      await first.repeat('own', 1, { cron: '0 0 29 2 *' })
+      const cronsOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ cron }) => cron)
+      await restart()
+      assert.deepEqual(
+        [await cronsOf(first), await cronsOf(second)],
+        [
+          [daily.cron, '0 0 29 2 *'],
+          ['@yearly', daily.cron],
+        ],
+      )
+      const jobs = runAll(direct ? second : first)
+      await second.runNow('nightly')
+      const { id, value, runId } = await until('its run', async () => jobs[0])
+      assert.deepEqual(
+        [id, value, runId.endsWith(direct ? 'Z' : KIND === 'direct' ? '0-0' : `Z@${second.name}`)],
+        ['nightly', 2, true],
+      )
 
-    assert.deepEqual([await first.stopRepeating('own'), await first.stopRepeating('own')], [true, false])
-    assert.equal((await failureOf(first.runNow('own'))).code, 'UNKNOWN_JOB')
-    const namesOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ name }) => name)
-    assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['nightly', 'own']])
+      assert.deepEqual([await first.stopRepeating('own'), await first.stopRepeating('own')], [true, false])
+      assert.equal((await failureOf(first.runNow('own'))).code, 'UNKNOWN_JOB')
+      const namesOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ name }) => name)
+      assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['nightly', 'own']])
 
-    // A copy under another name has repeating jobs of a queue that is not there.
-    await served(() =>
-      ask('PUT', atSchedule(first, '/repeats'), { name: 'orphan', queue: 'gone', value: '1', ...daily }),
-    )
-    await served(() => ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${second.name}`))
-    assert.deepEqual(
-      [await namesOf(first), await first.stopRepeating('orphan')],
-      [['nightly', 'orphan'], true],
-    )
-  })
+      // A copy under another name has repeating jobs of a queue that is not there.
+      await served(() =>
+        ask('PUT', atSchedule(first, '/repeats'), { name: 'orphan', queue: 'gone', value: '1', ...daily }),
+      )
+      await served(() => ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${second.name}`))
+      assert.deepEqual(
+        [await namesOf(first), await first.stopRepeating('orphan')],
+        [['nightly', 'orphan'], true],
+      )
+    })
 
   test('a purge keeps them, and stopRepeating ends them; a late original undoes nothing', async () => {
     const [name, relay] = [await scene.newQueue(), await scene.relay()]

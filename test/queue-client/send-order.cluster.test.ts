@@ -46,7 +46,7 @@ test('send order: it holds when the queue has become direct since the last send'
 })
 
 test('send order: a response tells that the queue is no longer direct, and later jobs are plain', async () => {
-  const name = await scene.newQueue({ direct: true })
+  const name = await scene.newQueue({ direct: true, isSwitched: true })
   const queue = scene.connect().queue<number>(name)
   await queue.send(1)
   await scene.connect().createQueue(name, { direct: false })

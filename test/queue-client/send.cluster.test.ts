@@ -218,7 +218,7 @@ testOnce('wrong arguments: each is refused with its cause, before anything is se
     [() => wrong({ urls, tls: {} }), /write https:/],
     [() => wrong({ urls: 'https://localhost', tls: { ca: 'certs/ca.crt' } }), /not its path/],
     [() => queue.send(undefined), /the value is undefined/],
-    [() => queue.send({ n: 1n }), /cannot be written as JSON/],
+    [() => queue.send({ toJSON: () => assert.fail() }), /cannot be written as JSON/],
     [() => queue.send(1, { key: 7 }), /key is 7; expected a text/],
     [() => queue.send(1, { delay: 5_000 }), /give a number as delayMs/],
     [() => queue.send(1, { delay: '2 moons' }), /is not understood/],

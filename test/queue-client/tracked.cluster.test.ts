@@ -356,13 +356,13 @@ test('a queue with order by key keeps that through a retry, and refuses prioriti
 })
 
 if (holdsOn(['tracked'], 'other readers of the topic see no job of a direct queue'))
-  test('a second queue on the topic runs each job once, and cannot track', async () => {
+  test('a plain second queue on the topic runs each job once, and takes no sends', async () => {
     const queue = await newQueue()
-    const second = await scene.connect().createQueue(`${queue.name}-too`, { topic: queue.name })
-    assert.match(
-      (await failureOf(second.send(1, { track: true }))).message,
-      /Only the queue with the name of a topic/,
-    )
+    const second = await scene
+      .connect()
+      .createQueue(`${queue.name}-too`, { topic: queue.name, direct: false })
+    for (const options of [{}, { track: true }])
+      assert.match((await failureOf(second.send(1, options))).message, /is not direct.*use publish/)
     const id = await queue.send('twice')
     queue.work(({ attempt }) => attempt === 1 && Promise.reject(new Error('once')), QUIETLY)
     await queue.result(id)

@@ -5,7 +5,6 @@ import { type Job, type QueueError, Reject, Retry } from '../../src/clients/queu
 import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until, within } from '../harness/until.ts'
-import { served } from '../queues/queue-scene.ts'
 import { byKind, holdsOn, testOnce } from './kind.ts'
 import { HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
@@ -49,15 +48,17 @@ test('work: a handler gets the value, id, key and headers of its job, and return
 if (holdsOn(['plain'], 'only a plain job is nothing but a record, which each queue on its topic reads alike'))
   test('work: a second queue on a topic gets every job too, also the scheduled ones', async () => {
     const topic = await scene.newQueue()
-    const body = { name: 'second', topic, lockMs: HOUR_MS }
-    await served(() => ask('POST', `${cluster.restUrl}/api/v1/metadata/queues`, body))
-    const second = scene.connect().queue<string>('second', { topic })
-    await second.send('now')
-    await second.send('later', { id: 'later', delay: '1h' })
+    await cluster.createQueue('second', { topic, direct: false, lockMs: HOUR_MS })
+    const first = scene.connect().queue<string>(topic)
+    await first.send('now')
+    await first.send('later', { id: 'later', delay: '1h' })
     assert.deepEqual(await statesOf('second'), ['now available 0', 'later scheduled 0'])
-    await second.reschedule('later', { delayMs: 0 })
+    await first.reschedule('later', { delayMs: 0 })
     const seen = new Set<string>()
-    const worker = second.work(({ value }) => seen.add(value))
+    const worker = scene
+      .connect()
+      .queue<string>('second', { topic })
+      .work(({ value }) => seen.add(value))
     await until('both have come', async () => seen.size === 2)
     await worker.stop()
     assert.deepEqual(await statesOf(topic), ['now available 0', 'later available 0'])
@@ -136,7 +137,7 @@ test('work: Retry chooses its delay, and may leave the attempt uncounted', async
   assert.throws(() => new Retry('later', { delay: '2d' }), /a day at most/)
 })
 
-test('work: a value that is no JSON, or that parse refuses, is rejected with the reason, and the worker goes on', async () => {
+test('work: a value that is no JSON, or that parse keeps refusing, is dead with the reason, and the worker goes on', async () => {
   const parse = (json: unknown): number =>
     typeof json === 'number' ? json : assert.fail('expected a number')
   const queue = scene.connect().queue(await scene.newQueue(), { parse })
@@ -150,7 +151,7 @@ test('work: a value that is no JSON, or that parse refuses, is rejected with the
   const reasons = (await cluster.deadLetters(queue.name)).map(({ reason }) => reason).join('\n')
   assert.match(
     reasons,
-    /^the value is not valid JSON: .*\n.*not UTF-8\nthe record has no value.*\nexpected a number$/,
+    /^the value is not valid JSON: .*\n.*not UTF-8.*\nexpected a number\nexpected a number$/,
   )
 })
 

@@ -26,6 +26,7 @@ test('a job keeps its age when its queue is no longer direct, whatever has run b
   await using cluster = await InnerCluster.start()
   const scene = new QueueScene(cluster)
   for (const [name, left] of Object.entries({ none: 2, accept: 1, release: 2 })) {
+    await scene.createPlain(name)
     await scene.create({ name, direct: true })
     const changes = ['1', '2'].map(value => ({ add: { value, addedAt: Date.now() - 2 * HOUR_MS } }))
     await scene.atStorage('POST', `/queues/${name}/tracked/change`, { changes })
@@ -58,6 +59,7 @@ test('a job that waits for its key has no age after a switch back', async () => 
   await using cluster = await InnerCluster.start()
   const scene = new QueueScene(cluster)
   const queue = { name: 'mails', maxRunningPerKey: 1 } as const
+  await scene.createPlain(queue.name)
   await scene.create({ ...queue, direct: true })
   const changes = ['1', '2'].map(value => ({ add: { key: 'k', value, addedAt: Date.now() - 2 * HOUR_MS } }))
   await scene.atStorage('POST', '/queues/mails/tracked/change', { changes })

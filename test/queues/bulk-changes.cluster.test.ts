@@ -249,7 +249,8 @@ describe('changes of many jobs', () => {
   })
 
   test('a request that fails halfway tells what it has done, and the next one fails', async t => {
-    const queue = await newQueue('direct')
+    await shared.scene.createPlain('halfway')
+    const queue = await queueIn(shared.scene, 'halfway', 'direct')
     await queue.send(named('gone', 3), 'gone')
     t.mock.method(TopicSource.prototype, 'walk', () =>
       Promise.reject(new DmqError('INVALID_REQUEST', 'halfway')),

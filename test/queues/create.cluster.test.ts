@@ -71,8 +71,8 @@ describe('creating queues', () => {
   test('queues on a topic that exists begin with its first record, or behind its last', async () => {
     await cluster.write('POST', '/topics', { topicName: 'orders', numPartitions: 1, replicationFactor: 2 })
     await scene.send('orders', ['old'])
-    await scene.create({ name: 'billing', topic: 'orders' })
-    await scene.create({ name: 'shipping', topic: 'orders', from: 'latest' })
+    await scene.create({ name: 'billing', topic: 'orders', direct: false })
+    await scene.create({ name: 'shipping', topic: 'orders', direct: false, from: 'latest' })
     await scene.send('orders', ['new'])
 
     const valuesOf = async (queue: string) => (await scene.jobs(queue)).map(({ record }) => record!.value)

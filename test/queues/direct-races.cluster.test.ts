@@ -94,6 +94,7 @@ describe('races in a direct queue', () => {
 
   test('records that the intake cannot store are given back at once', async t => {
     const { scene } = shared
+    await scene.createPlain('deposed')
     const queue = await directQueueIn(scene, 'deposed')
     assert.deepEqual(await scene.receive('deposed'), [])
     const { intake } = queue.tracked().direct
@@ -119,6 +120,7 @@ describe('races in a direct queue', () => {
     test(`a job that is taken in during ${path === '' ? 'a count' : 'a lookup'} is not missed`, async t => {
       const { scene } = shared
       const name = `moving-${method}`
+      await scene.createPlain(name)
       const queue = await directQueueIn(scene, name)
       await scene.send(name, ['a'])
       await queue.read({})
@@ -141,16 +143,21 @@ describe('races in a direct queue', () => {
       assert.ok(isRunningIn(await scene.atStorage('GET', `/queues/${name}${path}`)))
     })
 
-  for (const direct of [true, false])
-    test(`a purge of available jobs spares one that is added after it has begun; direct: ${direct}`, async t => {
+  for (const [kind, direct, message] of [
+    ['subscribed', true, 'subscription-skip'],
+    ['switched', true, 'jobs-drop'],
+    ['tracked', false, 'jobs-drop'],
+  ] as const)
+    test(`a purge of available jobs spares one that is added after it has begun: ${kind}`, async t => {
       const { scene } = shared
-      const name = `spared-${direct}`
+      const name = `spared-${kind}`
+      if (kind === 'switched') await scene.createPlain(name)
       const queue = await directQueueIn(scene, name, { direct, track: true })
       const { peerClient } = scene.cluster.nodes.running[0]!.broker
       const askLeaders = peerClient.askLeaders.bind(peerClient)
       const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
         const results = await askLeaders(items, call)
-        if (call.message.name !== 'jobs-drop') return results
+        if (call.message.name !== message) return results
         asking.mock.restore()
         await scene.advance(1_000)
         await queue.add('new')
@@ -162,6 +169,7 @@ describe('races in a direct queue', () => {
 
   test('a purge takes a record that becomes a job between its look at the statuses and at the topic', async t => {
     const { scene } = shared
+    await scene.createPlain('slipping')
     const queue = await directQueueIn(scene, 'slipping')
     await scene.send('slipping', ['a'])
     await scene.advance(1_000)
@@ -226,6 +234,7 @@ describe('races in a direct queue', () => {
 
   test('the leader hears of a change of the queue, and on the way back sends its jobs to the topic', async () => {
     const { scene } = shared
+    await scene.createPlain('back')
     const queue = await directQueueIn(scene, 'back')
     await queue.add('a')
     assert.equal(queue.tracked().onTopic, null)

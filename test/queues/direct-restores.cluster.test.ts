@@ -1,13 +1,13 @@
-// A direct queue whose schedule was set back to an earlier moment than its share group.
+// A direct queue without a cursor, whose schedule was set back to an earlier moment than its share group.
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
+import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { PeerClient, UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
-import { IntakeRow } from '../../src/storage-node/delivery/direct/intake-row.ts'
 import { findLost } from '../../src/storage-node/delivery/direct/lost-jobs.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
+import { IntakeRow } from '../../src/storage-node/delivery/subscription/intake-row.ts'
 import { ConsumerEnds } from '../../src/storage-node/queues/consumer-ends.ts'
 import { SharePartition } from '../../src/storage-node/queues/share-partition.ts'
 import { until } from '../harness/until.ts'
@@ -39,6 +39,7 @@ describe('a direct queue whose schedule is restored', () => {
 
   async function newQueue(name: string, settings: Partial<CreateQueueBody> = {}) {
     const { scene } = shared
+    await scene.createPlain(name, settings)
     const queue = await directQueueIn(scene, name, settings)
     const store = () => queue.tracked().store
     /** Runs so many jobs, of which nothing is kept. */
@@ -106,7 +107,7 @@ describe('a direct queue whose schedule is restored', () => {
     const queue = await newQueue('emptied')
     await queue.read({})
     const restore = await queue.snapshot()
-    const values = numbers(TAKEN_IN_MAX + 5)
+    const values = numbers(READY_MAX + 5)
     await queue.send(values)
     await queue.run(values.length)
     const full = withoutRoom(t)
@@ -119,7 +120,7 @@ describe('a direct queue whose schedule is restored', () => {
     queue.tracked().direct.intake.stop()
     full.restore()
     await shared.scene.bounce(1, ['emptied', 'emptied.scheduled'])
-    assert.deepEqual(await queue.run(TAKEN_IN_MAX), values.slice(5))
+    assert.deepEqual(await queue.run(READY_MAX), values.slice(5))
   })
 
   test('an ordered queue gets the records again that a later one of another key had passed', async t => {
@@ -229,7 +230,7 @@ describe('a direct queue whose schedule is restored', () => {
     await scene.bounce(1, ['crowded', 'crowded.scheduled'])
     assert.deepEqual(await queue.run(6), [...'abcdef'])
     const store = queue.store()
-    const lost = await findLost(store, store.target!, [], await IntakeRow.load(store), TAKEN_IN_MAX)
+    const lost = await findLost(store, store.target!, [], await IntakeRow.load(store), READY_MAX)
     assert.deepEqual(lost !== UNKNOWN && lost.ranges, [])
   })
 
@@ -264,14 +265,14 @@ describe('a direct queue whose schedule is restored', () => {
     const old = await IntakeRow.load(store)
     await queue.send(['b'])
     await queue.run(1)
-    const find = () => findLost(store, store.target!, [], old, TAKEN_IN_MAX)
+    const find = () => findLost(store, store.target!, [], old, READY_MAX)
     assert.deepEqual(await find(), {
       ranges: [{ topicId: store.target!.id, partition: 0, first: 1, end: 2 }],
       round: 2,
       isWhole: true,
     })
     const withOneAway = { ...store.target!, rows: [0, 0] } as never
-    assert.equal(await findLost(store, withOneAway, [1], old, TAKEN_IN_MAX), UNKNOWN)
+    assert.equal(await findLost(store, withOneAway, [1], old, READY_MAX), UNKNOWN)
     t.mock.method(store, 'proveLeadership', () => Promise.reject(new NotLeaderOrNotReady()))
     await assert.rejects(find(), NotLeaderOrNotReady)
   })

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { OwnSettings } from '../../src/shared/protocol/rest/new-job-schemas.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
-import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { settingsIn } from '../../src/storage-node/delivery/job-store/job-record.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
@@ -44,7 +44,7 @@ describe('a direct queue', () => {
     const queue = await newQueue('counted')
     const waiting = scene.take('counted', 1)
     await queue.untilWaiting(1)
-    await until('the intake has its row', async () => queue.tracked().store.rowOf('intake') !== undefined)
+    await until('the cursor is stored', async () => queue.tracked().store.rowOf('cursor') !== undefined)
     const appends = t.mock.method(queue.tracked().store.schedule, 'append')
     await queue.add('a', 'b')
     const [first] = await waiting
@@ -252,6 +252,7 @@ describe('a direct queue', () => {
   ] as const)
     test(`a job is added again from its dead letter without the settings that its queue now refuses: ${name}`, async () => {
       const { scene } = shared
+      await scene.createPlain(name)
       const queue = await newQueue(name, { historyMax: 0 })
       await leaveOnlyLetter(name, queue, { id: 'a', priority: 7, attempts: 99 })
       await scene.known(scene.create({ name, ...now }))
@@ -283,6 +284,7 @@ describe('a direct queue', () => {
 
   test('the runId that a record brings is cut at its own limit, not at that of an id', async () => {
     const { scene } = shared
+    await scene.createPlain('long-run')
     await newQueue('long-run')
     const long = `${'😀'.repeat(TRACKED_LIMITS.runIdLength)}r`
     await scene.send('long-run', [{ value: 'a', headers: [{ name: 'dmq-run-id', value: long }] }])
@@ -330,15 +332,15 @@ describe('a direct queue', () => {
   test('takes in the records of its topic, and only so many while they wait', async () => {
     const { scene } = shared
     const queue = await newQueue('fed', { partitions: 2 })
-    const values = Array.from({ length: TAKEN_IN_MAX + 300 }, (_, i) => `${i}`)
+    const values = Array.from({ length: READY_MAX + 300 }, (_, i) => `${i}`)
     await scene.send('fed', values)
     const jobs = await scene.take('fed', 1)
-    await until('the intake is full', async () => (await queue.read({})).counts.waiting >= TAKEN_IN_MAX - 1)
-    await until(
-      'all are counted once',
-      async () => (await scene.describe('fed')).available === values.length - 1,
-    )
-    assert.ok((await queue.read({})).counts.waiting <= TAKEN_IN_MAX)
+    await until('enough jobs wait', async () => (await queue.read({})).counts.waiting >= READY_MAX - 1)
+    await until('all are counted once', async () => {
+      const { available, unread } = await scene.describe('fed')
+      return available + unread! === values.length - 1
+    })
+    assert.ok((await queue.read({})).counts.waiting <= READY_MAX)
     assert.deepEqual(
       (await scene.describe('fed')).workers.map(({ name }) => name),
       ['w'],
@@ -349,6 +351,7 @@ describe('a direct queue', () => {
 
   test('a record whose acceptance was lost does not run again when its job is gone', async t => {
     const { scene } = shared
+    await scene.createPlain('once')
     const queue = await newQueue('once')
     const { leaders } = scene.cluster.nodes.running[0]!.jobs
     const acknowledge = t.mock.method(leaders, 'acknowledge', () => new Promise(() => {}))

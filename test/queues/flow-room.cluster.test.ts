@@ -134,6 +134,7 @@ test('a flow goes on at a node that is far beyond its limit, a thousand children
 
 test('sends that have filled the node do not keep out the records for which they wait', async t => {
   const { scene } = await start(t)
+  await scene.createPlain('ordered')
   const queue = await queueIn(scene, 'ordered', 'direct', { order: 'key' })
   await queue.write(['before'], 'k')
   await queue.send(['sent', ...named('more', 50)], 'k')

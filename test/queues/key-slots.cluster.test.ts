@@ -69,6 +69,7 @@ describe('the slots of a direct queue', () => {
 
   test('the intake does not use up the wake of a worker that waits at its node', async t => {
     const { scene } = shared
+    await scene.createPlain('first')
     await queueIn(scene, 'first', 'direct')
     const { receiver } = scene.cluster.nodes.running[0]!.jobs
     const source = { group: 'first', topicId: scene.cluster.nodes.image.topic('first')!.id }

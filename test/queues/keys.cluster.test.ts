@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { NEXT_RUN } from '../../src/shared/protocol/rest/tracked-limits.ts'
-import { TAKEN_IN_MAX } from '../../src/storage-node/delivery/direct/intake.ts'
 import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { until } from '../harness/until.ts'
@@ -134,7 +134,7 @@ describe('the keys of a direct queue', () => {
 
   test('the Kafka records of a paused key stop no other key, and are taken in beyond its limit of jobs', async () => {
     const queue = await newQueue('intake', { fair: true, maxJobsPerKey: 10 })
-    const count = 2 * TAKEN_IN_MAX
+    const count = 2 * READY_MAX
     await queue.set('p', { isPaused: true })
     await shared.scene.send(
       'intake',
@@ -318,6 +318,7 @@ describe('the keys of a direct queue', () => {
   test('a queue with order by key changes its delivery only by the steps that its refusal names', async () => {
     const { scene } = shared
     const name = 'switched'
+    await scene.createPlain(name)
     await newQueue(name, { order: 'key' })
     for (const direct of [false, true]) {
       const steps = `${name} --order none && dmq queue create ${name} --${direct ? '' : 'no-'}direct --order key`

@@ -270,7 +270,7 @@ describe('operating queues over REST', () => {
 
   test('delete takes the topics of a queue, unless another queue uses them; a new queue with its name is empty', async () => {
     await scene.create({ name: 'ended', attempts: 9 })
-    await scene.create({ name: 'guest', topic: 'ended' })
+    await scene.create({ name: 'guest', topic: 'ended', direct: false })
     assert.deepEqual(await scene.write('DELETE', '/queues/ended?validateOnly=true'), {
       deletedTopics: ['dlq.ended'],
       keptTopics: ['ended.scheduled', 'ended'],

@@ -39,6 +39,14 @@ export class QueueScene {
     return this.write('POST', '/queues', { lockMs: HOUR_MS, ...body })
   }
 
+  /** A queue that is made direct after this has no cursor: its intake reads the topic, and it can be switched back. */
+  async createPlain(
+    name: string,
+    { partitions = 1, replicationFactor }: Partial<CreateQueueBody> = {},
+  ): Promise<void> {
+    await this.create({ name, partitions, ...(replicationFactor && { replicationFactor }) })
+  }
+
   async send(topic: string, records: readonly (string | object)[]): Promise<void> {
     await this.#cluster.caughtUp()
     const lines = records.map(one => `${JSON.stringify(typeof one === 'string' ? { value: one } : one)}\n`)

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { inspectLogs } from '../../src/shared/protocol/peers/queue-messages.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { IntakeRow } from '../../src/storage-node/delivery/direct/intake-row.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
+import { IntakeRow } from '../../src/storage-node/delivery/subscription/intake-row.ts'
 import { BARRIER_ROWS } from '../../src/storage-node/queues/tracked/barriers.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
@@ -43,6 +43,7 @@ describe('sends and records of one key', () => {
   })
 
   test('the intake takes many records of one key in a round, also after it has given them back', async t => {
+    await shared.scene.createPlain('many', { replicationFactor: 2 })
     const queue = await ordered('many')
     const ids = named('record', 300)
     await queue.write(ids, 'k')

@@ -98,7 +98,7 @@ export class Waits {
       const entry =
         state === 'failed'
           ? failure(id, failedReasonOf(status) ?? '')
-          : ['event', `completed:${id}`, 'returnvalue', parsed(result ?? 'null')]
+          : ['event', `completed:${id}`, 'returnvalue', parsed(result ?? 'null', JSON.parse)]
       return [[id, entry] as const]
     })
   }

@@ -99,7 +99,7 @@ async function compareEnds(copy: Copy, isLive: boolean): Promise<{ behind: strin
   const behind: string[] = []
   const open: string[] = []
   for (const { name: topic, partitions } of await copy.planner.lookAtSource(() => true)) {
-    if (copy.planner.isRefused(topic)) continue
+    if (copy.planner.isLeftOut(topic)) continue
     for (const [partition, { end, written, away }] of partitions.entries()) {
       const name = nameOf({ topic, partition })
       const copied = copy.planner.topic(topic)?.partitions[partition]

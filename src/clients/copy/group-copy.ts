@@ -61,7 +61,7 @@ export class GroupCopy {
   }
 
   async read(): Promise<void> {
-    const { source, options, outages } = this.#parts
+    const { source, options, outages, planner } = this.#parts
     const patterns = options.groups
     if (patterns === null) return
     const began = options.clock.monotonic()
@@ -78,9 +78,10 @@ export class GroupCopy {
       outages.fail(READING, messageOf(cause), began)
     }
     // Without the group that has redriven its letters, a queue would offer those again.
-    this.#all = found.filter(
-      ({ groupId }) => matches(patterns, groupId) || matches(patterns, queueOfRedrive(groupId) ?? groupId),
-    )
+    this.#all = found.filter(({ groupId }) => {
+      const queue = queueOfRedrive(groupId) ?? groupId
+      return !planner.isLeftAlone(queue) && (matches(patterns, groupId) || matches(patterns, queue))
+    })
   }
 
   /** Returns the groups as the target is to have them. One that is ahead of the copy is set to its end. */

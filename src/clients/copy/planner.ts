@@ -56,6 +56,8 @@ export class Planner {
   readonly #options: CopyOptions
   /** By their names at the source. */
   readonly #planned = new Map<string, PlannedTopic>()
+  /** The topics of the queues that were named in the place of a topic. */
+  readonly #topicsOfQueues = new Set<string>()
   readonly #refused = new Map<string, string>()
   /** Topics that were planned, and that the source no longer shows. */
   readonly #deleted = new Set<string>()
@@ -86,8 +88,12 @@ export class Planner {
     return this.#planned.get(name)
   }
 
-  isRefused(name: string): boolean {
-    return this.#refused.has(name)
+  isLeftAlone(queue: string): boolean {
+    return this.#queueParts.leftAlone.has(queue)
+  }
+
+  isLeftOut(name: string): boolean {
+    return this.#refused.has(name) || this.isLeftAlone(QueueParts.ownerOf(name) ?? '')
   }
 
   /** Reads the configs at both ends again. They may have changed during a long run. */
@@ -100,8 +106,9 @@ export class Planner {
   }
 
   async plan(): Promise<void> {
-    const topics = await this.lookAtSource(place => this.#copyOf(place)?.isWhole !== true)
+    const found = await this.lookAtSource(place => this.#copyOf(place)?.isWhole !== true)
     const there = await this.#outages.retry(() => this.#target.topics())
+    const topics = await this.#queueParts.withoutLiveQueues(found, there)
     await this.#queueParts.followRenames(topics, there)
     if (this.hadTopics === null) checkEnds(topics, there, this.#options.renamed, this.#target.isCluster)
     this.hadTopics ??= there.size > 0
@@ -129,14 +136,15 @@ export class Planner {
       name.startsWith(this.#source.isCluster && this.#target.isCluster ? '__' : '__dmq')
     const isNamed = (name: string): boolean =>
       names.includes(name) ||
+      this.#topicsOfQueues.has(name) ||
       // Without its schemas, no record of a backup could be decoded.
       (name === SCHEMAS_TOPIC && isBackedUp) ||
       (!isOfSystem(name) && matches(patterns, name))
     const isWanted = (name: string): boolean => {
       if (isNamed(name)) return true
       if (name === SCHEMAS_TOPIC) this.#options.tell(SCHEMAS_ARE_LEFT_OUT)
-      const owner = QueueParts.ownerOf(name)
-      return owner !== null && isNamed(owner)
+      // Only its config tells to which topic the log of a queue subscribes.
+      return QueueParts.ownerOf(name) !== null
     }
     // To ask every broker each second would be too much for a large cluster.
     const asksAll = !isFollowing || this.hadTopics === null || this.#hasPartitionAhead
@@ -144,7 +152,11 @@ export class Planner {
       const { topics: found, refused } = await this.#outages.retry(() =>
         this.#source.topics(isWanted, names, asksAll),
       )
-      this.#missing = refused
+      const further = await this.#queueParts.furtherQueuesIn(found)
+      const lacking = [...further].filter(([queue, topic]) => isNamed(queue) && !isNamed(topic))
+      for (const [, topic] of lacking) this.#topicsOfQueues.add(topic)
+      if (lacking.length > 0) continue
+      this.#missing = refused.filter(why => !further.has(why.slice(0, why.indexOf(':'))))
       const topics = await this.#queueParts.chosenOf(found, isNamed)
       if (!this.#noteAbsences(topics, isNeeded)) return topics
       await sleep(clock, PAUSE_MS)

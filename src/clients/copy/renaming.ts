@@ -1,7 +1,12 @@
 // A queue has the name of its topic. So --rename takes the share group of that name along, and configs that name a topic or such
 // a group follow. Otherwise a restore beside a live queue would change that queue.
 import { queueOfRedrive, redriveGroupOf } from '../../shared/metadata/share-config.ts'
-import { OWNS_SCHEMAS, RETENTION_WAITS_FOR, SCHEDULE_TARGET } from '../../shared/metadata/topic-config.ts'
+import {
+  OWNS_SCHEMAS,
+  QUEUE_TOPIC,
+  RETENTION_WAITS_FOR,
+  SCHEDULE_TARGET,
+} from '../../shared/metadata/topic-config.ts'
 import type { Config } from './ends.ts'
 
 type Renamed = ReadonlyMap<string, string>
@@ -17,7 +22,8 @@ export function shareGroupName(renamed: Renamed, groupId: string): string {
 
 export function renamedTopicConfig(renamed: Renamed, name: string, given: Config): Mapped {
   const config = { ...given }
-  const { [RETENTION_WAITS_FOR]: group, [SCHEDULE_TARGET]: target } = given
+  const { [RETENTION_WAITS_FOR]: group, [SCHEDULE_TARGET]: target, [QUEUE_TOPIC]: read } = given
+  if (read) config[QUEUE_TOPIC] = renamed.get(read) ?? read
   if (group) config[RETENTION_WAITS_FOR] = shareGroupName(renamed, group)
   if (target) config[SCHEDULE_TARGET] = renamed.get(target) ?? target
   if (!renamed.has(name)) return { config, notes: [] }

@@ -1,6 +1,7 @@
 import { commandLine } from '../../shared/base/command-line.ts'
 import { sleep } from '../../shared/io/clock.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
+import { QUEUE_TOPIC } from '../../shared/metadata/topic-config.ts'
 import { nameOf, type Source, type Target } from './ends.ts'
 import type { Mender } from './mender.ts'
 import type { CopyOptions } from './options.ts'
@@ -67,9 +68,9 @@ export class ScheduleCopy {
     })
   }
 
-  /** Null: it is not copied. One that is a schedule itself does not count, or two could wait for each other. */
+  /** Null: it is not copied. A cursor must not pass the copy of its topic either. One that is a schedule itself does not count, or two could wait for each other. */
   #targetOf({ facts }: PlannedTopic): PlannedTopic | null {
-    const target = this.#parts.planner.topic(scheduleTargetOf(facts)!)
+    const target = this.#parts.planner.topic(facts.config[QUEUE_TOPIC] || scheduleTargetOf(facts)!)
     return target === undefined || isSchedule(target) ? null : target
   }
 

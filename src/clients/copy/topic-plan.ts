@@ -1,5 +1,6 @@
 import { durationText } from '../../shared/base/duration.ts'
 import { FatalError } from '../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { sizeText } from '../../shared/base/size-text.ts'
 import { timeText } from '../../shared/base/time-text.ts'
 import { MIN_INSYNC } from '../../shared/metadata/min-isr.ts'
@@ -90,7 +91,8 @@ export function checkEnds(
 ): void {
   const names = new Set(topics.map(({ name }) => name))
   for (const [name, into] of renamed) {
-    if (!names.has(name)) throw new FatalError(`--rename ${name}=${into}: no topic ${name} is copied`)
+    if (!names.has(name) && !names.has(scheduleNameOf(name)))
+      throw new FatalError(`--rename ${name}=${into}: no topic ${name} is copied`)
     if (names.has(into) && !renamed.has(into))
       throw new FatalError(
         `--rename ${name}=${into}: the topic ${into} is copied too, and both would have one name`,

@@ -1,9 +1,11 @@
 import { clearTimeout, setTimeout } from 'node:timers'
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
 import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
+import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
 import { NAME_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
 import { QueueError } from './errors.ts'
-import { jsonIn, textIn } from './job-value.ts'
+import { exactTextOf } from './exact-text.ts'
+import { type Codec, textIn, valueIn } from './job-value.ts'
 import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
@@ -26,7 +28,7 @@ export type AttemptParts<Value> = {
   readonly queue: string
   readonly handler: Handler<Value>
   readonly parse: QueueOptions<Value>['parse']
-  readonly isLossy: boolean
+  readonly codec: Codec
   readonly timeoutMs: number | undefined
   readonly locks: Locks
   readonly calls: TrackedCalls
@@ -54,28 +56,26 @@ export class Attempt<Value> {
 
   /** `mayBegin` is asked after the value is parsed, which may take a while. */
   async run(mayBegin: () => boolean): Promise<void> {
-    const { queue, handler, parse, report, timeoutMs } = this.#parts
+    const { queue, handler, parse, codec, report, timeoutMs } = this.#parts
     if (timeoutMs !== undefined) this.#timeout = setTimeout(() => this.#timeOut(), timeoutMs)
     let value: Value
     try {
-      const json = jsonIn(this.record.value)
-      value = parse === undefined ? (json as Value) : await parse(json)
+      value = valueIn(this.record.value, codec.format) as Value
     } catch (cause) {
-      const reason = messageOf(cause)
-      const message = `job ${this.#id} is rejected: ${reason}`
-      if (this.#end({ type: 'reject', reason })) report(new QueueError('INVALID_VALUE', message, { cause }))
-      return
+      return this.#refuse({ type: 'reject', reason: messageOf(cause) }, cause)
+    }
+    try {
+      if (parse !== undefined) value = await parse(value)
+    } catch (cause) {
+      // In a deploy an old worker meets the new form of a value, and the next attempt may meet a new worker.
+      return this.#refuse(chosenVerdict(cause) ?? { type: 'release', reason: messageOf(cause) }, cause)
     }
     if (this.#isOver || this.#isLost || !mayBegin()) return void this.#end(GIVE_BACK)
 
     const { status } = this.record
     const reportOwn = (error: unknown): void => report(error, this.#job)
     const reports = status && new Reports(this.#parts, status, reportOwn)
-    const children = new OwnChildren(
-      this.#parts.calls,
-      { queue, status, isLossy: this.#parts.isLossy },
-      this.#abort,
-    )
+    const children = new OwnChildren(this.#parts.calls, { queue, status, codec }, this.#abort)
     this.#job = jobOf(queue, this.record, value, this.#abort, reports ?? refusedReports(reportOwn), children)
     let waited: Promise<void> | undefined
     const waitFor = async (thrown: WaitFor): Promise<void> => {
@@ -90,7 +90,7 @@ export class Attempt<Value> {
         this.#end(
           verdictOf(
             await Promise.resolve(running).finally(() => reports.sent),
-            queue,
+            this.#parts,
             this.record,
             reportOwn,
           ),
@@ -117,6 +117,14 @@ export class Attempt<Value> {
       const isIntended = chosen?.type === 'release'
       if (this.#end(chosen ?? usual) && !this.#isLost && !isIntended) report(error, this.#job)
     }
+  }
+
+  #refuse(verdict: Verdict, cause: unknown): void {
+    const what = verdict.type === 'reject' ? 'is rejected' : 'is refused by parse'
+    if (this.#end(verdict))
+      this.#parts.report(
+        new QueueError('INVALID_VALUE', `job ${this.#id} ${what}: ${messageOf(cause)}`, { cause }),
+      )
   }
 
   get #id(): string {
@@ -188,8 +196,8 @@ function jobOf<Value>(
     id,
     runId: own(SCHEDULE_HEADERS.runId) ?? id,
     dueAt: Number.isFinite(dueAt) ? dueAt : timestamp,
-    key: textIn(record.key),
-    headers: Object.fromEntries(others.map(({ name, value }) => [name, textIn(value) ?? ''])),
+    key: exactTextOf(record.key),
+    headers: Object.fromEntries(others.map(({ name, value }) => [name, exactTextOf(value) ?? ''])),
     name: own(NAME_HEADER),
     attempt: deliveryCount,
     isLastAttempt: deliveryCount >= (record.attemptsMax ?? Number.POSITIVE_INFINITY),
@@ -204,6 +212,10 @@ function jobOf<Value>(
     partition,
     offset,
     timestamp,
+    get bytes() {
+      const headers = others.map(({ name, value }) => ({ name, value: bytesOf(value) }))
+      return { key: bytesOf(record.key), headers }
+    },
     // Node makes a signal only when it is asked for, and most short handlers never ask.
     get signal() {
       return abort.signal

@@ -1,6 +1,6 @@
 // Programs in JavaScript may give anything, and an option with a misspelt name would be as good as none.
 
-import { inspect } from 'node:util'
+import { inspect, types } from 'node:util'
 import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
 import { KEY_LIMITS } from '../../shared/base/queue-ranges.ts'
 import { PHASES, STATE_FILTERS } from '../../shared/protocol/rest/job-phases.ts'
@@ -13,10 +13,12 @@ import type {
   KeyFilter,
   KeySettings,
   NewChild,
+  PublishOptions,
   PurgeOptions,
   QueueOptions,
   QueueSettings,
   RepeatOptions,
+  ReplayOptions,
   RetryOptions,
   SendOptions,
   StopOptions,
@@ -69,9 +71,26 @@ const HEADERS: Rule = {
   expected: 'texts by name',
   fits: value => isObject(value) && !(Symbol.iterator in value) && Object.values(value).every(isText),
 }
-const QUEUE = { parse: FUNCTION, topic: NAME, lossyJson: BOOLEAN, track: BOOLEAN } satisfies Shape<
-  QueueOptions<unknown>
->
+const isTime = (value: unknown): boolean => types.isDate(value) && !Number.isNaN(value.getTime())
+const FROM: Rule = {
+  expected: "'earliest', 'latest', a time ago such as '7d', a Date, or { group: 'name' }",
+  fits: value => isText(value) || isTime(value) || (isObject(value) && Object.keys(value).join() === 'group'),
+}
+const PLACE: Rule = {
+  expected: "a Date, a time ago such as '2h', 'earliest', or offsets by partition such as { 0: 17 }",
+  fits: value =>
+    isText(value) ||
+    (types.isDate(value)
+      ? isTime(value)
+      : isObject(value) && Object.values(value).every(Number.isSafeInteger)),
+}
+const QUEUE = {
+  parse: FUNCTION,
+  format: oneOf('json', 'text', 'bytes'),
+  topic: NAME,
+  lossyJson: BOOLEAN,
+  track: BOOLEAN,
+} satisfies Shape<QueueOptions<unknown>>
 /** The cluster knows their ranges. */
 const COUNT = whole(0, TIMER_MS_MAX)
 
@@ -164,6 +183,10 @@ const SHAPES = {
   queue: QUEUE,
   createQueue: {
     direct: BOOLEAN,
+    from: FROM,
+    where: TEXT,
+    keyBy: TEXT,
+    topicConfig: { ...HEADERS, expected: "texts by name, such as { 'retention.ms': '86400000' }" },
     partitions: COUNT,
     replicationFactor: COUNT,
     attempts: COUNT,
@@ -236,6 +259,8 @@ const SHAPES = {
     ifFailed: oneOf('failParent', 'wait', 'ignore', 'runParent'),
     ...OF_JOB,
   } satisfies Shape<NewChild>,
+  publish: { key: TEXT, headers: HEADERS, signal: SIGNAL } satisfies Shape<PublishOptions>,
+  replay: { from: selector(PLACE), to: selector(PLACE) } satisfies Shape<ReplayOptions>,
   sendMany: { signal: SIGNAL },
   reschedule: WHEN satisfies Shape<When>,
   work: {

@@ -3,6 +3,7 @@ import { QUEUES_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
+import { placeOf } from './events.ts'
 import { Nodes } from './nodes.ts'
 import { JobQueue, type Shared } from './queue.ts'
 import { createQueue } from './queue-control.ts'
@@ -43,19 +44,19 @@ export class ClusterConnection implements Connection, Shared {
     name: string,
     settings: QueueSettings & QueueOptions<Value> = {},
   ): Promise<Queue<Value>> {
-    const { parse, lossyJson, ...rest } = checked('createQueue', settings)
+    const { parse, format, lossyJson, from, ...rest } = checked('createQueue', settings)
     // The cluster would take these attempts for the sign of BullMQ.
     const mark = rest.attempts === BULLMQ_DELIVERIES && { isBullmq: false }
-    const body = { name: checkedName('the name of the queue', name), ...rest, ...mark }
+    const body = {
+      name: checkedName('the name of the queue', name),
+      ...rest,
+      ...mark,
+      ...(from && { from: placeOf(from) }),
+    }
     this.requireOpen('send')
     const { topic } = await createQueue(this.nodes, body as CreateQueueBody)
     if (rest.direct !== undefined) this.tracked(name).calls.noteDirect(rest.direct)
-    return this.queue(name, {
-      parse,
-      lossyJson,
-      track: rest.track,
-      topic: topic === name ? undefined : topic,
-    })
+    return this.queue(name, { parse, format, lossyJson, track: rest.track, topic })
   }
 
   work<Value>(

@@ -8,14 +8,15 @@ import {
   requestOf,
 } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
-import { jsonIn, parsed, textIn } from './job-value.ts'
+import { exactTextOf } from './exact-text.ts'
+import { type Codec, parsed, valueIn } from './job-value.ts'
 import type { Shared } from './queue.ts'
 import type { JobInfo } from './types.ts'
 
 /** A node may search three topics before it responds. */
 const SEARCH_MS = 30_000
 
-export type NamedQueue = { readonly shared: Shared; readonly name: string }
+export type NamedQueue = { readonly shared: Shared; readonly name: string; readonly codec: Codec }
 type QueueRoute = Route & { readonly schema: { readonly params: typeof QueueParams } }
 
 /** Calls a route that has the name of the queue in its path. */
@@ -38,14 +39,14 @@ export async function askAboutJobs<R extends Route>(
   return (await shared.nodes.retry(ask => ask(request), answerMs)).body
 }
 
-export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
+export function infoOf<Value>(job: FoundJob, codec: Codec): JobInfo<Value> {
   const { record, status, topic: _, before: __, state: ___, ...facts } = job
   return {
     ...facts,
     phase: phaseOf(job),
     name: job.name ?? status?.name ?? null,
-    key: textIn(record?.key ?? null),
-    value: valueIn(record) as Value | undefined,
+    key: exactTextOf(record?.key ?? null),
+    value: shownValueIn(record, codec) as Value | undefined,
     sentAt: job.sentAt ?? status?.addedAt ?? null,
     startedAt: status?.startedAt ?? job.runningSince,
     finishedAt: status?.finishedAt ?? job.diedAt,
@@ -61,9 +62,10 @@ export function infoOf<Value>(job: FoundJob): JobInfo<Value> {
   }
 }
 
-function valueIn(record: FoundJob['record']): unknown {
+function shownValueIn(record: FoundJob['record'], { format }: Codec): unknown {
+  if (record === null || (record.isCut && format !== 'json')) return undefined
   try {
-    return jsonIn(record?.value ?? null)
+    return valueIn(record.value, format)
   } catch {
     return undefined
   }

@@ -61,7 +61,7 @@ export class JobLists<Value> {
     let isComplete = true
     do {
       const found = await this.#ask({ ...filter, after: next, limit: filter.limit - jobs.length })
-      jobs.push(...found.jobs.map(infoOf<Value>))
+      jobs.push(...found.jobs.map(job => infoOf<Value>(job, this.#queue.codec)))
       next = found.next
       isComplete &&= found.isComplete
     } while (next !== null && jobs.length < filter.limit)

@@ -1,7 +1,10 @@
-import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
+import { isUint8Array } from 'node:util/types'
+import { bytesOf, contentOf } from '../../shared/protocol/rest/record-line.ts'
 import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
+import { parseExactly, stringifyExactly } from './big-integers.ts'
 import { shown } from './checks.ts'
 import { invalid, QueueError, textOf } from './errors.ts'
+import type { ValueFormat } from './types.ts'
 
 /** JSON has nothing of these but their enumerable fields, and those are not their contents. */
 const HOLLOW: ReadonlySet<string> = new Set(['Set', 'Map', 'Error', 'Promise'])
@@ -13,18 +16,50 @@ const ADVICE: Readonly<Record<string, string>> = {
   Promise: 'Await it first',
 }
 
-/** Returns the JSON of a job's value. Unless `isLossy`, it refuses what would arrive as `{}` or null. */
-export function jsonOf(value: unknown, isLossy: boolean): string {
-  let json: string | undefined
+/** How the values of a queue are written and read. `isLossy`: JSON may turn a value into `{}` or null. */
+export type Codec = { readonly format: ValueFormat; readonly isLossy: boolean }
+
+/** Returns what is stored of a job's value. */
+export function contentOfValue(value: unknown, { format, isLossy }: Codec): Content {
+  if (format === 'json') return jsonOf(value, isLossy)
+  if (format === 'text' && typeof value === 'string' && value.isWellFormed()) return value
+  if (format === 'bytes' && isUint8Array(value))
+    return contentOf(Buffer.from(value.buffer, value.byteOffset, value.byteLength))
+  const expected = format === 'text' ? 'a well-formed string' : 'a Uint8Array'
+  throw invalid(`the value is ${shown(value)}; expected ${expected}, since the queue has format: '${format}'`)
+}
+
+/** Throws if the content does not have this format. A tombstone is null in each. */
+export function valueIn(content: Content, format: ValueFormat): unknown {
+  if (content === null) return null
+  if (format === 'bytes') return bytesOf(content)
+  if (typeof content !== 'string')
+    throw new Error(
+      `the value is not ${format === 'json' ? 'valid JSON' : 'a text'}: it has bytes that are not UTF-8. For those, give the queue format: 'bytes'`,
+    )
   try {
-    json = JSON.stringify(value, isLossy ? undefined : refusingLosses())
+    return format === 'text' ? content : parseExactly(content)
+  } catch (error) {
+    throw new Error(`the value is not valid JSON: ${textOf(error)}`)
+  }
+}
+
+export function jsonOf(value: unknown, isLossy: boolean): string {
+  const json = jsonIfAny(value, isLossy)
+  if (json === undefined) throw invalid(`the value is ${shown(value)}; expected something that JSON can hold`)
+  return json
+}
+
+/** Unless `isLossy`, it refuses what would arrive as `{}` or null. Undefined: JSON has nothing for the value. */
+export function jsonIfAny(value: unknown, isLossy: boolean): string | undefined {
+  if (value === undefined) return undefined
+  try {
+    return stringifyExactly(value, isLossy ? undefined : refusingLosses())
   } catch (error) {
     throw error instanceof QueueError
       ? error
       : invalid(`the value cannot be written as JSON: ${textOf(error)}`)
   }
-  if (json === undefined) throw invalid(`the value is ${shown(value)}; expected something that JSON can hold`)
-  return json
 }
 
 /** A replacer sees each value after its `toJSON`, depth first. */
@@ -61,25 +96,14 @@ function stepOf(holder: object, key: string): string {
   return /^[A-Za-z_$][\w$]{0,99}$/.test(key) ? `.${key}` : `[${shown(key)}]`
 }
 
-export function jsonIn(content: Content): unknown {
-  if (content === null) throw new Error('the record has no value; expected JSON')
-  if (typeof content !== 'string')
-    throw new Error('the value is not valid JSON: it has bytes that are not UTF-8')
-  try {
-    return JSON.parse(content)
-  } catch (error) {
-    throw new Error(`the value is not valid JSON: ${textOf(error)}`)
-  }
-}
-
 export function textIn(content: Content): string | null {
   return content === null || typeof content === 'string' ? content : bytesOf(content)!.toString()
 }
 
 /** Other clients may store any text. */
-export function parsed(json: string | null): unknown {
+export function parsed(json: string | null, parse: (json: string) => unknown = parseExactly): unknown {
   try {
-    return json === null ? undefined : JSON.parse(json)
+    return json === null ? undefined : parse(json)
   } catch {
     return json
   }

@@ -4,14 +4,14 @@ import type { KeyView } from '../../shared/protocol/rest/key-schemas.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checked, checkedKey } from './checks.ts'
 import { QueueError } from './errors.ts'
+import { contentOfText, exactTextOf } from './exact-text.ts'
 import { askQueue, type NamedQueue } from './job-info.ts'
-import { textIn } from './job-value.ts'
 import { keyInRequest } from './key-in-request.ts'
 import type { KeyFilter, KeyInfo, KeySettings } from './types.ts'
 
 function infoOf({ isShown: _, warning, key, ...view }: KeyView): KeyInfo {
   if (warning !== undefined) process.emitWarning(warning, 'DmqWarning')
-  return { key: textIn(key), ...view }
+  return { key: exactTextOf(key), ...view }
 }
 
 export async function listKeys(queue: NamedQueue, filter: KeyFilter): Promise<KeyInfo[]> {
@@ -31,6 +31,6 @@ export async function showKey(queue: NamedQueue, key: string): Promise<KeyInfo> 
 }
 
 export async function setKey(queue: NamedQueue, key: string, settings: KeySettings): Promise<KeyInfo> {
-  const body = { ...checked('setKey', settings), key: checkedKey(key) }
+  const body = { ...checked('setKey', settings), key: contentOfText(checkedKey(key)) }
   return infoOf(await askQueue(queue, routes.setKeyAtStorage, { body }))
 }

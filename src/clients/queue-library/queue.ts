@@ -5,10 +5,11 @@ import { TicketWriter } from '../../shared/protocol/rest/client/ticket-writer.ts
 import { UniqueWriter } from '../../shared/protocol/rest/client/unique-writer.ts'
 import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
+import { Publisher, replay } from './events.ts'
 import type { CheckedJob, Way } from './job-lines.ts'
 import { asTracked, cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
 import { JobLists } from './job-lists.ts'
-import { jsonOf } from './job-value.ts'
+import { type Codec, contentOfValue } from './job-value.ts'
 import { listKeys, setKey, showKey } from './keys.ts'
 import type { Ask, Nodes } from './nodes.ts'
 import { purge } from './purge.ts'
@@ -36,11 +37,14 @@ import type {
   KeyInfo,
   KeySettings,
   NewJob,
+  Published,
+  PublishOptions,
   PurgeOptions,
   Queue,
   QueueOptions,
   RepeatingJob,
   RepeatOptions,
+  ReplayOptions,
   SendOptions,
   WaitOptions,
   When,
@@ -65,52 +69,51 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly topic: string | undefined
   readonly parse: QueueOptions<Value>['parse']
   readonly shared: Shared
-  readonly isLossy: boolean
+  readonly codec: Codec
   readonly #tracks: boolean
   readonly #senders: Readonly<Record<Way | 'cancel', Sender>>
   readonly #calls: TrackedCalls
   readonly #repeats: Repeats
+  readonly #publisher: Publisher
   readonly #lists: JobLists<Value>
 
   constructor(
     shared: Shared,
     name: string,
-    { parse, topic, lossyJson = false, track = false }: QueueOptions<Value>,
+    { parse, topic, format = 'json', lossyJson = false, track = false }: QueueOptions<Value>,
   ) {
     this.name = name
-    this.topic = topic
+    this.topic = topic === name ? undefined : topic
     this.shared = shared
     this.parse = parse
-    this.isLossy = lossyJson
+    this.codec = { format, isLossy: lossyJson }
     this.#tracks = track
-    const remedy = `Look for it with dmq queue list, or create it with: ${commandLine('queue create', [name], { '--topic': topic })}`
-    const own = topic ?? name
-    const schedule = scheduleNameOf(topic ?? name)
+    const ifPlain =
+      this.topic === undefined ? '' : 'If it is not direct, it has no jobs of its own: use publish. '
+    const remedy = `${ifPlain}Look for it with dmq queue list, or create it with: ${commandLine('queue create', [name], { '--topic': this.topic })}`
+    const schedule = scheduleNameOf(name)
     const noSchedule = `there is no queue ${name}, or it has no schedule. ${remedy}`
-    // A schedule takes the queue with the name of its target, unless it is told another.
-    const queue = own === name ? undefined : name
     const { nodes } = shared
     const { calls } = shared.tracked(name)
     this.#calls = calls
-    // Another queue on the topic of a direct one gets only what is written there.
-    const prefersDirect = own === name
     const senderOf = (to: string, ifMissing: string, prefers: boolean): Sender =>
       shared.sender(
         prefers ? to : `${to} whatever its kind`,
         () => new Sender(nodes, to, ifMissing, new TicketWriter(to, prefers)),
       )
     this.#senders = {
-      now: senderOf(own, `there is no queue ${name}. ${remedy}`, prefersDirect),
-      later: senderOf(schedule, noSchedule, prefersDirect),
+      now: senderOf(name, `there is no queue ${name}. ${remedy}`, true),
+      later: senderOf(schedule, noSchedule, true),
       cancel: senderOf(schedule, noSchedule, false),
       tracked: calls.sender,
       unique: shared.sender(
         `${schedule} ${name}`,
-        () => new Sender(nodes, schedule, noSchedule, new UniqueWriter(schedule, queue, prefersDirect)),
+        () => new Sender(nodes, schedule, noSchedule, new UniqueWriter(schedule, undefined, true)),
       ),
     }
-    this.#repeats = new Repeats(shared, schedule, name, noSchedule)
-    this.#lists = new JobLists({ shared, name })
+    this.#publisher = new Publisher(this, topic)
+    this.#repeats = new Repeats(shared, name, this.topic, noSchedule)
+    this.#lists = new JobLists(this)
   }
 
   async send(value: Value, options: SendOptions = {}): Promise<string> {
@@ -125,10 +128,18 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   #checkedJob(value: Value, options: SendOptions): CheckedJob {
-    const job = checkedJob(value, options, this.isLossy, this.#tracks)
+    const job = checkedJob(value, options, this.codec, this.#tracks)
     const descendants =
-      options.children && descendantsOf({ queue: this.name, id: job.id }, options.children, this.isLossy)
+      options.children && descendantsOf({ queue: this.name, id: job.id }, options.children, this.codec)
     return descendants?.length ? { ...job, descendants } : job
+  }
+
+  publish(value: Value | null, options: PublishOptions = {}): Promise<Published> {
+    return this.#publisher.publish(value, options)
+  }
+
+  replay(options: ReplayOptions): Promise<number> {
+    return replay(this, options)
   }
 
   async cancel(id: string): Promise<void> {
@@ -245,7 +256,7 @@ export class JobQueue<Value> implements Queue<Value> {
     const due = dueOf(checked('reschedule', when))
     if (due === null) throw invalid('reschedule needs one of delay, delayMs and at')
     const body = { id: checkedName('the id', id), ...due }
-    const schedule = scheduleNameOf(this.topic ?? this.name)
+    const schedule = scheduleNameOf(this.name)
     return this.shared.nodes.retry(async (ask, countLost) => {
       // The first request only learns the version of the schedule, and moves nothing.
       let lostAtFirst: number | undefined
@@ -263,7 +274,7 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async repeat(name: string, value: Value, options: RepeatOptions): Promise<RepeatingJob> {
-    return this.#repeats.define(name, jsonOf(value, this.isLossy), options)
+    return this.#repeats.define(name, contentOfValue(value, this.codec), options)
   }
 
   repeats(): Promise<RepeatingJob[]> {

@@ -2,11 +2,13 @@ import { randomUUID } from 'node:crypto'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { atPresentVersion } from '../../shared/protocol/rest/client/move-job.ts'
 import { isOfQueue } from '../../shared/protocol/rest/client/repeat-calls.ts'
+import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../shared/protocol/rest/schedule-schemas.ts'
 import { checked, checkedName } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
+import { contentOfText } from './exact-text.ts'
 import { checkHeaders, listed } from './job-lines.ts'
 import type { Ask } from './nodes.ts'
 import type { Shared } from './queue.ts'
@@ -15,35 +17,36 @@ import type { RepeatingJob, RepeatOptions } from './types.ts'
 /** The repeating jobs of one queue. */
 export class Repeats {
   readonly #shared: Shared
-  readonly #params: { readonly topic: string }
+  readonly #schedules: readonly string[]
   readonly #queue: string
   readonly #ifMissing: string
 
-  /** `ifMissing`: the message for a schedule that does not exist. */
-  constructor(shared: Shared, schedule: string, queue: string, ifMissing: string) {
+  /** A further queue that is not direct has no schedule, and keeps them in that of its `topic`. `ifMissing`: the message if there is neither. */
+  constructor(shared: Shared, queue: string, topic: string | undefined, ifMissing: string) {
     this.#shared = shared
-    this.#params = { topic: schedule }
+    this.#schedules = (topic === undefined ? [queue] : [queue, topic]).map(scheduleNameOf)
     this.#queue = queue
     this.#ifMissing = ifMissing
   }
 
-  async define(name: string, value: string, options: RepeatOptions): Promise<RepeatingJob> {
-    const { headers = {}, every, everyMs, ...rest } = checked('repeat', options)
+  async define(name: string, value: Content, options: RepeatOptions): Promise<RepeatingJob> {
+    const { key, headers = {}, every, everyMs, ...rest } = checked('repeat', options)
     checkHeaders(headers)
     if (every !== undefined && everyMs !== undefined) throw invalid('give either every or everyMs, not both')
     const body = {
       ...rest,
       name: checkedName('the name', name),
+      key: key && contentOfText(key),
       value,
       headers: listed(headers),
       every: every ?? everyMs,
-      queue: this.#params.topic === scheduleNameOf(this.#queue) ? undefined : this.#queue,
     }
-    const defined = await this.#call(ask =>
-      atPresentVersion(version =>
-        ask(requestOf(routes.defineRepeat, { params: this.#params, body: { ...body, version } })),
-      ),
-    )
+    const defined = await this.#call((ask, params) => {
+      const queue = params.topic === this.#schedules[0] ? undefined : this.#queue
+      return atPresentVersion(version =>
+        ask(requestOf(routes.defineRepeat, { params, body: { ...body, queue, version } })),
+      )
+    })
     return repeatingJobOf(defined.body)
   }
 
@@ -51,8 +54,8 @@ export class Repeats {
     const all: RepeatView[] = []
     let after: number | undefined
     do {
-      const { body } = await this.#call(ask =>
-        ask(requestOf(routes.listRepeats, { params: this.#params, query: { after } })),
+      const { body } = await this.#call((ask, params) =>
+        ask(requestOf(routes.listRepeats, { params, query: { after } })),
       )
       all.push(...body.repeats.filter(one => isOfQueue(this.#queue, one)))
       after = body.next ?? undefined
@@ -63,10 +66,10 @@ export class Repeats {
   async stop(name: string): Promise<boolean> {
     checkedName('the name', name)
     // Only one that exists is refused for its version. The request after that may be a repeat, which finds none.
-    return this.#call(async ask => {
+    return this.#call(async (ask, params) => {
       return atPresentVersion(async version => {
         const { body } = await ask(
-          requestOf(routes.stopRepeat, { params: this.#params, body: { name, queue: this.#queue, version } }),
+          requestOf(routes.stopRepeat, { params, body: { name, queue: this.#queue, version } }),
         )
         return body.wasRepeating || version > 0
       })
@@ -75,11 +78,11 @@ export class Repeats {
 
   async runNow(name: string): Promise<void> {
     const body = { name: checkedName('the name', name), requestId: randomUUID() }
-    await this.#call(async ask => {
+    await this.#call(async (ask, params) => {
       await atPresentVersion(version =>
         ask(
           requestOf(routes.runRepeat, {
-            params: this.#params,
+            params,
             body: { ...body, queue: this.#queue, version },
           }),
         ),
@@ -87,15 +90,15 @@ export class Repeats {
     })
   }
 
-  async #call<T>(call: (ask: Ask) => Promise<T>): Promise<T> {
+  async #call<T>(call: (ask: Ask, params: { readonly topic: string }) => Promise<T>): Promise<T> {
     this.#shared.requireOpen('send')
-    try {
-      return await this.#shared.nodes.retry(call)
-    } catch (error) {
-      throw (error as QueueError).code === 'UNKNOWN_TOPIC'
-        ? new QueueError('UNKNOWN_TOPIC', this.#ifMissing)
-        : error
-    }
+    for (const topic of this.#schedules)
+      try {
+        return await this.#shared.nodes.retry(ask => call(ask, { topic }))
+      } catch (error) {
+        if ((error as QueueError).code !== 'UNKNOWN_TOPIC') throw error
+      }
+    throw new QueueError('UNKNOWN_TOPIC', this.#ifMissing)
   }
 }
 

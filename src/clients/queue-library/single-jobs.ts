@@ -13,7 +13,7 @@ export async function findJob<Value>(queue: NamedQueue, which: WhichJob): Promis
   const found = await askQueue(queue, routes.findJobAtStorage, {
     query: 'id' in query ? { ...query, first: true } : query,
   })
-  if (found.jobs.length > 0) return infoOf(found.jobs[0]!)
+  if (found.jobs.length > 0) return infoOf(found.jobs[0]!, queue.codec)
   if (!found.mayHaveMissed) return null
   throw new QueueError(
     'SEARCH_INCOMPLETE',
@@ -47,10 +47,11 @@ export async function cancelFlow(queue: NamedQueue, id: string): Promise<boolean
 
 export async function countJobs(queue: NamedQueue): Promise<JobCounts> {
   const view = await askQueue(queue, routes.describeQueueAtStorage, {}, queue.shared.nodes.answerMs)
-  const { available, running, blocked, schedule, isComplete, isPaused } = view
+  const { available, running, blocked, unread = 0, schedule, isComplete, isPaused } = view
   const { retrying, completed, dead } = view.phases
   const { unsent: _, nextDueAt: __, ...tracked } = view.tracked ?? {}
   return {
+    unread,
     available,
     running,
     retrying,

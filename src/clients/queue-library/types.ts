@@ -48,18 +48,31 @@ export interface Connection extends AsyncDisposable {
 }
 
 export type QueueOptions<Value> = {
-  /** The topic of a further queue, which `createQueue` then puts on it. Default: the name of the queue. */
+  /** The topic whose events become its jobs. Any number of queues can read one. Default: the one that the queue has, or else its name. */
   readonly topic?: string | undefined
-  /** Checks the parsed JSON of each job before its handler runs. If it throws, the job is rejected with that message. */
+  /** How its values are sent and read. A tombstone is null in each. Default: `json`. */
+  readonly format?: ValueFormat | undefined
+  /** Checks the value of each job before its handler runs. If it throws, the attempt has failed; `Reject` gives the job up. */
   readonly parse?: ((json: unknown) => Value | Promise<Value>) | undefined
-  /** True: `send` takes a Set, Map, Error, Promise or NaN, which then arrives as `{}` or null. Default: it refuses them. */
+  /** True: values and results may have a Set, Map, Error, Promise or NaN, which then arrives as `{}` or null. Default: they are refused. */
   readonly lossyJson?: boolean | undefined
   /** True: `send` tracks each job. With `createQueue`, the jobs of all other senders are tracked too, from when a worker takes them. */
   readonly track?: boolean | undefined
 }
 
+/** `text`: strings. `bytes`: a `Uint8Array`. In `json`, an integer whose digits `JSON.parse` would change is a `bigint`. */
+export type ValueFormat = 'json' | 'text' | 'bytes'
+
 export type QueueSettings = {
-  /** True: each job has a status, as results, priorities, flows and fairness need. Records of the topic become jobs, and sent jobs do not enter it. */
+  /** The first event of a new direct queue: a time ago such as `7d`, a date, or the committed offsets of a consumer group. Default: `earliest`. */
+  readonly from?: 'earliest' | 'latest' | (string & {}) | Date | { readonly group: string } | undefined
+  /** Only the events that match become jobs, such as `type = "uploaded"`. Empty: all. */
+  readonly where?: string | undefined
+  /** The field of an event's value that is the key of its job, such as `customer.id`. Empty: the record's key. */
+  readonly keyBy?: string | undefined
+  /** Configs of the topic, by Kafka's names. */
+  readonly topicConfig?: Readonly<Record<string, string>> | undefined
+  /** True: each job has a status, as results, priorities, flows and fairness need. Records of the topic become jobs, and sent jobs do not enter it. Default: only with `topic`, `where` or `keyBy`. */
   readonly direct?: boolean | undefined
   /** Of a new queue. Default: `num.partitions` of the cluster, or 1. */
   readonly partitions?: number | undefined
@@ -106,6 +119,10 @@ export interface Queue<Value> {
   send(value: Value, options?: SendOptions): Promise<string>
   /** Sends the jobs in their order, and resolves with their ids. It is not atomic: the error has an outcome for each. */
   sendMany(jobs: Iterable<NewJob<Value>>, options?: Pick<SendOptions, 'signal'>): Promise<string[]>
+  /** Writes an event to the queue's topic, for all its queues and consumers. It is stored once, also if its request is retried. Null writes a tombstone. */
+  publish(value: Value | null, options?: PublishOptions): Promise<Published>
+  /** Makes new jobs of events that this queue has read. Resolves with the number of offsets that it will read again. */
+  replay(options: ReplayOptions): Promise<number>
   /** Cancels the scheduled job with this id, if one still waits. */
   cancel(id: string): Promise<void>
   /** Gives a scheduled job another time, and resolves with that. Null: no job with this id waits. */
@@ -152,6 +169,19 @@ export interface Queue<Value> {
   events(options?: EventOptions): Promise<AsyncIterable<JobEvent>>
   /** Runs the handler for each job, until the worker is stopped. To return accepts the job; to throw has it tried again. */
   work(handler: Handler<Value>, options?: WorkOptions<Value>): Worker
+}
+
+export type PublishOptions = Pick<SendOptions, 'key' | 'headers' | 'signal'>
+export type Published = { readonly partition: number; readonly offset: number }
+
+/** A date, a time ago such as `2h`, `earliest`, or offsets by partition. */
+export type ReplayPlace = Date | string | Readonly<Record<number, number>>
+
+export type ReplayOptions = {
+  /** With offsets, only the partitions that it names are read. */
+  readonly from: ReplayPlace
+  /** The first event that is left out. Default: the first that the queue has not read yet. */
+  readonly to?: ReplayPlace | undefined
 }
 
 /** One of the two. */
@@ -293,7 +323,7 @@ export type JobInfo<Value> = {
   readonly name: string | null
   /** `done`: it is not tracked, and was accepted, removed or purged. */
   readonly phase: JobPhase | 'done'
-  /** Undefined: it is not JSON, is too large, or may not be read. `parse` is not applied. */
+  /** Undefined: it is not of the queue's format, is too large, or may not be read. `parse` is not applied. */
   readonly value: Value | undefined
   readonly key: string | null
   readonly partition: number | null
@@ -382,6 +412,8 @@ export type PurgeOptions = {
 
 /** Null: that count is not known now, or the user may not see it. */
 export type JobCounts = {
+  /** Events that a direct queue has yet to make jobs of. `where` or a purge may skip some. */
+  readonly unread: number
   readonly available: number
   readonly running: number
   /** In a backoff. */
@@ -509,13 +541,19 @@ export type Job<Value> = {
   readonly queue: string
   /** What `send` has returned. For a record that another producer wrote: its partition and offset, as `0-17`. */
   readonly id: string
-  /** The key for idempotence: equal in all attempts and duplicates of this job. A later job with its id has another, and so has an event that is written again. */
+  /** The key for idempotence: equal in all attempts and duplicates of this job. A later job with its id has another, and so has an event that is written again or replayed. */
   readonly runId: string
   /** When a scheduled job was due, in epoch milliseconds. For any other job: its timestamp. */
   readonly dueAt: number
+  /** Bytes that are not UTF-8 are spelled as U+FFFD and hex digits. All calls that take a key take that spelling. */
   readonly key: string | null
-  /** As text. Of a name that comes twice, the last one. */
+  /** As text, spelled as keys are. Of a name that comes twice, the last one. */
   readonly headers: Readonly<Record<string, string>>
+  /** The key and all headers as they were written. */
+  readonly bytes: {
+    readonly key: Uint8Array | null
+    readonly headers: readonly { readonly name: string; readonly value: Uint8Array | null }[]
+  }
   /** 1 at the first delivery. */
   readonly attempt: number
   /** True: if this attempt fails and counts, the job is dead. */

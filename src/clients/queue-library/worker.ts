@@ -12,7 +12,7 @@ import { Acknowledger } from './acknowledger.ts'
 import { Attempt, type AttemptParts } from './attempt.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
-import { textIn } from './job-value.ts'
+import { exactTextOf } from './exact-text.ts'
 import { Locks } from './locks.ts'
 import { mayRetry, type Nodes } from './nodes.ts'
 import { Poller } from './poller.ts'
@@ -26,7 +26,7 @@ import type { Verdict } from './verdicts.ts'
 const GRACE_MS = 25_000
 const NAME_LENGTH = 80
 
-type Source<Value> = Pick<JobQueue<Value>, 'name' | 'topic' | 'parse' | 'isLossy'>
+type Source<Value> = Pick<JobQueue<Value>, 'name' | 'topic' | 'parse' | 'codec'>
 
 type Parts<Value> = {
   readonly nodes: Nodes
@@ -37,7 +37,7 @@ type Parts<Value> = {
 }
 
 /** What a worker has for each of its queues. `prefetched`: jobs that wait for a slot, in the order in which they came. */
-type Lane<Value> = Omit<Source<Value>, 'parse' | 'isLossy'> & {
+type Lane<Value> = Omit<Source<Value>, 'parse' | 'codec'> & {
   readonly acknowledger: Acknowledger
   readonly attemptParts: AttemptParts<Value>
   readonly prefetched: Set<Attempt<Value>>
@@ -86,7 +86,7 @@ export class QueueWorker<Value> implements Worker {
     setMaxListeners(0, signal)
     const report = (error: unknown, job?: Job<Value>): void => this.#report(error, job)
     const common = { nodes, signal, report, changed: () => this.#changed() }
-    this.#lanes = queues.map(({ name: queue, topic, parse, isLossy }) => {
+    this.#lanes = queues.map(({ name: queue, topic, parse, codec }) => {
       const ended = (attempt: Attempt<Value>, verdict: Verdict): void => this.#ended(lane, attempt, verdict)
       const lane: Lane<Value> = {
         name: queue,
@@ -96,7 +96,7 @@ export class QueueWorker<Value> implements Worker {
           queue,
           handler,
           parse,
-          isLossy,
+          codec,
           timeoutMs,
           locks: new Locks({ ...common, queue }),
           calls: callsOf(queue),
@@ -246,7 +246,8 @@ export class QueueWorker<Value> implements Worker {
     acknowledger.add({ receipt, verdict, isChild: status?.parent !== undefined, onLost })
     if (verdict.type === 'release' && (verdict.holdsQueue || verdict.holdsKey))
       for (const other of prefetched)
-        if (verdict.holdsQueue || textIn(other.record.key) === textIn(attempt.record.key)) other.giveBack()
+        if (verdict.holdsQueue || exactTextOf(other.record.key) === exactTextOf(attempt.record.key))
+          other.giveBack()
     this.#fill()
     this.#changed()
   }

@@ -8,7 +8,7 @@ import { newTopicConfig } from '../../shared/metadata/min-isr.ts'
 import { queueTopicOf } from '../../shared/metadata/schedule-topic.ts'
 import { isRegistryTopic } from '../../shared/metadata/schemas-topic.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
-import { OWNS_SCHEMAS, SCHEDULE_TARGET } from '../../shared/metadata/topic-config.ts'
+import { OWNS_SCHEMAS, QUEUE_TOPIC, SCHEDULE_TARGET } from '../../shared/metadata/topic-config.ts'
 import { isStaying, topicDefaults } from '../../shared/metadata/topic-defaults.ts'
 import type { MetadataState } from '../node/metadata-state.ts'
 import { placeWithAbsentHosts } from './placement/absent-hosts.ts'
@@ -272,6 +272,12 @@ function checkQueueLogConfig(topic: Topic, config: Readonly<Record<string, strin
   const target = queueTopicOf(topic)
   if (target !== null && SCHEDULE_TARGET in config && config[SCHEDULE_TARGET]?.trim() !== target)
     throw ofQueue(topic.name, `its ${SCHEDULE_TARGET} cannot be changed`)
+  if (
+    target !== null &&
+    QUEUE_TOPIC in config &&
+    (config[QUEUE_TOPIC]?.trim() || undefined) !== topic.config[QUEUE_TOPIC]
+  )
+    throw ofQueue(topic.name, `its ${QUEUE_TOPIC} cannot be changed. Create another queue on that topic`)
 }
 
 /** Without a value of its own, the audit log would follow the configs of all brokers, which operators may set. */

@@ -172,6 +172,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   relay(routes.removeJob),
   relay(routes.searchJobs),
   relay(routes.changeJobs),
+  relay(routes.replayQueue),
   relay(routes.relayedChangeTrackedJobs),
   handleLimitQueue,
   handlePauseQueue,

@@ -36,12 +36,31 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
   exposition.gauges(
     {
       name: 'dmq_queue_jobs',
-      help: 'Jobs of a queue that are available, running, waiting, blocked, dying, scheduled or dead.',
+      help: 'Jobs of a queue that are available, running, waiting, blocked, dying, scheduled or dead, and its unread events.',
       labels: ['queue', 'state'],
     },
     tell => {
-      for (const { name: queue, available, running, waiting, blocked, dying, schedule, dead } of queues()) {
-        const counts = { available, running, waiting, blocked, dying, scheduled: schedule?.count, dead }
+      for (const {
+        name: queue,
+        available,
+        running,
+        waiting,
+        blocked,
+        dying,
+        schedule,
+        dead,
+        unread,
+      } of queues()) {
+        const counts = {
+          available,
+          running,
+          waiting,
+          blocked,
+          dying,
+          scheduled: schedule?.count,
+          dead,
+          unread,
+        }
         for (const [state, count] of Object.entries(counts)) if (count != null) tell(count, { queue, state })
       }
     },

@@ -11,6 +11,7 @@ import { namesOf } from '../../shared/io/tls/peer.ts'
 import type { World } from '../../shared/io/world.ts'
 import { EVENTS_ARE_AUDITED, supports } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'
+import { topicOfQueue } from '../../shared/metadata/subscriptions.ts'
 import type { CertificateView } from '../../shared/protocol/rest/security-schemas.ts'
 import type { AuditLine } from '../../shared/security/audit.ts'
 import type { NodeName } from '../../shared/security/caller.ts'
@@ -78,6 +79,7 @@ export class NodeSecurity {
     this.loadBearerVerifier = load
     this.security = new Security({
       table,
+      topicOfQueue: queue => topicOfQueue(image(), queue),
       clock,
       mode: () => this.#kept.mode,
       tell: auditLogger(log),

@@ -20,6 +20,7 @@ import { checkSender } from '../../storage-node/rest-api/check-sender.ts'
 import type { StorageContext } from '../../storage-node/rest-api/context.ts'
 import { storageSessionApi } from '../../storage-node/rest-api/storage-api.ts'
 import { send } from '../../storage-node/topics/partition-writer.ts'
+import { subscribedTopics } from '../../storage-node/topics/subscribed-topics.ts'
 import { TopicWriter } from '../../storage-node/topics/topic-writer.ts'
 import type { AssemblyEvents, AssemblyOptions, AssemblyWorld, RecoveredDisk } from './assembly-parts.ts'
 import { createInternalTopic, createLetterTopic } from './internal-topics.ts'
@@ -137,6 +138,7 @@ export class AssembledNode {
       createLetterTopic: name => createLetterTopic(name, node),
       onLetterFault: events.onLetterFault,
       onEviction: events.onEviction,
+      topics: subscribedTopics(() => this.kafka.client, this.registry),
       dropLetters: (queue, all) => dropLeftLetters(this.context, queue, all),
       send: (topic, partition, batch) => send({ client: this.kafka.client, topic, partition }, batch),
       newProducerId: () => this.coordinators.producerIds.next(),
@@ -178,7 +180,7 @@ export class AssembledNode {
       },
       jobs: {
         leads: held => void this.jobs.schedules.of(held),
-        unfinishedFrom: (held, group) => this.jobs.delivery.unfinishedFrom(held, group),
+        unfinishedFrom: (held, group) => this.jobs.unfinishedFrom(held, group),
       },
       ...(rewriter && { rewriter }),
       ...(observer && { observer }),

@@ -80,6 +80,7 @@ export function newKafkaServer(
       ...coordinators,
       delivery,
       schedules,
+      cursorOf: (queue, topic) => jobs.cursorOf(queue, topic),
       controller: node.controller,
       createsTopics,
       reauthMs: login?.lifetimeMs ?? 0,

@@ -19,9 +19,16 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
   'delete.retention.ms': 'How long compaction retains a tombstone (a record with a null value).',
   'errors.deadletterqueue.group.enable': 'true: share groups may write their dead letters to this topic.',
   'dmq.schedule.target': 'A topic: each record waits here until it is due, and is then appended there.',
+  'dmq.queue.topic':
+    'In the schedule of a queue: the topic whose events become its jobs, if that has another name.',
+  'dmq.copy.ends':
+    'In a restored topic: the ends of its partitions at its promotion. A queue that had read further goes back to them.',
+  'dmq.copy.lineage':
+    'In a restored topic: the id of its original. By that its queues go on where they were, and do not read it from its start.',
   'dmq.retention.from':
     'arrival: retention.ms counts from the arrival of a record at a replica, if its timestamp is earlier. timestamp: only from that, as in Kafka.',
-  'dmq.retention.wait.for': 'A share group: retention.ms deletes no record that it has not finished.',
+  'dmq.retention.wait.for':
+    'A share group: retention.ms deletes no record that it has not finished. It waits for subscriptions without this.',
   'file.delete.delay.ms': 'No effect: files are deleted when nobody reads them any more.',
   'flush.messages': 'No effect: every record is flushed to disk (fsync) before it is acknowledged.',
   'flush.ms': 'No effect: every record is flushed to disk (fsync) before it is acknowledged.',
@@ -139,6 +146,10 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
     'Whether commands and the console show the queue as one of BullMQ. guess: if it tracks all jobs, and has 100 attempts or an escaped name. Creating or changing the queue stores that guess.',
   'dmq.share.bullmq.db':
     'The connection.db of the first BullMQ program that has used the queue. Programs with another are refused. -1: there was none yet.',
+  'dmq.share.from':
+    'When a direct queue was created, and with which event it has begun. It cannot be changed: a replay reads events again.',
+  'dmq.share.where': 'Only the events that match these comparisons become jobs.',
+  'dmq.share.key.by': "The field of an event's value that is the key of its job. Empty: the record's key.",
   'dmq.share.topic.older':
     'True: the topic with the name of the queue was there before it, and stays when the queue is deleted.',
   'dmq.share.direct':

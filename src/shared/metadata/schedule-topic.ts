@@ -8,6 +8,9 @@ const NEEDED = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppe
 /** Removed jobs leave too few bytes for the dirty ratio of a quiet queue, so their data would stay. */
 const COMPACTION_LAG_MS = 24 * 3_600_000
 
+/** Room for the headers of a job beside its value, and in the schedule for its status with all its failures. */
+export const BESIDE_JOB_BYTES = { topic: 16 * 1024, schedule: 512 * 1024 }
+
 export { scheduleNameOf }
 
 /** Returns the configs of a schedule. Its segments are small, so that a new leader reads few jobs that are gone. */

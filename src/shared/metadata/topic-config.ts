@@ -10,6 +10,7 @@ import {
 import {
   BATCH_CHECK_IS_OPTIONAL,
   FEATURES,
+  QUEUES_SUBSCRIBE,
   RETENTION_COUNTS_ARRIVAL,
   SCHEMAS_ARE_REGISTERED,
   TOPICS_ARE_QUEUES,
@@ -43,6 +44,12 @@ export const RETENTION_WAITS_FOR = 'dmq.retention.wait.for'
 export const RETENTION_FROM = 'dmq.retention.from'
 /** Names a topic: each record of this one is appended there when it is due. */
 export const SCHEDULE_TARGET = 'dmq.schedule.target'
+/** In the log of a queue: the topic to which it subscribes, unless that has the name of the queue. */
+export const QUEUE_TOPIC = 'dmq.queue.topic'
+/** In a topic that `dmq copy` has restored: the id of the first topic that has had its records. */
+export const LINEAGE = 'dmq.copy.lineage'
+/** In such a topic: the end of each partition at its promotion, with commas. Behind those it has other records than its original. */
+export const COPY_ENDS = 'dmq.copy.ends'
 /** If true, share groups may write their dead letters to the topic. */
 export const TAKES_DEAD_LETTERS = 'errors.deadletterqueue.group.enable'
 /** If true, the old records of the topic are kept in a bucket. */
@@ -111,6 +118,16 @@ export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
     since: RETENTION_COUNTS_ARRIVAL,
   },
   [SCHEDULE_TARGET]: { ...OTHER_TOPIC, ...ADDED, since: TOPICS_ARE_QUEUES },
+  [QUEUE_TOPIC]: { ...OTHER_TOPIC, ...ADDED, since: QUEUES_SUBSCRIBE },
+  [COPY_ENDS]: {
+    type: 'pattern',
+    pattern: /^(\d{1,15}(,\d{1,15})*)?$/,
+    expected: 'offsets with commas',
+    default: '',
+    ...ADDED,
+    since: QUEUES_SUBSCRIBE,
+  },
+  [LINEAGE]: { type: 'word', default: '', ...ADDED, since: QUEUES_SUBSCRIBE },
   [TAKES_DEAD_LETTERS]: OFF,
   'follower.replication.throttled.replicas': REPLICAS,
   'internal.segment.bytes': { ...integer(-INT32_MAX - 1, INT32_MAX, 0), ...ADDED },

@@ -10,6 +10,7 @@ export type AccessParts = {
   readonly table: SecurityTable
   readonly mode: Mode
   readonly audit: Pick<Audit, 'refused' | 'used' | 'isStored'>
+  readonly topicOfQueue: (queue: string) => string
 }
 
 const OPERATIONS_OF: Readonly<Record<'TOPIC' | 'GROUP' | 'CLUSTER', readonly Operation[]>> = {
@@ -52,6 +53,11 @@ export class Access {
 
   get #hasRules(): boolean {
     return this.#parts.mode.rights !== 'off' && this.caller.mechanism !== 'node'
+  }
+
+  /** Returns the topic on which the workers of a queue need READ. */
+  topicOfQueue(queue: string): string {
+    return this.#parts.topicOfQueue(queue)
   }
 
   /** Asks for a right that the caller wants to use. A refusal goes to the audit log, and if `isSuggested` to `dmq acl suggest`. */

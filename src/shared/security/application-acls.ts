@@ -12,6 +12,8 @@ export type Application = {
   readonly work?: readonly string[]
   /** Queues whose jobs it looks up, lists, counts, retries, removes and purges, dead and scheduled ones too. */
   readonly manage?: readonly string[]
+  /** By queue, the topic that it reads, if that has another name. */
+  readonly topicsOfQueues?: ReadonlyMap<string, string> | undefined
   /** Left out: its own name, if it consumes. */
   readonly groups?: readonly string[] | undefined
   /** Left out: the same, if it produces. */
@@ -44,6 +46,7 @@ export function applicationAcls(principal: string, application: Application, isL
     send = [],
     work = [],
     manage = [],
+    topicsOfQueues,
     groups,
     transactionalIds,
   } = application
@@ -59,13 +62,15 @@ export function applicationAcls(principal: string, application: Application, isL
   // A prefix covers the schedules too.
   const schedulesOf = (queues: readonly string[]): string[] =>
     queues.map(queue => (!isLiteral && queue.endsWith(EVERY) ? queue : scheduleNameOf(queue)))
+  const topicsOf = (queues: readonly string[]): string[] =>
+    queues.map(queue => topicsOfQueues?.get(queue) ?? queue)
   const letters = manage
     .filter(queue => isLiteral || queue !== EVERY)
     .map(queue => `${USUAL_LETTER_PREFIX}${queue}`)
   return [
     ...rules('WRITE', 'TOPIC', [...new Set([...produce, ...send, ...schedulesOf([...send, ...manage])])]),
     ...rules('READ', 'TOPIC', [
-      ...new Set([...consume, ...work, ...manage, ...schedulesOf(manage), ...letters]),
+      ...new Set([...consume, ...topicsOf([...work, ...manage]), ...schedulesOf(manage), ...letters]),
     ]),
     ...rules('READ', 'GROUP', [...new Set([...work, ...manage])]),
     ...rules('READ', 'GROUP', groups, consume.length > 0),

@@ -26,6 +26,8 @@ export type SecurityClock = {
 
 export type SecurityParts = {
   readonly table: () => SecurityTable
+  /** Left out: each queue reads the topic with its name. */
+  readonly topicOfQueue?: (queue: string) => string
   readonly clock: SecurityClock
   /** The mode in force at this node. Left out: that of the table. */
   readonly mode?: () => Mode
@@ -79,6 +81,10 @@ export class Security implements AccessParts {
 
   get mode(): Mode {
     return this.#parts.mode?.() ?? this.table.mode
+  }
+
+  topicOfQueue(queue: string): string {
+    return this.#parts.topicOfQueue?.(queue) ?? queue
   }
 
   get trustedProxies(): readonly string[] {

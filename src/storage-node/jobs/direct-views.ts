@@ -16,9 +16,9 @@ type Asked = {
 }
 
 /** Resolves with more than `limit` if there are more. Who may read the topic may work the queue, and so sees these jobs. */
-export async function directViewsOf(statuses: StatusSource, queue: string, asked: Asked): Promise<JobView[]> {
+export async function directViewsOf(statuses: StatusSource, topic: string, asked: Asked): Promise<JobView[]> {
   const views: JobView[] = []
-  const isReadable = asked.readable.includes(queue)
+  const isReadable = asked.readable.includes(topic)
   for (const phase of PHASES) {
     const state = recordStateOf(phase)!
     if ((asked.state ?? state) !== state) continue
@@ -30,7 +30,7 @@ export async function directViewsOf(statuses: StatusSource, queue: string, asked
           id: isReadable ? job.id : null,
           name: isReadable ? job.status!.name : null,
           phase,
-          topic: queue,
+          topic,
           partition: NO_PARTITION,
           // It gets the same one when it is handed out.
           offset: hashOf('status', job.status!.id)[0],

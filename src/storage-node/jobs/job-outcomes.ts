@@ -3,44 +3,48 @@ import { inParallel } from '../../shared/base/in-parallel.ts'
 import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { configNumber } from '../../shared/metadata/topic-config.ts'
+import { listRepeats } from '../../shared/protocol/peers/messages.ts'
 import type { Outcomes } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { RepeatList } from '../../shared/protocol/rest/schedule-schemas.ts'
 import type { AnyJob } from '../../shared/protocol/rest/tracked-as-found.ts'
+import { idAside } from '../delivery/job-store/changes/set-aside.ts'
 import { runIdIn } from '../delivery/job-store/job-id.ts'
-import { isAt, type Position } from '../queues/tracked/attempt.ts'
+import type { ScheduleFacts } from '../delivery/operators/schedule-side.ts'
+import { runIdOfRun } from '../delivery/schedule/run-id.ts'
+import { isAt, isDirect, type Position } from '../queues/tracked/attempt.ts'
 import { rangesFrom } from '../topics/records-from.ts'
 import type { TopicRecord } from '../topics/topic-record.ts'
 import { SKEW_MS, searchDead } from './dead/dead-jobs.ts'
 import { type Letter, type LetterTest, letterIn } from './dead/letter.ts'
+import { served } from './faults.ts'
 import type { RecordAccess } from './record-access.ts'
 import { newLookup, type OpenQueue, onlyTopicOf, type QueueTopics } from './source.ts'
 
 type Outcome = Pick<Outcomes['jobs'][number], 'outcome' | 'reason'>
 
+/** `runIds`: of the jobs that have no status any more. */
+type Known = { readonly outcomes: Map<Position, Outcome>; readonly runIds: Map<Position, string> }
+
 const AT_ONCE = 8
+const REPEATS_AT_ONCE = 1_000
+const UNFINISHED: Outcome = { outcome: 'unfinished', reason: null }
+const NOT_KNOWN: Outcome = { outcome: 'unknown', reason: null }
 
 /** Tells how the jobs that began with these records have ended. It looks in the order in which jobs move. */
 export async function outcomesOf(
-  { access, topics, sources: { topic, statuses } }: OpenQueue,
+  open: OpenQueue,
   positions: readonly Position[],
   since: number,
 ): Promise<Outcomes['jobs']> {
-  const outcomes = new Map<Position, Outcome>()
-  for (const [i, isOpen] of (await topic.areUnfinished(positions)).entries())
-    if (isOpen) outcomes.set(positions[i]!, { outcome: 'unfinished', reason: null })
+  const { access, topics, sources } = open
+  const known: Known = { outcomes: new Map(), runIds: new Map() }
+  const { outcomes, runIds } = known
+  const { direct } = await (sources.topic.isSubscribed ? lookAtStatuses : lookAtRecords)(
+    open,
+    positions,
+    known,
+  )
   const left = (): Position[] => positions.filter(one => !outcomes.has(one))
-
-  const { tracked, direct } = await statuses.count()
-  const runIds = new Map<Position, string>()
-  if (tracked !== undefined)
-    await inParallel(left(), AT_ONCE, async position => {
-      const isThere = position.partition < onlyTopicOf(topics).rows.length
-      const [done] = isThere ? await topic.findDone(position, newLookup()) : []
-      const found = done && (await statuses.ofRecord(done.job))
-      // Without its record, nothing tells which status or dead letter is that of the job.
-      if (done === undefined) outcomes.set(position, { outcome: 'unknown', reason: null })
-      else if (found === undefined) runIds.set(position, runIdIn(done.job.record!.headers, position))
-      else outcomes.set(position, outcomeOf(found.job))
-    })
 
   const { reasons, isWhole } = await deathsOf(access, topics, left(), runIds, since)
   // The job has no status. If it has died, its dead letter may not be written yet, and a worker of BullMQ writes none.
@@ -52,6 +56,75 @@ export async function outcomesOf(
     outcomes.set(position, { outcome, reason })
   }
   return positions.map(position => ({ ...position, ...outcomes.get(position)! }))
+}
+
+async function lookAtRecords(
+  { topics, sources: { topic, statuses } }: OpenQueue,
+  positions: readonly Position[],
+  { outcomes, runIds }: Known,
+): Promise<ScheduleFacts> {
+  for (const [i, isOpen] of (await topic.areUnfinished(positions)).entries())
+    if (isOpen) outcomes.set(positions[i]!, UNFINISHED)
+  const facts = await statuses.count()
+  const left = facts.tracked === undefined ? [] : positions.filter(one => !outcomes.has(one))
+  await inParallel(left, AT_ONCE, async position => {
+    const isThere = onlyTopicOf(topics).rows[position.partition] !== undefined
+    const [done] = isThere ? await topic.findDone(position, newLookup()) : []
+    const found = done && (await statuses.ofRecord(done.job))
+    // Without its record, nothing tells which status or dead letter is that of the job.
+    if (done === undefined) outcomes.set(position, NOT_KNOWN)
+    else if (found === undefined) runIds.set(position, runIdIn(done.job.record!.headers, position))
+    else outcomes.set(position, outcomeOf(found.job))
+  })
+  return facts
+}
+
+/** In a queue with a subscription a position is that of an event, or names the run of a repeating job. */
+async function lookAtStatuses(
+  { access, topics, sources: { statuses } }: OpenQueue,
+  positions: readonly Position[],
+  { outcomes, runIds }: Known,
+): Promise<ScheduleFacts> {
+  const facts = await statuses.count()
+  const runs =
+    topics.schedule !== null && positions.some(isDirect)
+      ? await recentRuns(access, topics.schedule)
+      : undefined
+  await inParallel(positions, AT_ONCE, async position => {
+    const { partition, offset } = position
+    const next = isDirect(position) ? Number.POSITIVE_INFINITY : facts.cursor?.next[partition]
+    const job = isDirect(position)
+      ? runs?.get(offset)
+      : { id: `${partition}-${offset}`, runId: `${partition}-${offset}` }
+    if (job === undefined || next === undefined) return void outcomes.set(position, NOT_KNOWN)
+    if (offset >= next) return void outcomes.set(position, UNFINISHED)
+    const ofEvent = isDirect(position) ? undefined : await statuses.ofEvent(position)
+    if (ofEvent !== undefined) return void outcomes.set(position, outcomeOf(ofEvent.job))
+    for (const id of isDirect(position) ? [job.id, idAside(job.id, position)] : []) {
+      const [found] = await statuses.find({ id })
+      if (found?.job.status?.runId === job.runId) return void outcomes.set(position, outcomeOf(found.job))
+    }
+    runIds.set(position, job.runId)
+  })
+  return facts
+}
+
+/** Resolves with the last runs of the repeating jobs, by the offsets of their positions. */
+async function recentRuns(
+  { peers }: RecordAccess,
+  schedule: Topic,
+): Promise<Map<number, { id: string; runId: string }>> {
+  const runs = new Map<number, { id: string; runId: string }>()
+  for (let after: number | null = -1; after !== null; ) {
+    const page: RepeatList = await served(
+      schedule,
+      peers.askSchedule(listRepeats, { topicId: schedule.id, after, limit: REPEATS_AT_ONCE }, found => found),
+    )
+    for (const { name, lastRuns = [] } of page.repeats)
+      for (const { offset, dueAt } of lastRuns) runs.set(offset, { id: name, runId: runIdOfRun(name, dueAt) })
+    after = page.next
+  }
+  return runs
 }
 
 function outcomeOf({ phase, reason }: AnyJob): Outcome {
@@ -73,7 +146,7 @@ async function deathsOf(
   const { name } = onlyTopicOf(topics)
   const jobsOf = (letter: Letter, { headers }: Pick<TopicRecord, 'headers'>): Position[] => {
     const runId = runIdIn(headers, letter)
-    return letter.topic === name
+    return letter.topic === (isDirect(letter) ? queue : name)
       ? positions.filter(one => isAt(one, letter) || runIds.get(one) === runId)
       : []
   }

@@ -1,10 +1,11 @@
 import { DmqError } from '../../shared/base/errors.ts'
 import type { Clock } from '../../shared/io/clock.ts'
+import { NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
+import { parsedJson } from '../../shared/where/comparison.ts'
 import type { JobTest } from '../delivery/job-store/job-filter.ts'
 import { shownRecord } from '../delivery/shares/shown-record.ts'
-import { parsedJson } from '../where/comparison.ts'
 import { searchedOf } from './searched.ts'
 import type { Found, PageRequest, SourcePage } from './source.ts'
 import { NO_JOBS, type Sources, VALUE_BYTES } from './source.ts'
@@ -80,7 +81,8 @@ export async function mergedList(
 }
 
 function recordNameOf({ job, source, letters }: Found): string {
-  return `${job.partition}:${job.offset} ${letters[0]?.letter.topic ?? source.name}`
+  const topic = job.partition === NO_PARTITION ? '' : (letters[0]?.letter.topic ?? source.name)
+  return `${job.partition}:${job.offset} ${topic}`
 }
 
 /** Yields the jobs of these pages, and moves `after` behind each. It ends where a page does whose source has more, since that may come first. */

@@ -3,6 +3,7 @@ import { DmqError, nullIfRefused } from '../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../shared/metadata/share-config.ts'
+import { hasSubscription, topicOfQueue } from '../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../shared/metadata/topic-config.ts'
 import type { Tally } from '../../shared/protocol/peers/bulk-messages.ts'
@@ -58,9 +59,9 @@ export class QueueJobs {
     const { image } = access.node
     const named = (name: string | null): Topic | null =>
       (name !== null && sees(name) && image.topic(name)) || null
-    const schedule = names.length === 1 ? named(scheduleNameOf(names[0]!)) : null
-    const isSchedule =
-      schedule !== null && scheduleTargetOf(schedule) === names[0] && !schedule.config[COPY_OF]
+    const [owner, other] = hasSubscription(image, queue) ? [queue] : names
+    const schedule = owner !== undefined && other === undefined ? named(scheduleNameOf(owner)) : null
+    const isSchedule = schedule !== null && scheduleTargetOf(schedule) === owner && !schedule.config[COPY_OF]
     return new QueueJobs(access, names, {
       queue,
       topics: names.flatMap(name => named(name) ?? []),
@@ -87,10 +88,10 @@ export class QueueJobs {
   /** It counts in the order in which jobs move, so one that moves meanwhile may be counted in two states, and never in none. */
   async count(): Promise<QueueView> {
     const { queue } = this.topics
-    // In a direct queue jobs move from the topic to their statuses.
-    const { isDirect } = shareRulesOf(this.#access.node.image.cluster, queue)
-    const before = isDirect ? null : await this.#sources.statuses.count()
-    const topic = await this.#sources.topic.count()
+    // An intake moves jobs from the topic to their statuses. A cursor is told with those.
+    const { isDirect, subscription } = shareRulesOf(this.#access.node.image.cluster, queue)
+    const before = isDirect && subscription === null ? null : await this.#sources.statuses.count()
+    const topic = await this.#sources.topic.count(before?.cursor)
     const schedule = before ?? (await this.#sources.statuses.count())
     const letters = await this.#sources.letters.count([
       ...(topic.dyingJobs ?? []),
@@ -109,7 +110,9 @@ export class QueueJobs {
 
   /** Lists what the topics have. A first page of all partitions also has the jobs of a direct queue, for programs that know no other list. */
   async listByOffset(asked: Omit<RequestIn<typeof messages.listJobs>, 'group'>): Promise<JobList> {
-    const { jobs, hasMore } = await this.#access.jobs.queues.jobs({ ...asked, group: this.topics.queue })
+    const { jobs, hasMore } = this.#sources.topic.isSubscribed
+      ? { jobs: [], hasMore: false }
+      : await this.#access.jobs.queues.jobs({ ...asked, group: this.topics.queue })
     const named = jobs.map(job => ({
       ...job,
       id: job.record && jobIdOf(job.record.headers, job),
@@ -117,10 +120,11 @@ export class QueueJobs {
       phase: phaseOf(job) as Phase,
     }))
     const { queue } = this.topics
-    const isFirstOfAll = asked.partition === undefined && asked.from === 0 && asked.topics.includes(queue)
+    const topic = topicOfQueue(this.#access.node.image, queue)
+    const isFirstOfAll = asked.partition === undefined && asked.from === 0 && asked.topics.includes(topic)
     if (hasMore || !isFirstOfAll || !shareRulesOf(this.#access.node.image.cluster, queue).isDirect)
       return { jobs: named, hasMore }
-    const all = [...named, ...(await directViewsOf(this.#sources.statuses, queue, asked))]
+    const all = [...named, ...(await directViewsOf(this.#sources.statuses, topic, asked))]
     return { jobs: all.slice(0, asked.limit), hasMore: all.length > asked.limit }
   }
 
@@ -134,9 +138,15 @@ export class QueueJobs {
   }
 
   /** Finds the jobs with an id, or the one at an offset. */
-  async find(which: FindJobQuery): Promise<FoundWithLookup> {
-    this.#check(which)
+  async find(asked: FindJobQuery): Promise<FoundWithLookup> {
+    this.#check(asked)
+    const { partition = 0, offset } = asked
+    // The first job of an event is named by its position.
+    const isEvent = this.#sources.topic.isSubscribed && offset !== undefined && partition !== NO_PARTITION
+    const which = isEvent ? { id: `${partition}-${offset}` } : asked
     const lookup = newLookup()
+    const ofEvent = isEvent ? await this.#sources.statuses.ofEvent({ partition, offset }) : undefined
+    if (ofEvent !== undefined) return { ...lookup, all: [ofEvent] }
     // A status answers at once. Only a job without one is searched for.
     const tracked = await this.#sources.statuses.find(which)
     if (tracked.length > 0) {

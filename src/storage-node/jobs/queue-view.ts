@@ -7,6 +7,7 @@ import { olderCountsOf } from '../../shared/protocol/rest/older-words.ts'
 import { figuresOf, sumOfCounts } from '../../shared/protocol/rest/queue-counts.ts'
 import type { PhaseCounts, QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import type { ScheduleFacts } from '../delivery/operators/schedule-side.ts'
+import { sumOf } from '../delivery/subscription/cursor.ts'
 import type { Counted } from './source.ts'
 import type { LetterFacts } from './sources/letter-source.ts'
 import type { TopicFacts } from './sources/topic-source.ts'
@@ -20,10 +21,11 @@ type Sources = {
 /** Adds up the counts of the sources. */
 export function queueViewOf(name: string, rules: ShareRules, sources: Sources): QueueView {
   const { dyingJobs = [], ...topic } = sources.topic
-  const { direct, leader: _, ...schedule } = sources.schedule
+  const { direct, cursor, leader: _, ...schedule } = sources.schedule
   const isBullmq = isQueueOfBullmq(name, rules)
   const phases = sumOfCounts(topic.phases, schedule.phases, sources.letters.phases)
   const figures = figuresOf(topic.partitions, schedule)
+  const readable = cursor?.stoppedBy === null ? (figures.unread ?? 0) : 0
   return {
     name,
     displayName: isBullmq ? displayNameOf(name) : name,
@@ -36,10 +38,18 @@ export function queueViewOf(name: string, rules: ShareRules, sources: Sources): 
     ...schedule,
     phases,
     ...olderCountsOf(phases, { ...figures, ...sources.letters }),
+    ...(cursor && {
+      subscription: { replaying: sumOf(cursor.replaying), stoppedBy: cursor.stoppedBy, fault: cursor.fault },
+    }),
     ...(rules.usualDead > 0 && { usualDead: rules.usualDead }),
     startable:
       figures.heldUntil === null
-        ? startableOf(rules, phases, topic.partitions.length, schedule.tracked?.windowMax)
+        ? startableOf(
+            rules,
+            { ...phases, available: phases.available + readable },
+            topic.partitions.length,
+            schedule.tracked?.windowMax,
+          )
         : 0,
     dyingWithoutLeader: dyingWithoutLeaderIn(topic.partitions, dyingJobs),
     settings: {
@@ -60,6 +70,8 @@ export function queueViewOf(name: string, rules: ShareRules, sources: Sources): 
       areLimitsPinned: rules.areLimitsPinned,
       track: rules.tracksAll,
       direct: rules.isDirect,
+      ...(rules.subscription?.where && { where: rules.subscription.where }),
+      ...(rules.subscription?.keyBy && { keyBy: rules.subscription.keyBy }),
       historyMax: rules.history.count,
       historyMs: rules.history.ms,
     },

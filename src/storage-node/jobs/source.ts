@@ -30,6 +30,11 @@ export type QueueTopics = {
 
 export function onlyTopicOf({ queue, topics }: QueueTopics): Topic {
   if (topics.length === 1) return topics[0]!
+  if (topics.length === 0)
+    throw new DmqError(
+      'UNKNOWN_TOPIC',
+      `the topic of the queue ${queue} is deleted. Create it again, or restore it`,
+    )
   throw new DmqError(
     'INVALID_REQUEST',
     `the share group ${queue} reads ${topics.length} topics, and single jobs are found only in a queue with one`,

@@ -2,6 +2,7 @@
 
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
 import type { Traces } from '../../shared/protocol/peers/bulk-messages.ts'
+import { NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
 import { idBeside } from '../queues/tracked/status.ts'
 import type { Found } from './source.ts'
 
@@ -32,7 +33,10 @@ export function tracesOf(
     return { own: traces, asked: { names: [] } }
   }
   const wasDueAt = record?.headers.findLast(({ name }) => name === SCHEDULE_HEADERS.dueAt)?.value
-  const place = recordAt(letter?.letter.topic ?? source.name, { partition: partition!, offset: offset! })
+  const place = recordAt(partition === NO_PARTITION ? queue : (letter?.letter.topic ?? source.name), {
+    partition: partition!,
+    offset: offset!,
+  })
   const names = [
     `origin ${partition} ${offset}`,
     ...(typeof wasDueAt === 'string' ? [delayedName(id!, Number(wasDueAt))] : []),

@@ -8,9 +8,9 @@ import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import type { Traces } from '../../shared/protocol/peers/bulk-messages.ts'
 import { PHASES_OF, type Phase } from '../../shared/protocol/rest/job-phases.ts'
+import { parsedJson } from '../../shared/where/comparison.ts'
 import { UNKNOWN, type Unknown } from '../broker/peer-client.ts'
 import { statusesOf } from '../delivery/job-store/statuses-of.ts'
-import { parsedJson } from '../where/comparison.ts'
 import { statusesNotServed } from './faults.ts'
 import {
   badCursor,
@@ -164,7 +164,7 @@ class WholeList {
     if (stage === 'first' || stage === 'statuses') return this.#statuses(stage === 'first', request.limit)
     if (stage === 'delayed') return schedule.list({ ...request, phase: 'scheduled' })
     if (stage === 'finished') return this.#finished()
-    if (stage === 'tail' && this.#topics.schedule === null) return NO_JOBS
+    if (topic.isSubscribed || (stage === 'tail' && this.#topics.schedule === null)) return NO_JOBS
     if (cursor.after === undefined) await this.#noteBounds(stage)
     const page = await topic.walk(null, request, { starts: cursor.starts, ends: cursor.ends ?? [] })
     // The tail would not know where it begins.

@@ -12,6 +12,7 @@ import type { ProducerIds } from '../coordinators/producer-ids.ts'
 import type { MarkerWriter } from '../coordinators/transactions/marker-writer.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/transaction-coordinator.ts'
 import type { WriteCheck } from '../coordinators/transactions/write-check.ts'
+import type { Jobs } from '../delivery/jobs.ts'
 import type { Schedules } from '../delivery/leader/schedules.ts'
 import type { Delivery } from '../delivery/shares/delivery.ts'
 import type { ControllerRequests } from '../node/controller-requests.ts'
@@ -32,6 +33,7 @@ export type KafkaContext = {
   readonly groups: GroupCoordinator
   readonly delivery: Delivery
   readonly schedules: Schedules
+  readonly cursorOf: Jobs['cursorOf']
   readonly transactions: TransactionCoordinator
   readonly writeCheck: WriteCheck
   readonly markers: Pick<MarkerWriter, 'write'>

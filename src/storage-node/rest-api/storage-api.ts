@@ -72,6 +72,7 @@ import {
   handleRunRepeat,
   handleStopRepeat,
 } from './endpoints/repeats.ts'
+import { handleReplayQueue } from './endpoints/replay.ts'
 import { handleMoveScheduledJob, handleShowSchedule } from './endpoints/schedules.ts'
 import { handleStorageStatus } from './endpoints/status.ts'
 import {
@@ -135,6 +136,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleCountReasons,
   handleSearchJobs,
   handleChangeJobs,
+  handleReplayQueue,
   handleFindJob,
   handleShowFlow,
   handleCancelFlow,

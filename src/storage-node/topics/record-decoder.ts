@@ -18,12 +18,13 @@ const LENGTH_MAX = 32 * 1024 * 1024
 /** A key or a value that names a schema. */
 type Named = { readonly index: number; readonly part: Part; readonly id: SchemaId }
 
-/** `paths`: those that a search compares in values. */
+/** `paths`: those that a search compares in values. `known`: the caller has asked the registry for the schemas that are new. */
 export function decoderOf(
   registry: Registry,
   sees: (subject: string) => boolean,
   topic: string,
   paths: readonly Path[] = [],
+  schemas: 'current' | 'known' = 'current',
 ): Decode {
   return async records => {
     const named = records.flatMap((record, index) =>
@@ -32,7 +33,7 @@ export function decoderOf(
         return id === null ? [] : { index, part, id }
       }),
     )
-    const isUnknown = named.some(({ id }) => registry.known.withId(id).size === 0)
+    const isUnknown = schemas === 'current' && named.some(({ id }) => registry.known.withId(id).size === 0)
     const outage = isUnknown ? await registry.current(PATIENCE_MS).then(() => null, faultOf) : null
 
     const all = records.map(record => ({ ...record }))

@@ -1,5 +1,5 @@
 import type { ReadLine } from '../../shared/protocol/rest/record-schemas.ts'
-import { type Matches, matcherOf } from '../where/where.ts'
+import { type Matches, matcherOf } from '../../shared/where/where.ts'
 import { jsonOf, type TopicRecord } from './topic-record.ts'
 
 /** Tells which records a search wants: those that contain a text, and whose value matches comparisons. */

@@ -1,7 +1,7 @@
 import { messageOf } from '../../shared/base/errors.ts'
 import { nodeClock } from '../../shared/io/node-clock.ts'
 import { batchContentFault, type ContentFault } from '../../shared/protocol/kafka/batch-content.ts'
-import { decompressed } from '../../shared/protocol/kafka/compression.ts'
+import { decompressedUpTo, OPEN_BYTES_MAX } from '../../shared/protocol/kafka/compression.ts'
 import { headerOf } from '../../shared/protocol/kafka/record-batch.ts'
 import { type ReadRecord, recordsOneByOne } from '../../shared/protocol/kafka/records.ts'
 import type { RecordLine } from '../../shared/protocol/rest/record-schemas.ts'
@@ -20,9 +20,13 @@ export type TopicRecord = ReadRecord & {
  * Returns the records of a stored batch. Earlier releases, and topics that trust their producers, may hold any bytes in one. What
  * cannot be read shows as one record that says so.
  */
-export async function recordsToShow(batch: Buffer, partition: number): Promise<Iterable<TopicRecord>> {
+export async function recordsToShow(
+  batch: Buffer,
+  partition: number,
+  bytesMax = OPEN_BYTES_MAX,
+): Promise<Iterable<TopicRecord>> {
   try {
-    const opened = await decompressed(batch)
+    const opened = await decompressedUpTo(batch, bytesMax)
     const fault = await batchContentFault(
       opened,
       () => new Promise(resolve => nodeClock.afterPending(resolve)),

@@ -23,6 +23,9 @@ export const NEVER = Number.POSITIVE_INFINITY
 /** For so long a queue keeps finished jobs and dead letters, less the time that a seed may really take. */
 const HISTORY_MS = (7 * 24 - 1) * 3_600_000
 
+/** A queue reads no events while so many of them wait as jobs. */
+const READY_MAX = 1_000
+
 export class Facts {
   readonly world: World
   readonly events: readonly Event[]
@@ -191,6 +194,14 @@ export class Facts {
       (this.seenAt(job.name) > standstill.at || this.#mayBeAddedAgain(job, standstill)) &&
       this.ancestorsOf(job).some(one => this.listedAt(standstill, one) !== undefined)
     )
+  }
+
+  /** An event is no job until its queue has read it, which waits only while many jobs do. */
+  mayBeUnread(job: Job, { at, views, isEnd }: Standstill): boolean {
+    const { unread, jobs } = views[job.queue]!
+    const isEvent = job.way === 'record' || job.way === 'replay'
+    const isFull = this.world.room !== null || jobs.length >= READY_MAX
+    return isEvent && unread > 0 && isFull && !isEnd && this.seenAt(job.name) > at
   }
 
   /** The retry of an ancestor adds a child again that is gone. */

@@ -15,7 +15,11 @@ function* noJobIsLost(facts: Facts): Iterable<true | Breach> {
     const { outcome, heard } = facts.sendOf(job)
     const since = outcome === 'stored' ? heard : facts.seenAt(job.name)
     const lacking = facts.standstills.find(
-      one => one.at > since && facts.listedAt(one, job) === undefined && !facts.mayWaitForRoom(job, one),
+      one =>
+        one.at > since &&
+        facts.listedAt(one, job) === undefined &&
+        !facts.mayWaitForRoom(job, one) &&
+        !facts.mayBeUnread(job, one),
     )
     yield lacking === undefined ||
       mayBeGone(facts, job, lacking) ||

@@ -1,9 +1,11 @@
 import { type History, lineOf, tickOf } from '../history.ts'
+import { DATA } from './data.ts'
 import { DEAD } from './dead.ts'
 import { DONE } from './done.ts'
 import { Facts } from './facts.ts'
 import { GONE } from './gone.ts'
 import { IDENTITY } from './identity.ts'
+import { INDEPENDENCE } from './independence.ts'
 import type { Breach, Law } from './law.ts'
 import { LISTS } from './lists.ts'
 import { ORDER } from './order.ts'
@@ -26,6 +28,8 @@ export const LAWS: readonly Law[] = [
   ROOM,
   WAITS,
   SLOTS,
+  INDEPENDENCE,
+  DATA,
 ]
 
 export type Found = Breach & { readonly law: Law; readonly clause: string }

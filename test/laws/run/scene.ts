@@ -6,7 +6,7 @@ import { type Connection, connect, type Queue } from '../../../src/clients/queue
 import { type Cluster, startCluster } from '../../../src/testing/index.ts'
 import { runCommand } from '../../harness/cli.ts'
 import type { Event, Job, Refusal, Tick } from '../history.ts'
-import { HOUR_MS, QUEUES, type World } from '../world.ts'
+import { HOUR_MS, QUEUES, staysDirect, type World } from '../world.ts'
 
 /** The queue of a second team, which sends little and has no worker. */
 export const NEIGHBOUR = 'other'
@@ -68,7 +68,7 @@ export class Scene {
     this.cluster = cluster
     this.#backend = dmqBackend({
       ...this.#optionsOf('admin'),
-      newQueues: { direct: world.kind === 'direct' },
+      newQueues: { direct: staysDirect(world) },
     }) as never
   }
 
@@ -173,6 +173,9 @@ export class Scene {
     }
     for (const name of QUEUES) {
       if (owner === 'bullmq') await this.bullQueue(name).waitUntilReady()
+      // A queue that is created as a direct one stays so.
+      else if (this.world.has.switches)
+        await this.#configure(name, { partitions: name === 'main' ? settings.partitions : 1 })
       const own = name === 'main' ? settings : { attempts, partitions: 1 }
       // An operator gives a queue of BullMQ its limits later, and leaves its attempts alone.
       await this.#configure(name, { ...usual, ...own, ...(owner === 'bullmq' && { attempts: undefined }) })

@@ -207,7 +207,7 @@ export const SENDS: Steps = {
     },
   },
   'a Kafka producer': {
-    weight: ({ has }) => has.records && 8,
+    weight: ({ has }) => (has.records || has.teams) && 8,
     run(stage, chance, call) {
       const drafts = draw(stage, chance, 'record', 12)
       const timestamp = timestampOf(stage, chance)

@@ -38,6 +38,7 @@ export async function viewOf(scene: Scene, queue: string, { isClose, hasMetrics 
     counts: ways,
     isBullmq: view.isBullmq,
     isPaused: view.isPaused,
+    unread: counts.unread,
     oldestMs: Math.max(view.oldestAvailableMs, view.oldestBlockedMs ?? 0),
     links: view.ofStatuses?.flows?.children ?? 0,
     nextCronAt: view.schedule?.nextRunAt ?? null,

@@ -229,6 +229,29 @@ const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
     s.look(Object.fromEntries(`${heavy} ${light}`.split(' ').map(name => [name, 'available'])))
     s.run(names('h', bad ? 10 : 70)).run(names('l', 80))
   },
+
+  othersChangeNothing: (s, bad) =>
+    s.send('a').between({ a: 'scheduled' }, ['none', {}, { by: 'other' }], bad ? {} : { a: 'scheduled' }),
+  eventRunsOncePerReading(s, bad) {
+    const data = { value: '{"job":"a"}' }
+    s.within({ has: { teams: true } })
+      .send('a', { way: 'record' })
+      .run('a')
+      .receive('audit', '0-0', data)
+    s.act('none', {}, { by: 'replay' })
+    s.receive('audit', bad ? '0-0' : '0-0@1', data).look({ a: 'completed' }, {}, true)
+  },
+  sentJobStaysInItsQueue: (s, bad) =>
+    s.send('a', { way: bad ? 'dmq-queue' : 'record' }).receive('audit', '0-0', { value: '{"job":"a"}' }),
+
+  dataArrives: (s, bad) =>
+    s
+      .write('0-0', { value: '1234567890123456789' })
+      .receive('feed-a', '0-0', { value: '1234567890123456789' })
+      .receive('feed-b', '0-0', { value: bad ? '1234567890123456800' : '1234567890123456789' })
+      .look({}, {}, true),
+  keysStayApart: (s, bad) =>
+    s.receive('feed-a', '0-0', { key: 'fe' }, 'a').receive('feed-a', '0-1', { key: 'ff' }, bad ? 'a' : 'b'),
 }
 
 function judged(clause: string, bad: boolean) {

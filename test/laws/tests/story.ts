@@ -1,10 +1,12 @@
 // Writes short histories by hand.
 
 import { Chance } from '../../harness/chance.ts'
-import type { Act, Event, Job, Listed, Outcome, Run, Sent, State, View } from '../history.ts'
+import type { Act, Data, Event, Job, Listed, Outcome, Run, Sent, State, View } from '../history.ts'
 import { drawWorld, type World } from '../world.ts'
 
 const NO_FEATURES = Object.fromEntries(Object.keys(drawWorld(new Chance(1)).has).map(name => [name, false]))
+
+const NO_DATA: Data = { key: null, value: 'null', headers: [] }
 
 type Shown = Record<string, State | (Partial<Listed> & { state: State })>
 
@@ -125,6 +127,16 @@ export class Story {
     return this
   }
 
+  write(position: string, data: Partial<Data>): this {
+    this.events.push({ type: 'written', at: ++this.#tick, position, data: { ...NO_DATA, ...data } })
+    return this
+  }
+
+  receive(queue: string, runId: string, data: Partial<Data>, key = data.key ?? null): this {
+    this.events.push({ type: 'received', at: ++this.#tick, queue, runId, key, data: { ...NO_DATA, ...data } })
+    return this
+  }
+
   wait(ms: number): this {
     this.#time += ms
     return this
@@ -146,6 +158,7 @@ export class Story {
       counts: {},
       isBullmq: false,
       isPaused: false,
+      unread: 0,
       oldestMs: 0,
       links: 0,
       nextCronAt: null,

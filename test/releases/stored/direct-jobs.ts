@@ -27,7 +27,9 @@ export async function jobsOf(queue: Queue<string>): Promise<Record<string, unkno
   const query = { state: 'all', limit: 100 } as const
   const { jobs } = await askQueue(queue as never, routes.searchJobsAtStorage, { query })
   // The libraries up to 0.8 have recorded the `state` of the route too.
-  return Object.fromEntries(jobs.map(job => [job.id, { ...infoOf(job), state: job.state }]))
+  return Object.fromEntries(
+    jobs.map(job => [job.id, { ...infoOf(job, { format: 'json', isLossy: false }), state: job.state }]),
+  )
 }
 
 /** A direct queue with jobs in every state, of senders, of a Kafka producer and of cron. */

@@ -110,7 +110,7 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   {
     ...mutation(
       'a send overtakes the records of its key',
-      'delivery/direct/topic-barriers.ts',
+      'delivery/subscription/topic-barriers.ts',
       'this.#isOrdered ? this.#raise(this.#store.target!) : null',
       'null',
     ),

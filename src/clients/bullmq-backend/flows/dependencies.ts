@@ -68,7 +68,7 @@ export function dependencies(link: Link, linkTo: LinkTo, queueKey: string) {
   const resultOf = ({ result }: Child): string => result ?? 'null'
   const reasonOf = ({ reason }: Child): string => reason ?? ''
   const shown = (kind: Kind, page: Page): unknown => {
-    if (kind === 'processed') return byKey(page, child => parsed(resultOf(child)))
+    if (kind === 'processed') return byKey(page, child => parsed(resultOf(child), JSON.parse))
     return kind === 'ignored' ? byKey(page, reasonOf) : page.children.map(jobKeyOf)
   }
 
@@ -112,7 +112,7 @@ export function dependencies(link: Link, linkTo: LinkTo, queueKey: string) {
         cursor: '0',
         items: children.map(child => ({
           id: jobKeyOf(child),
-          ...(isDone && { v: parsed(resultOf(child)) }),
+          ...(isDone && { v: parsed(resultOf(child), JSON.parse) }),
         })),
         total,
         jobs: statuses.flatMap(status => (status === null ? [] : jobJsonOf(status, status.data!))),

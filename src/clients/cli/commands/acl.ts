@@ -2,11 +2,10 @@ import type { Command } from 'commander'
 import { commandLine } from '../../../shared/base/command-line.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { Acl } from '../../../shared/security/acl.ts'
 import { aclCommand } from '../../../shared/security/acl-commands.ts'
 import { adminOptions } from '../security/admin-options.ts'
 import type { RuleFlags } from '../security/rule-options.ts'
-import { aclsOf, aclsText, principalOf, ruleOptions } from '../security/rule-options.ts'
+import { aclsOf, aclsText, principalOf, ruleOptions, topicsOfQueuesIn } from '../security/rule-options.ts'
 import { inSession } from '../session.ts'
 
 export function acl(program: Command): void {
@@ -57,10 +56,12 @@ export function acl(program: Command): void {
       '\nExamples:\n  dmq acl remove billing --consume payments\n  dmq acl remove Role:analysts --all',
     )
     .action(async (principal: string, flags: RuleFlags & { all?: boolean }, command: Command) => {
-      const filters = flags.all
-        ? [{ principal }]
-        : someRules(principal, { group: [], transactionalId: [], ...flags }, command)
+      const named = { group: [], transactionalId: [], ...flags }
+      if (!flags.all) requireRules(principal, named, command)
       await inSession(command, async ({ client, print }) => {
+        const filters = flags.all
+          ? [{ principal }]
+          : aclsOf(principal, named, command, await topicsOfQueuesIn(client, flags))
         const { acls } = await client.call(routes.removeAcls, { body: { filters } })
         if (acls.length === 0)
           throw new RequestFailed(
@@ -89,16 +90,15 @@ export function acl(program: Command): void {
     )
 }
 
-function someRules(principal: string, flags: RuleFlags, command: Command): Acl[] {
-  const acls = aclsOf(principal, flags, command)
-  return acls.length > 0
-    ? acls
-    : command.error('error: which rules? Give --produce, --consume, or a resource with --operation')
+function requireRules(principal: string, flags: RuleFlags, command: Command): void {
+  if (aclsOf(principal, flags, command).length === 0)
+    command.error('error: which rules? Give --produce, --consume, or a resource with --operation')
 }
 
 export async function addRules(principal: string, flags: RuleFlags, command: Command): Promise<void> {
-  const body = { acls: someRules(principal, flags, command) }
+  requireRules(principal, flags, command)
   await inSession(command, async ({ client, print, note }) => {
+    const body = { acls: aclsOf(principal, flags, command, await topicsOfQueuesIn(client, flags)) }
     const { acls, warnings = [] } = await client.call(routes.addAcls, { body })
     // `dmq role create` is meant to name a new role.
     if (command.name() === 'add') for (const warning of warnings) note('UNKNOWN_PRINCIPAL', warning)

@@ -27,6 +27,7 @@ import { limitCommand, limitOptions, limitsIn } from './queue-limits.ts'
 import { purge } from './queue-purge.ts'
 import { receiveCommand } from './queue-receive.ts'
 import { redrive } from './queue-redrive.ts'
+import { replay } from './queue-replay.ts'
 
 export function queue(program: Command): void {
   const group = program
@@ -39,12 +40,14 @@ export function queue(program: Command): void {
   limitCommand(group)
   keyCommands(group)
   redrive(group)
+  replay(group)
   purge(group)
   receiveCommand(group)
   remove(group)
 }
 
 type CreateFlags = Omit<CreateQueueBody, 'name'> & {
+  readonly fromGroup?: string
   readonly lock?: number
   readonly history?: number
   readonly jobSize?: number
@@ -63,6 +66,7 @@ function create(group: Command): void {
     'crm --direct --rate 100/1m --max-running 5',
     'exports --direct --fair --rate-per-key 10/s',
     'invoices --topic orders --from latest',
+    `thumbnails --topic uploads --where 'type = "image"' --key-by tenant --fair`,
   )
     .option(
       '-p, --partitions <n>',
@@ -74,12 +78,20 @@ function create(group: Command): void {
       'of new topics (default: 3, or as many as there are brokers)',
       wholeNumber,
     )
-    .option('--topic <topic>', "the topic that holds its jobs (default: the queue's name)")
+    .option('--topic <topic>', "the topic whose records become its jobs (default: the queue's name)")
+    .option(
+      '--from <place>',
+      'the first record of a new queue: earliest (the default) or latest; in a direct queue also a time ago such as 7d, or a time in ISO 8601',
+    )
     .addOption(
-      new Option('--from <place>', 'latest: skip the existing records of the topic').choices([
-        'earliest',
-        'latest',
-      ]),
+      new Option('--from-group <group>', 'begin at the committed offsets of this consumer group').conflicts(
+        'from',
+      ),
+    )
+    .option('--where <comparisons>', "only the events that match become jobs; '' takes all")
+    .option(
+      '--key-by <field>',
+      "the field of an event's value that is the key of its job; '' takes the record's key",
     )
     .option(
       '--attempts <n>',
@@ -109,7 +121,10 @@ function create(group: Command): void {
       '--direct',
       'give each job a status, as results, priorities, flows and fairness need. Records of the topic become jobs; sent jobs do not enter it',
     )
-    .option('--no-direct', 'send jobs through the topic (the default)')
+    .option(
+      '--no-direct',
+      'send jobs through the topic (the default, unless it has --topic, --where or --key-by)',
+    )
     .option('--fair', "in a direct queue: keys share the workers' slots")
     .option('--no-fair', 'jobs begin in their order, whatever their keys (the default)')
     .option('--track', 'give each job a status, with its progress and result')
@@ -138,7 +153,9 @@ function create(group: Command): void {
           topic,
           partitions,
           replicationFactor,
-          from,
+          from: flags.fromGroup === undefined ? from : { group: flags.fromGroup },
+          where: flags.where,
+          keyBy: flags.keyBy,
           attempts,
           lockMs: flags.lock,
           backoff,
@@ -162,7 +179,7 @@ function create(group: Command): void {
             config: configTexts(topicConfig ?? {}),
           }).catch(unlessUnknownTopic)
         const created = await client.call(routes.createQueue, { body })
-        if (flags.direct === true && !created.createdTopics.includes(created.topic))
+        if (flags.direct === true && created.topic === name && !created.createdTopics.includes(created.topic))
           note(
             'QUEUE_IS_DIRECT',
             `consumer groups and other queues of the topic ${created.topic} see only what Kafka producers write there, and no job that is sent to this queue. ${commandLine('explain queue', [name])} names them`,

@@ -33,7 +33,12 @@ async function queuePartOf({ client }: Session, name: string): Promise<string | 
   const target = queueTopicOf({ name, config })
   if (target !== null) return `the jobs, results and repeating jobs of the queue on ${target}`
   if (config[TAKES_DEAD_LETTERS] === 'true') return 'the dead jobs of a queue'
-  return config[RETENTION_WAITS_FOR] ? `jobs of the queue ${config[RETENTION_WAITS_FOR]}` : null
+  if (config[RETENTION_WAITS_FOR]) return `jobs of the queue ${config[RETENTION_WAITS_FOR]}`
+  const { queues = [] } = (await client.call(routes.listQueues).catch(nullIfRefused)) ?? {}
+  const readers = queues.filter(({ topics, unread }) => unread !== undefined && topics.includes(name))
+  return readers.length === 0
+    ? null
+    : `the events of the queue ${readers.map(one => one.name).join(' and of ')}`
 }
 
 async function refusal({ client }: Session, name: string, part: string): Promise<FatalError> {

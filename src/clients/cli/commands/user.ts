@@ -8,6 +8,7 @@ import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { BodyOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { UserView } from '../../../shared/protocol/rest/security-schemas.ts'
+import type { Acl } from '../../../shared/security/acl.ts'
 import { USER } from '../../../shared/security/caller.ts'
 import { BUILT_IN_ROLES } from '../../../shared/security/roles.ts'
 import { FOREIGN_LOGINS } from '../../../shared/security/user.ts'
@@ -15,7 +16,7 @@ import { readPassword } from '../login/password-input.ts'
 import { adminOptions } from '../security/admin-options.ts'
 import { clientSettings, jobSettings, loginListener } from '../security/client-settings.ts'
 import type { RuleFlags } from '../security/rule-options.ts'
-import { aclsOf, aclsText, applicationOptions } from '../security/rule-options.ts'
+import { aclsOf, aclsText, applicationOptions, topicsOfQueuesIn } from '../security/rule-options.ts'
 import type { Session } from '../session.ts'
 import { inSession } from '../session.ts'
 import { sheet, table } from '../table.ts'
@@ -51,16 +52,19 @@ export function user(program: Command): void {
       "\nExamples:\n  dmq user create billing --produce 'bills.*' --consume orders\n  dmq user create mailer --work emails --send webhooks\n  dmq user create ada --password --role admin",
     )
     .action(async (name: string, flags: CreateFlags, command: Command) => {
-      const acls = aclsOf(`${USER}${name}`, flags, command)
+      const aclsWith = (topics?: ReadonlyMap<string, string>): Acl[] =>
+        aclsOf(`${USER}${name}`, flags, command, topics)
+      // Wrong options are told before a password is asked for.
+      aclsWith()
       const body = {
         name,
         roles: flags.role ?? [],
-        acls,
         ...(flags.secret ? await passwordOf(name, flags) : { secret: false }),
       }
-      await inSession(command, session =>
-        withSecret(session, client => client.call(routes.createUser, { body })),
-      )
+      await inSession(command, async session => {
+        const acls = aclsWith(await topicsOfQueuesIn(session.client, flags))
+        await withSecret(session, client => client.call(routes.createUser, { body: { ...body, acls } }))
+      })
     })
 
   passwordOptions(group.command('password <name>'))

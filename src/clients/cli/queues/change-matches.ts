@@ -6,6 +6,7 @@ import {
   type ChangeSums,
   changeAll,
   NOTHING_CHANGED,
+  unreadSentence,
 } from '../../../shared/protocol/rest/client/change-all.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -37,6 +38,7 @@ export async function changeMatches(session: Session, groupId: string, change: C
     const failure = asFailure(error)
     throw failure.reworded({ message: `${textOf(sums)}, and others may be left: ${failure.message}` })
   }
+  if (sums.unread > 0) note('EVENTS_UNREAD', unreadSentence(sums.unread))
   if (sums.mayMiscount) note('COUNT_UNCERTAIN', 'a leader has changed meanwhile, so the count may be off')
   const { stalled } = sums.staysDead
   if (stalled === null) return sums

@@ -4,6 +4,7 @@ import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { PHASES, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { ReasonCounts, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { whyStopped } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { sheet, table } from '../table.ts'
@@ -28,7 +29,7 @@ export function age(ms: number): string | null {
 }
 
 export const STATES_MEAN =
-  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones wait for their key, or for their children. Only tracked jobs are COMPLETED.'
+  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones wait for their key, or for their children. Only tracked jobs are COMPLETED. UNREAD events are no jobs yet.'
 
 function shownNameOf({ name, displayName = name }: QueueRow): string {
   return displayName
@@ -36,14 +37,22 @@ function shownNameOf({ name, displayName = name }: QueueRow): string {
 
 export function queuesText(queues: readonly QueueRow[]): string {
   if (queues.length === 0) return 'there are no queues'
+  const hasUnread = queues.some(({ unread = 0 }) => unread > 0)
   return table(
-    ['QUEUE', 'STATE', ...PHASES.map(phase => phase.toUpperCase()), 'OLDEST'],
+    [
+      'QUEUE',
+      'STATE',
+      ...PHASES.map(phase => phase.toUpperCase()),
+      ...(hasUnread ? ['UNREAD'] : []),
+      'OLDEST',
+    ],
     queues.map(queue => {
       const counts = queue.phases
       return [
         shownNameOf(queue),
         stateOf(queue),
         ...PHASES.map(phase => counts[phase]),
+        ...(hasUnread ? [queue.unread ?? null] : []),
         age(queue.oldestAvailableMs),
       ]
     }),
@@ -66,6 +75,7 @@ export function queueText(queue: QueueView): string {
     ['state', queue.heldUntil ? `held by a handler until ${timeText(queue.heldUntil)}` : stateOf(queue)],
     ['unfinished', queue.lag],
     ...phaseRows(queue),
+    ...subscriptionRows(queue),
     ...(schedule?.repeating
       ? [['repeating', `${schedule.repeating}, the next at ${timeText(schedule.nextRunAt ?? null)}`] as const]
       : []),
@@ -92,9 +102,39 @@ export function queueText(queue: QueueView): string {
   const holders = workers.map(({ name, protocol, running }) => [name, protocol, running])
   return [
     head,
-    queue.settings?.direct ? `Records of its topic that are not jobs yet:\n${jobs}` : jobs,
+    queue.unread !== undefined
+      ? eventsText(partitions)
+      : queue.settings?.direct
+        ? `Records of its topic that are not jobs yet:\n${jobs}`
+        : jobs,
     ...(holders.length === 0 ? [] : [table(['WORKER', 'PROTOCOL', 'RUNNING'], holders)]),
   ].join('\n\n')
+}
+
+function eventsText(partitions: QueueView['partitions']): string {
+  return table(
+    ['PARTITION', 'NEXT', 'END', 'UNREAD', 'OLDEST'],
+    partitions.map(one => [
+      `${one.topic}-${one.partition}`,
+      one.start,
+      one.end,
+      one.unread!,
+      age(one.oldestAvailableMs),
+    ]),
+  )
+}
+
+function subscriptionRows({ unread, subscription, settings }: QueueView): [string, string][] {
+  if (unread === undefined) return []
+  const replaying = subscription?.replaying ? `, ${subscription.replaying} of them by a replay` : ''
+  const stop = subscription && whyStopped(subscription)
+  const rows = {
+    unread: `${unread}${replaying}`,
+    'reads no more': stop,
+    where: settings?.where,
+    'key by': settings?.keyBy,
+  }
+  return Object.entries(rows).filter((row): row is [string, string] => Boolean(row[1]))
 }
 
 function phaseRows(queue: QueueView): [string, string][] {

@@ -1,4 +1,9 @@
 import { type Command, InvalidArgumentError } from 'commander'
+import { nullIfRefused } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { QUEUE_TOPIC } from '../../../shared/metadata/topic-config.ts'
+import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Acl, Operation, ResourceType } from '../../../shared/security/acl.ts'
 import { CLUSTER_NAME, EVERY, OPERATIONS, typeText } from '../../../shared/security/acl.ts'
 import { hostFault } from '../../../shared/security/acl-host.ts'
@@ -74,7 +79,12 @@ export function principalOf(text: string): string {
 }
 
 /** Returns the rules that the options stand for. */
-export function aclsOf(principal: string, flags: RuleFlags, command: Command): Acl[] {
+export function aclsOf(
+  principal: string,
+  flags: RuleFlags,
+  command: Command,
+  topicsOfQueues?: ReadonlyMap<string, string>,
+): Acl[] {
   const { produce = [], consume = [], topic = [], cluster, operation, deny, host = EVERY, literal } = flags
   const { send = [], work = [], manage = [] } = flags
   const { group = deny ? [] : undefined, transactionalId = deny ? [] : undefined } = flags
@@ -110,10 +120,34 @@ export function aclsOf(principal: string, flags: RuleFlags, command: Command): A
     ) ??
     applicationAcls(
       principal,
-      { produce, consume, send, work, manage, groups: group, transactionalIds: transactionalId },
+      {
+        produce,
+        consume,
+        send,
+        work,
+        manage,
+        topicsOfQueues,
+        groups: group,
+        transactionalIds: transactionalId,
+      },
       literal,
     )
   return rules.map(acl => ({ ...acl, host, permission: deny ? 'DENY' : 'ALLOW' }))
+}
+
+/** Resolves with the topics of the named queues. One that does not exist yet is taken to get the topic with its name. */
+export async function topicsOfQueuesIn(
+  client: RestClient,
+  { work = [], manage = [], deny }: RuleFlags,
+): Promise<Map<string, string>> {
+  const topics = new Map<string, string>()
+  // To deny one queue must not deny the others on its topic.
+  for (const queue of deny ? [] : new Set([...work, ...manage].filter(name => !name.endsWith(EVERY)))) {
+    const params = { name: scheduleNameOf(queue) }
+    const log = await client.call(routes.describeTopic, { params }).catch(nullIfRefused)
+    if (log?.config[QUEUE_TOPIC]) topics.set(queue, log.config[QUEUE_TOPIC])
+  }
+  return topics
 }
 
 export function aclsText(acls: readonly Acl[]): string {

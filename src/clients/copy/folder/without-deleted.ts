@@ -78,7 +78,9 @@ export class WithoutDeleted implements Source {
 
   async topics(isWanted: (name: string) => boolean, names: readonly string[]): ReturnType<Source['topics']> {
     const { topics, refused } = await this.#backup.topics(isWanted, names)
-    for (const topic of topics) this.#tellOf(topic)
+    // The parts of all queues are looked at, and only those of the wanted ones are missed.
+    for (const topic of topics)
+      if (isWanted(QueueParts.ownerOf(topic.name) ?? topic.name)) this.#tellOf(topic)
     return { topics: topics.filter(topic => !this.#topics.has(topicIdOf(topic))), refused }
   }
 

@@ -10,7 +10,7 @@ import type { Change, ChangeResult } from '../../../shared/protocol/rest/tracked
 import { CHILDREN, checked, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
 import { addOf, checkedJob } from '../job-lines.ts'
-import { parsed } from '../job-value.ts'
+import { type Codec, parsed } from '../job-value.ts'
 import { traceChildren } from '../tracing.ts'
 import type { Child, ChildList, NewChild } from '../types.ts'
 import { Reject, Retry } from '../verdicts.ts'
@@ -24,17 +24,22 @@ const PAGE = 500
 export function descendantsOf(
   parent: { readonly queue: string; readonly id: string },
   children: Iterable<NewChild>,
-  isLossy: boolean,
+  codec: Codec,
 ): Descendant[] {
   if (!CHILDREN.fits(children))
     throw invalid(`the children are ${shown(children)}; expected ${CHILDREN.expected}`)
   const all: Descendant[] = []
+  const formats = new Map([[parent.queue, codec.format]])
+  const codecOf = (queue: ChildQueue): Codec => {
+    if (typeof queue !== 'string' && queue.codec !== undefined) formats.set(queue.name, queue.codec.format)
+    return { ...codec, format: formats.get(nameOf(queue)) ?? 'json' }
+  }
   // Level by level, so a flow that contains itself ends at a limit, and not at the end of the stack.
   const families: { readonly children: Iterable<NewChild>; readonly under?: number }[] = [{ children }]
   for (const { children, under } of families)
     for (const child of children) {
       if (all.length > FLOW_LIMITS.jobs) break
-      const one = descendantOf(child, under === undefined ? parent.queue : all[under]!.queue, isLossy)
+      const one = descendantOf(child, under === undefined ? parent.queue : all[under]!.queue, codecOf)
       if (child.children !== undefined) families.push({ children: child.children, under: all.length })
       all.push(under === undefined ? one : { ...one, under })
     }
@@ -43,14 +48,25 @@ export function descendantsOf(
   return all
 }
 
-function descendantOf(child: NewChild, usualQueue: string, isLossy: boolean): Descendant {
+/** A queue of this library tells its format. */
+type ChildQueue = string | { readonly name: string; readonly codec?: Codec }
+
+function nameOf(queue: ChildQueue): string {
+  return typeof queue === 'string' ? queue : queue.name
+}
+
+function descendantOf(
+  child: NewChild,
+  usualQueue: string,
+  codecOf: (queue: ChildQueue) => Codec,
+): Descendant {
   if (typeof child !== 'object' || child === null || !('value' in child))
     throw invalid(`a child is ${shown(child)}; expected { queue, value }, with any options of send beside it`)
   const { queue = usualQueue, value, ifFailed, children: _, ...options } = checked('a child', child)
-  const job = checkedJob(value, options, isLossy, true)
+  const job = checkedJob(value, options, codecOf(queue), true)
   return {
     ...addOf(job),
-    queue: typeof queue === 'string' ? queue : queue.name,
+    queue: nameOf(queue),
     ...(ifFailed && { ifFailed }),
   }
 }
@@ -86,20 +102,20 @@ export class OwnChildren {
   readonly #calls: TrackedCalls
   readonly #queue: string
   readonly #status: JobStatus | undefined
-  readonly #isLossy: boolean
+  readonly #codec: Codec
   readonly #abort: AbortController
   /** A job that had none when it began has only those that its handler has added. */
   #mayHaveAny = false
 
   constructor(
     calls: TrackedCalls,
-    job: { readonly queue: string; readonly status: JobStatus | undefined; readonly isLossy: boolean },
+    job: { readonly queue: string; readonly status: JobStatus | undefined; readonly codec: Codec },
     abort: AbortController,
   ) {
     this.#calls = calls
     this.#queue = job.queue
     this.#status = job.status
-    this.#isLossy = job.isLossy
+    this.#codec = job.codec
     this.#abort = abort
   }
 
@@ -140,7 +156,7 @@ export class OwnChildren {
 
   #descendantsOf(children: Iterable<NewChild>): Descendant[] {
     if (this.#status?.position?.partition !== NO_PARTITION) throw this.#notDirect()
-    return descendantsOf({ queue: this.#queue, id: this.#attempt.id }, children, this.#isLossy)
+    return descendantsOf({ queue: this.#queue, id: this.#attempt.id }, children, this.#codec)
   }
 
   async #change(change: Change): Promise<ChangeResult> {

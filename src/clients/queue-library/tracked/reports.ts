@@ -11,7 +11,7 @@ import {
 import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { shown } from '../checks.ts'
 import { invalid, QueueError, textOf } from '../errors.ts'
-import { jsonOf } from '../job-value.ts'
+import { type Codec, contentOfValue, jsonIfAny, jsonOf } from '../job-value.ts'
 import type { Job } from '../types.ts'
 import type { Verdict } from '../verdicts.ts'
 import type { TrackedCalls } from './tracked-calls.ts'
@@ -38,15 +38,15 @@ export class Reports implements Reporting {
   readonly #calls: TrackedCalls
   readonly #job: { readonly id: string; readonly lock: number }
   readonly #report: (error: unknown) => void
-  readonly #isLossy: boolean
+  readonly #codec: Codec
 
   constructor(
-    { calls, isLossy }: { readonly calls: TrackedCalls; readonly isLossy: boolean },
+    { calls, codec }: { readonly calls: TrackedCalls; readonly codec: Codec },
     { id, lock }: JobStatus,
     report: (error: unknown) => void,
   ) {
     this.#calls = calls
-    this.#isLossy = isLossy
+    this.#codec = codec
     this.#job = { id, lock: lock! }
     this.#report = report
   }
@@ -55,7 +55,7 @@ export class Reports implements Reporting {
     this.#send(() => ({
       update: {
         ...this.#job,
-        progress: within('progress', jsonOf(value, this.#isLossy), TRACKED_LIMITS.progressLength),
+        progress: within('progress', jsonOf(value, this.#codec.isLossy), TRACKED_LIMITS.progressLength),
       },
     }))
 
@@ -66,7 +66,7 @@ export class Reports implements Reporting {
     })
 
   readonly update = (value: unknown): Promise<void> =>
-    this.#send(() => ({ update: { ...this.#job, value: jsonOf(value, this.#isLossy) } }))
+    this.#send(() => ({ update: { ...this.#job, value: contentOfValue(value, this.#codec) } }))
 
   #send(changeOf: () => Change): Promise<void> {
     const sending = (async () => void (await this.#calls.change(changeOf())))()
@@ -87,12 +87,12 @@ function within(what: string, text: string, lengthMax: number): string {
 /** `report` hears why a result cannot be stored. */
 export function verdictOf(
   returned: unknown,
-  queue: string,
+  { queue, codec }: { readonly queue: string; readonly codec: Codec },
   job: ReceivedJob,
   report: (error: unknown) => void,
 ): Verdict {
   try {
-    const json: string | undefined = JSON.stringify(returned)
+    const json = jsonIfAny(returned, codec.isLossy)
     if (json === undefined) return { type: 'accept' }
     const fault = resultFault(queue, json, job.resultBytesMax)
     if (fault !== null) throw new QueueError('MESSAGE_TOO_LARGE', fault)

@@ -3,10 +3,16 @@ import { timeText } from '../../../shared/base/time-text.ts'
 import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { hasSubscription, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FoundJob, OldestJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import { isAtLimit, stuckKeyMsOf, unusualDeadIn } from '../../../shared/protocol/rest/queue-counts.ts'
+import {
+  isAtLimit,
+  stuckKeyMsOf,
+  unusualDeadIn,
+  whyStopped,
+} from '../../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { withoutStack } from '../../../shared/protocol/rest/reason-groups.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
@@ -45,6 +51,8 @@ export function explainQueue(
     ...partlyPromoted(queue, known.image),
     ...limited(queue),
     ...limits(queue),
+    ...stoppedSubscription(queue),
+    ...deletedTopic(known),
   ]
   const findings = [
     ...queue.partitions
@@ -83,7 +91,7 @@ export function explainQueue(
 
 /** A lack of workers is a finding only when jobs are late. But who asks sooner should hear of it too. */
 function healthyText({ queue, whyUnknown }: KnownQueue): string {
-  const has = `queue ${shownName(queue)} has ${many(queue.lag, 'unfinished job')}`
+  const has = `queue ${shownName(queue)} has ${many(queue.lag - (queue.unread ?? 0), 'unfinished job')}${andUnread(queue)}`
   if (whyUnknown !== undefined)
     return `${has}, and nothing is known to hold it up. But its oldest jobs were not looked at: ${whyUnknown}`
   const isIdle = queue.available > 0 && queue.running === 0
@@ -134,7 +142,7 @@ function oldestJob(job: FoundJob, isSure: boolean, queue: QueueView): Finding {
 
 export function paused(queue: QueueRow): Finding[] {
   if (!queue.isPaused) return []
-  const what = `the queue ${shownName(queue)} is paused: it has ${many(queue.available, 'available job')}`
+  const what = `the queue ${shownName(queue)} is paused: it has ${many(queue.available, 'available job')}${andUnread(queue)}`
   return [finding('QUEUE_PAUSED', what, { remedy: command('queue resume', queue) })]
 }
 
@@ -274,6 +282,34 @@ function limits(queue: QueueView): Finding[] {
   return findings.slice(0, PARTITIONS_TOLD)
 }
 
+function andUnread({ unread = 0 }: QueueRow): string {
+  return unread === 0 ? '' : ` and ${many(unread, 'unread event')}`
+}
+
+export function stoppedSubscription(queue: QueueRow): Finding[] {
+  const { subscription, unread = 0 } = queue
+  const why = subscription && whyStopped(subscription)
+  if (why == null || unread === 0) return []
+  const remedies = {
+    dead: advice`fix their cause, then retry or drop them: ${command('queue redrive', queue)}`,
+    full: 'let its workers catch up, or raise the --memory of the leader of its schedule',
+    fault: 'it goes on by itself when that is fixed. Retention waits for it',
+  }
+  const what = `the queue ${shownName(queue)} makes no jobs of its ${many(unread, 'unread event')}: ${why}`
+  return [finding('SUBSCRIPTION_STOPPED', what, { remedy: remedies[subscription!.stoppedBy!] })]
+}
+
+function deletedTopic({ queue, image }: KnownQueue): Finding[] {
+  const topic = topicOfQueue(image, queue.name)
+  if (!hasSubscription(image, queue.name) || image.topic(topic) !== undefined) return []
+  const what = `the topic of the queue ${shownName(queue)} is deleted, and until it is back workers get no jobs`
+  return [
+    finding('SUBSCRIPTION_STOPPED', what, {
+      remedy: advice`restore it, or create it again: ${command('queue create', queue)}`,
+    }),
+  ]
+}
+
 export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
   const { available, running, oldestAvailableMs } = queue
   const name = shownName(queue)
@@ -286,7 +322,7 @@ export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
       : finding('WORKERS_BUSY', `its workers run ${many(running, 'job')}, and take no more`, {
           remedy: 'start more workers, or raise their concurrency',
         })
-  const what = `the queue ${name} is behind by ${durationText(oldestAvailableMs)}: it has ${many(available, 'available job')}`
+  const what = `the queue ${name} is behind by ${durationText(oldestAvailableMs)}: it has ${many(available, 'available job')}${andUnread(queue)}`
   return [finding('QUEUE_LAGS', what, { because: [why] })]
 }
 
@@ -422,7 +458,7 @@ function lost({ queue, image }: KnownQueue): Finding[] {
   if (queue.deleted === 0) return []
   const topic = queue.partitions.find(({ deleted }) => deleted > 0)!.topic
   const remedy =
-    image.topic(topic)?.config[RETENTION_WAITS_FOR] === queue.name
+    queue.unread !== undefined || image.topic(topic)?.config[RETENTION_WAITS_FOR] === queue.name
       ? `retention.ms waits for this queue. Look at retention.bytes and cleanup.policy of ${topic}, and at who deletes records`
       : advice`let retention wait for it: ${dmq('topic alter', [topic], { '-c': `${RETENTION_WAITS_FOR}=${queue.name}` })}`
   const what = `${many(queue.deleted, 'job')} of ${shownName(queue)} got lost: records were deleted before they were finished`
@@ -432,8 +468,20 @@ function lost({ queue, image }: KnownQueue): Finding[] {
 function retention({ queue, image, jobs, now }: KnownQueue): Finding[] {
   return queue.topics.flatMap(name => {
     const topic = image.topic(name)
-    if (topic?.config[RETENTION_WAITS_FOR] !== queue.name) return []
+    const isSubscribed = queue.unread !== undefined
+    if (topic === undefined || (!isSubscribed && topic.config[RETENTION_WAITS_FOR] !== queue.name)) return []
     const retentionMs = configNumber(image.configOf(topic, queue.coordinator), 'retention.ms')
+    const behind = queue.partitions.find(
+      ({ oldestAvailableMs }) => retentionMs >= 0 && oldestAvailableMs > retentionMs,
+    )
+    if (isSubscribed && behind !== undefined)
+      return finding(
+        'RETENTION_WAITS',
+        `retention of ${nameOf(behind)} waits at offset ${behind.start}: that event is unread and older than retention.ms, and the log grows`,
+        {
+          remedy: advice`let its workers catch up, or drop all unfinished jobs and unread events: ${command('queue purge', queue)}`,
+        },
+      )
     const old = jobs?.firstRecords.find(job => job.topic === name && now - (job.sentAt ?? now) > retentionMs)
     if (retentionMs < 0 || old === undefined) return []
     return finding(
@@ -447,7 +495,7 @@ function retention({ queue, image, jobs, now }: KnownQueue): Finding[] {
 /** A transaction that is open for a moment is no finding, so it is told only of a partition that has nothing else to hand out. */
 function transactions({ partitions }: QueueView): Finding[] {
   const held = partitions.filter(
-    ({ waitsForTransaction, available }) => waitsForTransaction && available === 0,
+    ({ waitsForTransaction, available, unread = 0 }) => waitsForTransaction && available + unread === 0,
   )
   if (held.length === 0) return []
   const names = held.slice(0, PARTITIONS_TOLD).map(nameOf).join(', ')

@@ -15,6 +15,7 @@ import {
   lateSchedule,
   partlyPromoted,
   paused,
+  stoppedSubscription,
   unwrittenLetters,
 } from './explain-queue.ts'
 import { type Finding, finding } from './finding.ts'
@@ -41,6 +42,7 @@ const TROUBLES: readonly Trouble[] = [
     find: queue =>
       queue.isPaused || hungJob(queue, QUEUE_LAG_MS).length > 0 ? [] : blockedForLong(queue, QUEUE_LAG_MS),
   },
+  { ofMany: 'make no jobs of their events', find: stoppedSubscription },
   { ofMany: 'are behind', find: queue => (queue.isPaused ? [] : lagging(queue, QUEUE_LAG_MS)) },
   { ofMany: 'have flows that wait for other queues', find: unsentFlows },
   {

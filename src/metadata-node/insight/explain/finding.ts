@@ -73,6 +73,7 @@ export type FindingCode =
   | 'JOBS_DEAD'
   | 'JOBS_LOST'
   | 'RETENTION_WAITS'
+  | 'SUBSCRIPTION_STOPPED'
   | 'SCHEDULE_LATE'
   | 'JOB_REFUSED'
   | 'TRANSACTION_OPEN'

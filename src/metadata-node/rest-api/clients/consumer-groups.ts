@@ -256,7 +256,7 @@ function partitionsOf(context: Context, named: string): TopicPartition[] {
 }
 
 /** Leaves out the offsets and assignments of topics that the caller may not know of. */
-async function groupOf(context: Context, groupId: string, caller: Caller): Promise<GroupAnswer> {
+export async function groupOf(context: Context, groupId: string, caller: Caller): Promise<GroupAnswer> {
   const group = await askCoordinator(
     context,
     coordinated(groupId),

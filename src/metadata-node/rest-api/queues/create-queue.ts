@@ -4,9 +4,9 @@ import { Answer } from '../../../shared/http/answer.ts'
 import { requireSupport, SERVED_FROM } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../../shared/metadata/internal-topics.ts'
-import { DIRECT, OF_BULLMQ, retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
-import { writesBy } from '../../../shared/protocol/rest/needs.ts'
+import { DIRECT, FROM, OF_BULLMQ, retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { QUEUE_TOPIC } from '../../../shared/metadata/topic-config.ts'
+import { needsOfTopicConfig } from '../../../shared/protocol/rest/needs.ts'
 import type {
   CreatedQueue,
   CreateQueueBody,
@@ -16,14 +16,17 @@ import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onJobs, onTopicOrCluster, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import type { Access } from '../../../shared/security/access.ts'
-import { type Need, onTopic } from '../../../shared/security/acl.ts'
+import { type Need, onGroup, onTopic } from '../../../shared/security/acl.ts'
+import type { Caller } from '../../../shared/security/caller.ts'
 import type { ServedQueue } from '../../controller/controller.ts'
 import type { Intent, Write } from '../../controller/proposer.ts'
 import { askAll, askStorage } from '../../node/storage-requests.ts'
+import { groupOf } from '../clients/consumer-groups.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { checkScheduleTarget } from '../topics/becomes-schedule.ts'
 import { unkeyedWriteOf } from '../write.ts'
 import { planQueue, type QueuePlan } from './queue-plan.ts'
+import { needsOfSelection } from './subscription-plan.ts'
 import { QUEUE_MS_MAX, queueOf, topicsOf } from './views.ts'
 
 type Creation = { readonly plan: QueuePlan; readonly isNew: boolean }
@@ -39,7 +42,7 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
   requireSupport(metadata.image.cluster, SERVED_FROM, 'queues need')
   const access = context.security.accessOf(call.caller)
   const planWith = (topics: readonly string[]): QueuePlan => {
-    const plan = planQueue(metadata.image, call.body, topics)
+    const plan = planQueue(metadata.image, call.body, topics, context.clock.epoch())
     requireAll(access, needsOf(access, plan))
     for (const { topicName, config } of plan.changedTopics)
       checkScheduleTarget(access, metadata.image, topicName, config)
@@ -53,7 +56,7 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
     if (plan.topic === served.topic && isDone(plan))
       return answerOf(metadata.image, name, { plan, isNew: false })
   }
-  const creating = create(context, call.body, planWith, unkeyedWriteOf(context, call)).finally(() =>
+  const creating = create(context, call, planWith, unkeyedWriteOf(context, call)).finally(() =>
     queueCreations.delete(name),
   )
   queueCreations.set(name, servedBy(creating))
@@ -66,22 +69,41 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
  */
 async function create(
   context: Context,
-  { name, from }: CreateQueueBody,
+  { body: { name, from }, caller }: { readonly body: CreateQueueBody; readonly caller: Caller },
   planWith: (topics: readonly string[]) => QueuePlan,
   write: Write,
 ): Promise<Creation & ServedQueue> {
   const { metadata } = context
   const topicsBefore = await topicsOf(context, name)
   const plan = planWith(topicsBefore)
+  if (typeof from === 'object' && FROM in plan.groupConfig)
+    await requireOffsets(context, caller, from.group, plan.topic)
   await carryOut(context, name, plan, null)
   if (plan.groupConfig[DIRECT] === 'true' && topicsBefore.length > 0) await requireNoConsumers(context, name)
   const { isNew } = await open(context, name, { version: metadata.image.version })
   await carryOut(context, name, plan, write)
 
-  const body = { version: metadata.image.version, topic: plan.topic, ...(from && { from }) }
+  const body = {
+    version: metadata.image.version,
+    topic: plan.topic,
+    ...(from === 'latest' && { from: 'latest' as const }),
+  }
   const { brokerId } = await open(context, name, body)
   await askAll(context, requestOf(routes.openQueue, { params: { groupId: name }, body }), brokerId)
   return { plan, isNew, topic: plan.topic, topics: topicsBefore.length > 0 ? topicsBefore : [plan.topic] }
+}
+
+/** A group with a misspelt name has committed nothing, and the queue would run all events of the topic again. */
+async function requireOffsets(context: Context, caller: Caller, group: string, topic: string): Promise<void> {
+  requireAll(context.security.accessOf(caller), [onGroup('DESCRIBE', group)])
+  const known = await groupOf(context, group, caller).catch(error =>
+    error instanceof DmqError && error.code === 'UNKNOWN_GROUP' ? null : Promise.reject(error),
+  )
+  if (known?.offsets.some(one => one.topic === topic)) return
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `from names the consumer group ${JSON.stringify(group)}, which ${known === null ? 'does not exist' : `has committed no offsets in ${topic}`}. dmq group list shows the groups`,
+  )
 }
 
 async function requireNoConsumers(context: Context, name: string): Promise<void> {
@@ -154,18 +176,21 @@ function neighbourOf(
 
 function needsOf(
   access: Access,
-  { topic, letterTopic, scheduleTopic, newTopics, changedTopics }: QueuePlan,
+  { topic, letterTopic, scheduleTopic, groupConfig, newTopics, changedTopics }: QueuePlan,
 ): Need[] {
   return [
     onJobs(access, 'READ', topic),
+    ...needsOfSelection(groupConfig, topic),
     ...(letterTopic === null ? [] : [onJobs(access, 'WRITE', letterTopic)]),
-    ...(newTopics.some(({ topicName }) => topicName === scheduleTopic)
-      ? [onJobs(access, 'WRITE', topic)]
-      : []),
+    ...newTopics
+      .filter(({ topicName }) => topicName === scheduleTopic)
+      .map(({ config = {} }) =>
+        QUEUE_TOPIC in config ? onTopic('READ', topic) : onJobs(access, 'WRITE', topic),
+      ),
     ...newTopics.map(({ topicName }) => onTopicOrCluster(access, 'CREATE', topicName)),
     ...[...newTopics, ...changedTopics]
       .filter(({ topicName }) => topicName === topic)
-      .flatMap(({ config }) => writesBy(config, SCHEDULE_TARGET)),
+      .flatMap(({ config }) => needsOfTopicConfig(config)),
     ...changedTopics.map(({ topicName }) => onTopic('ALTER_CONFIGS', topicName)),
   ]
 }

@@ -3,7 +3,12 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
-import { DELETIONS_ARE_RECORDED, supports } from '../../../shared/metadata/features.ts'
+import {
+  DELETIONS_ARE_RECORDED,
+  QUEUES_SUBSCRIBE,
+  requireSupport,
+  supports,
+} from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import {
@@ -15,14 +20,25 @@ import {
   queueLimitIn,
 } from '../../../shared/metadata/queue-limits.ts'
 import {
+  BESIDE_JOB_BYTES,
   scheduleNameOf,
   scheduleTargetOf,
   scheduleTopicConfig,
 } from '../../../shared/metadata/schedule-topic.ts'
-import { DIRECT, OF_BULLMQ, shareRulesFrom, TOPIC_IS_OLDER } from '../../../shared/metadata/share-config.ts'
+import {
+  DIRECT,
+  FROM,
+  KEY_BY,
+  OF_BULLMQ,
+  shareRulesFrom,
+  TOPIC_IS_OLDER,
+  WHERE,
+} from '../../../shared/metadata/share-config.ts'
+import { fromText } from '../../../shared/metadata/subscriptions.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import {
   configNumber,
+  QUEUE_TOPIC,
   RETENTION_WAITS_FOR,
   TAKES_DEAD_LETTERS,
 } from '../../../shared/metadata/topic-config.ts'
@@ -32,6 +48,7 @@ import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schema
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
 import { configOf } from '../topics/update-topic.ts'
+import { checkSelection, needsCursor, startOf } from './subscription-plan.ts'
 
 /** The topic's config `dmq.retention.wait.for` takes no longer name. */
 const NAME_LENGTH_MAX = 200
@@ -40,8 +57,6 @@ const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 const JOB_BYTES = 'max.message.bytes'
 /** Room for the headers that a dead letter has beyond its job. */
 const LETTER_EXTRA_BYTES = 16 * 1024
-/** Room for the headers of a job beside its value, and in the schedule for its status with all its failures. */
-const BESIDE_JOB_BYTES = { topic: 16 * 1024, schedule: 512 * 1024 }
 
 type Config = Readonly<Record<string, string>>
 
@@ -58,8 +73,15 @@ export type QueuePlan = {
 }
 
 /** Throws if the request is wrong, or contradicts what exists. `topics`: those from which the queue takes jobs already. */
-export function planQueue(image: Image, body: CreateQueueBody, topics: readonly string[]): QueuePlan {
-  const { name, topic = topics.includes(name) ? name : (topics[0] ?? name) } = body
+export function planQueue(
+  image: Image,
+  body: CreateQueueBody,
+  topics: readonly string[],
+  now: number,
+): QueuePlan {
+  const { name } = body
+  const ownLog = image.topic(scheduleNameOf(name))
+  const { topic = topics.includes(name) ? name : (topics[0] ?? (ownLog?.config[QUEUE_TOPIC] || name)) } = body
   checkNames(name, topic)
   checkTopic(image, name, topic, topics)
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
@@ -72,16 +94,36 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
     image.topic(scheduleNameOf(name)) === undefined &&
     Object.keys(before).length === 0 &&
     supports(image.cluster, DELETIONS_ARE_RECORDED)
-  const direct = body.direct === 'ifNew' ? isNew || undefined : body.direct
+  const isFresh = topics.length === 0 && Object.keys(before).length === 0
+  const maySubscribe = isFresh && supports(image.cluster, QUEUES_SUBSCRIBE)
+  const selects = Boolean(body.where || body.keyBy) || (isFresh && needsCursor(body.from))
+  if (selects) requireSupport(image.cluster, QUEUES_SUBSCRIBE, 'where, keyBy and this from need')
+  const isDirectByDefault = maySubscribe && (selects || topic !== name) && body.config?.[DIRECT] === undefined
+  const direct =
+    body.direct === 'ifNew' ? isNew || undefined : (body.direct ?? (isDirectByDefault || undefined))
   const asked = changesIn(before, givenConfig(image, body, direct))
   const pinned: readonly string[] = before[LIMITS_PINNED] === 'true' ? Object.values(LIMIT_CONFIGS) : []
   const keptLimits = pinned.filter(key => key in asked)
   const changes = Object.entries(asked).filter(([key]) => !keptLimits.includes(key))
-  const after: Config = { ...usualConfig(name, prefix), ...before, ...Object.fromEntries(changes) }
-  if ((after['dmq.share.tracked'] === 'true' || after[DIRECT] === 'true') && topic !== name)
+  const after: Record<string, string> = {
+    ...usualConfig(name, prefix),
+    ...before,
+    ...Object.fromEntries(changes),
+  }
+  if (maySubscribe && after[DIRECT] === 'true') after[FROM] = fromText(startOf(body, now), now)
+  const subscribes = FROM in after
+  checkSelection(after)
+  if (isFresh && !subscribes && needsCursor(body.from))
+    throw new DmqError('INVALID_REQUEST', 'from is neither earliest nor latest, which needs a direct queue')
+  if ((after['dmq.share.tracked'] === 'true' || after[DIRECT] === 'true') && topic !== name && !subscribes)
     throw new DmqError(
       'INVALID_CONFIG',
-      `the queue ${name} reads the topic ${topic}. Only the queue with the name of a topic can be direct, or track its jobs. Leave that setting out, and let the handler send a job to a direct queue`,
+      `the queue ${name} reads the topic ${topic}, and was not created as a direct queue. So it cannot be direct, or track its jobs. Create a new queue on that topic`,
+    )
+  if (subscribes && ownLog !== undefined && (ownLog.config[QUEUE_TOPIC] || name) !== topic)
+    throw new DmqError(
+      'TOPIC_ALREADY_EXISTS',
+      `${ownLog.name} is left from a queue with another topic than ${topic}. Delete it, or choose another name`,
     )
   const letterTopic = after[LETTER_TOPIC] || null
   if (letterTopic === topic || letterTopic?.startsWith(prefix) === false)
@@ -103,7 +145,8 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   const wanted: TopicRequest[] = []
   const add = (topicName: string, numPartitions: number, config: Config): void =>
     void wanted.push({ topicName, numPartitions, replicationFactor, allowOffline: true, config })
-  const given = withJobSize(configOf(body.topicConfig ?? {}) as Config, body, known?.config)
+  const ofTopic = configOf(body.topicConfig ?? {}) as Config
+  const given = withJobSize(ofTopic, body, known?.config)
   /** A job that the queue takes must also fit into its schedule and its dead letter. Neither limit is lowered: jobs may wait. */
   const roomIn = (topicName: string, extraBytes: number): Config => {
     const other = image.topic(topicName)
@@ -113,21 +156,26 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   }
   if (letterTopic !== null)
     add(letterTopic, 1, { [TAKES_DEAD_LETTERS]: 'true', ...roomIn(letterTopic, LETTER_EXTRA_BYTES) })
+  const isFurther = subscribes && topic !== name
   add(topic, partitions, {
-    // Retention waits for one group. A second queue on the topic does not take that from the first.
-    [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name,
-    ...given,
+    // Retention waits for one share group. A second queue on the topic does not take that from the first.
+    ...(!subscribes && { [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name }),
+    ...(isFurther ? ofTopic : given),
   })
-  const scheduleTopic = scheduleNameOf(topic)
+  const owner = subscribes ? name : topic
+  const scheduleTopic = scheduleNameOf(owner)
   const schedule = image.topic(scheduleTopic)
   add(scheduleTopic, 1, {
-    ...(schedule === undefined && scheduleTopicConfig(topic)),
+    ...(schedule === undefined && {
+      ...scheduleTopicConfig(owner),
+      ...(isFurther && { [QUEUE_TOPIC]: topic }),
+    }),
     ...roomIn(scheduleTopic, body.jobBytesMax === undefined ? 0 : BESIDE_JOB_BYTES.schedule),
   })
-  if (schedule !== undefined && scheduleTargetOf(schedule) !== topic)
+  if (schedule !== undefined && scheduleTargetOf(schedule) !== owner)
     throw new DmqError(
       'TOPIC_ALREADY_EXISTS',
-      `the scheduled jobs of ${topic} would wait in ${scheduleTopic}, but that topic exists and is not its schedule. Delete it, or choose another name`,
+      `the scheduled jobs of ${owner} would wait in ${scheduleTopic}, but that topic exists and is not its schedule. Delete it, or choose another name`,
     )
 
   return {
@@ -282,6 +330,8 @@ function givenConfig({ cluster }: Image, body: CreateQueueBody, direct?: boolean
     [LIMIT_CONFIGS.ratePerKey]: body.ratePerKey,
     [LIMIT_CONFIGS.maxJobsPerKey]: body.maxJobsPerKey,
     [FAIR]: body.fair,
+    [WHERE]: body.where?.trim(),
+    [KEY_BY]: body.keyBy?.trim(),
   }).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`] as const]))
   const twice = settings.find(([key]) => body.config?.[key] !== undefined)
   if (twice !== undefined)

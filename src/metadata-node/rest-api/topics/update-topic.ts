@@ -11,6 +11,7 @@ import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
 import { checkScheduleTarget } from './becomes-schedule.ts'
 import { checkBuckets } from './bucket.ts'
+import { configsAtPromotion } from './promotion.ts'
 import { topicText } from './texts.ts'
 
 export const handleUpdateTopic = metadataEndpoint(routes.updateTopic, async (context, call) => {
@@ -32,7 +33,8 @@ export const handleUpdateTopic = metadataEndpoint(routes.updateTopic, async (con
   const access = context.security.accessOf(call.caller)
   if (config !== undefined) {
     const update = checkScheduleTarget(access, context.metadata.image, name, configOf(config))
-    await topics.updateConfig(name, update, validateOnly ? null : write)
+    const ofPromotion = await configsAtPromotion(context, name, update)
+    await topics.updateConfig(name, { ...update, ...ofPromotion }, validateOnly ? null : write)
   }
   if (replicationFactor === undefined) return new TextParts(topicText(access, context.metadata.image, name))
 

@@ -12,6 +12,7 @@ import type { Image } from '../image.ts'
 import { checkOwnConfig } from '../own-config.ts'
 import { directFault, LIMIT_CONFIGS, queueLimitFault, queueLimitIn, switchFault } from '../queue-limits.ts'
 import { DIRECT } from '../share-config.ts'
+import { subscriptionFault } from '../subscriptions.ts'
 
 /**
  * Limited, since all of them are one row of the image, which is stored and sent in one piece. Since each queue has configs,
@@ -51,7 +52,11 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   const unfit = isChecked
     ? queueLimitFault(image, { name, config: after }, name, image.topic(name)?.rows.length ?? 0)
     : null
-  const fault = unfit ?? directFault(name, after) ?? switchFault(name, before, after)
+  const fault =
+    subscriptionFault(name, before, after) ??
+    unfit ??
+    directFault(name, after) ??
+    switchFault(name, before, after)
   if (fault !== null) return reject('INVALID_CONFIG', fault)
 
   // Sorted, so that all nodes hash the same state.

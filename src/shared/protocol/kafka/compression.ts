@@ -5,29 +5,35 @@ import { snappyBlocks, XERIAL } from './codecs/snappy-chunks.ts'
 import { BATCH_HEADER_BYTES, BATCH_LENGTH_END, checksumOf, codecOf } from './record-batch.ts'
 
 /** Largest size of a decompressed batch. Larger ones are not opened: a few bytes can claim to be very many. */
-const OPEN_BYTES_MAX = 32 * 1024 * 1024
+export const OPEN_BYTES_MAX = 32 * 1024 * 1024
 /** Node's default of 16 KiB makes zstd and gzip take two to four times the processor time for batches of a megabyte. */
 const PIECE_BYTES = 256 * 1024
-const HOW = { maxOutputLength: OPEN_BYTES_MAX, chunkSize: PIECE_BYTES }
 
 /** Functions that decompress, by codec. Each works in a thread of its own. */
-const OPEN = new Map<number, (bytes: Buffer) => Promise<Buffer>>([
-  [1, bytes => promisify(gunzip)(bytes, HOW)],
+const OPEN = new Map<number, (bytes: Buffer, bytesMax: number) => Promise<Buffer>>([
+  [1, (bytes, maxOutputLength) => promisify(gunzip)(bytes, { maxOutputLength, chunkSize: PIECE_BYTES })],
   [2, openSnappy],
   [3, openLz4],
-  [4, bytes => promisify(zstdDecompress)(bytes, HOW)],
+  [
+    4,
+    (bytes, maxOutputLength) => promisify(zstdDecompress)(bytes, { maxOutputLength, chunkSize: PIECE_BYTES }),
+  ],
 ])
 const CODEC_BITS = 7
 
 /** Returns the same batch with its records decompressed. Its checksum is not that of these bytes. */
-export async function decompressed(batch: Buffer): Promise<Buffer> {
+export function decompressed(batch: Buffer): Promise<Buffer> {
+  return decompressedUpTo(batch, OPEN_BYTES_MAX)
+}
+
+export async function decompressedUpTo(batch: Buffer, bytesMax: number): Promise<Buffer> {
   const codec = codecOf(batch)
   if (codec === 0) return batch
   const open = OPEN.get(codec)
   if (open === undefined) throw new Error(`no client compresses with codec ${codec}`)
   const header = Buffer.from(batch.subarray(0, BATCH_HEADER_BYTES))
   header.writeInt16BE(header.readInt16BE(21) & ~CODEC_BITS, 21)
-  return Buffer.concat([header, await open(batch.subarray(BATCH_HEADER_BYTES))])
+  return Buffer.concat([header, await open(batch.subarray(BATCH_HEADER_BYTES), bytesMax)])
 }
 
 /** Codecs by the names that `compression.type` has for them. */
@@ -79,23 +85,27 @@ async function packSnappy(records: Buffer): Promise<Buffer> {
   ])
 }
 
-/** Each piece is a job for the threads that also write to the disk. Clients make pieces of 32 KiB, so the largest batch has a quarter of these. */
-const XERIAL_PIECES_MAX = 4_096
+/** Each piece is a job for the threads that also write to the disk. Clients make pieces of 32 KiB, so the largest batch has a quarter of the pieces that it may. */
+const XERIAL_PIECE_BYTES = 8 * 1024
 
-async function openSnappy(bytes: Buffer): Promise<Buffer> {
+async function openSnappy(bytes: Buffer, bytesMax: number): Promise<Buffer> {
+  const piecesMax = bytesMax / XERIAL_PIECE_BYTES
   const pieces = snappyBlocks(bytes)
-    .take(XERIAL_PIECES_MAX + 1)
+    .take(piecesMax + 1)
     .toArray()
-  if (pieces.length > XERIAL_PIECES_MAX)
-    throw new Error(`a batch of records has more than ${XERIAL_PIECES_MAX} compressed pieces`)
-  checkSize(pieces.reduce((sum, piece) => sum + snappyBytes(piece), 0))
+  if (pieces.length > piecesMax)
+    throw new Error(`a batch of records has more than ${piecesMax} compressed pieces`)
+  checkSize(
+    pieces.reduce((sum, piece) => sum + snappyBytes(piece), 0),
+    bytesMax,
+  )
   // The package is loaded when it is first needed: few nodes open records.
   const { uncompress } = await import('snappy')
   return Buffer.concat(await Promise.all(pieces.map(piece => uncompress(piece) as Promise<Buffer>)))
 }
 
-async function openLz4(bytes: Buffer): Promise<Buffer> {
-  checkSize(lz4BytesMax(bytes))
+async function openLz4(bytes: Buffer, bytesMax: number): Promise<Buffer> {
+  checkSize(lz4BytesMax(bytes), bytesMax)
   const { decompressFrame } = await import('lz4-napi')
   return decompressFrame(bytes)
 }
@@ -119,7 +129,7 @@ function lz4BytesMax(frame: Buffer): number {
   return blocks * blockBytes
 }
 
-function checkSize(bytes: number): void {
-  if (bytes <= OPEN_BYTES_MAX) return
-  throw new Error(`a batch of records would come to ${bytes} bytes; at most ${OPEN_BYTES_MAX} are opened`)
+function checkSize(bytes: number, bytesMax: number): void {
+  if (bytes <= bytesMax) return
+  throw new Error(`a batch of records would come to ${bytes} bytes; at most ${bytesMax} are opened`)
 }

@@ -36,9 +36,10 @@ const DyingJobs = Type.Object({
 })
 export type DyingJobs = Static<typeof DyingJobs>
 
+/** `cursor`: by partition, the offset from which on a subscription has yet to read. Its share group says nothing then. */
 export const describeQueue = idempotent(
   'queue-describe',
-  Subject,
+  Type.Object({ ...subject, cursor: Type.Optional(Type.Array(Offset)) }),
   Type.Object({
     ...Type.Pick(QueueView, ['coordinator', 'isCoordinatorFull', 'workers', 'partitions']).properties,
     dyingJobs: Type.Optional(Type.Array(DyingJobs)),

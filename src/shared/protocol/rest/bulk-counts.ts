@@ -51,6 +51,7 @@ export function previewOf(
     tally[phase] = Math.max(0, (counts[phase] ?? 0) - (leftOut[phase] ?? 0))
     spared += leftOut[phase] ?? 0
   }
+  if (action !== 'retry' && tally.available !== undefined) tally.available += queue.unread ?? 0
   if (action !== 'purge') return { tally, spared }
   if (phases.includes('dead')) {
     const dead = (counts.dead ?? queue.dying) - (queue.dyingWithoutLeader ?? 0)

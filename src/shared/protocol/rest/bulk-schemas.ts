@@ -75,6 +75,9 @@ export const ChangedJobs = Type.Object({
   cancelled: Type.Optional(
     count('cancelled jobs, which a retry leaves out. Only a retry by its id revives one'),
   ),
+  unread: Type.Optional(
+    count('events that are no jobs yet. Those that match the filter are skipped, and are in no other count'),
+  ),
   left: Type.Optional(count('how many jobs with a status are still to be looked at')),
   mayMiscount: flag(
     'true: a leader has changed since the first request, so the sum of the counts may be off',

@@ -30,3 +30,8 @@ export const INTAKE_WORKER = '(the intake of the direct queue)'
 
 /** `dmq explain` names a key with so many jobs behind its first. */
 export const BLOCKED_MIN = 100
+
+/** A direct queue reads no more of its topic while so many of those jobs could run. So the backlog of a topic takes no memory. */
+export const READY_MAX = 1_000
+/** So many more may wait for their keys, so that the events behind those are reached. */
+export const PASSED_MAX = 100_000

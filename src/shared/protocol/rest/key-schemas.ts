@@ -5,7 +5,7 @@ import { KEY_LIMITS } from '../../base/queue-ranges.ts'
 import { closed, Nullable } from './fields.ts'
 import { count, flag, nonEmpty, object, oneOf, positive, text, whole } from './job-fields.ts'
 import { NameQuery } from './named-path.ts'
-import { recordContent } from './record-schemas.ts'
+import { Base64, recordContent } from './record-schemas.ts'
 import { KEY_STOPS } from './tracked-limits.ts'
 
 const limit = (description: string, maximum: number) =>
@@ -37,7 +37,7 @@ export const KeySettings = Type.Object(
 export type KeySettings = Static<typeof KeySettings>
 
 export const SetKeyBody = object('what is left out stays', {
-  key: Key,
+  key: Type.Union([Key, Base64]),
   isPaused: flag('true: none of its jobs begins. false also ends the hold of a handler'),
   ...KeySettings.properties,
   resets: flag('true: its earlier weight and limits are dropped'),

@@ -1,3 +1,4 @@
+import { QUEUE_TOPIC, SCHEDULE_TARGET } from '../../metadata/topic-config.ts'
 import type { Access } from '../../security/access.ts'
 import type { Need, Operation } from '../../security/acl.ts'
 import { onCluster, onGroup, onTopic, onTransaction } from '../../security/acl.ts'
@@ -77,12 +78,16 @@ export function topicOrClusterRight(operation: Operation): Restriction {
   )
 }
 
-/** A config that names a topic to which the cluster will write needs the right to write there. */
-export function writesBy(config: unknown, key: string): Need[] {
+/** A schedule writes to its target and a queue reads its topic, in the name of whoever sets that config. */
+export function needsOfTopicConfig(config: unknown): Need[] {
+  return [...onTopicIn(config, SCHEDULE_TARGET, 'WRITE'), ...onTopicIn(config, QUEUE_TOPIC, 'READ')]
+}
+
+export function onTopicIn(config: unknown, key: string, operation: 'READ' | 'WRITE'): Need[] {
   const given = typeof config === 'object' ? (config as Record<string, unknown> | null)?.[key] : undefined
   // Numbers and booleans are taken as text, and spaces around a value are dropped.
   const topic = given == null || typeof given === 'object' ? '' : String(given).trim()
-  return topic === '' ? [] : [onTopic('WRITE', topic)]
+  return topic === '' ? [] : [onTopic(operation, topic)]
 }
 
 /** Returns the name of a group, a transactional id or a user, which may be in the query. */

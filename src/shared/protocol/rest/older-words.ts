@@ -48,7 +48,7 @@ export function phasesOfRecords(partitions: readonly JobCounts[]): PhaseCounts {
 /** `dying`: the dead jobs that wait for their dead letters. `lettersOfDying`: those of them whose dead letters have just been written. */
 export function olderCountsOf(
   phases: PhaseCounts,
-  { dying, lettersOfDying = 0 }: Pick<QueueRow, 'dying' | 'lettersOfDying'>,
+  { dying, lettersOfDying = 0, unread = 0 }: Pick<QueueRow, 'dying' | 'lettersOfDying' | 'unread'>,
 ): Pick<QueueRow, JobState | 'lag' | 'dead' | 'lettersOfDying'> {
   const { available, running, retrying, blocked, dead } = phases
   return {
@@ -57,7 +57,7 @@ export function olderCountsOf(
     waiting: retrying,
     blocked,
     dying,
-    lag: available + running + retrying + blocked + dying,
+    lag: available + running + retrying + blocked + dying + unread,
     dead: dead === null ? null : dead - dying + lettersOfDying,
     lettersOfDying,
   }

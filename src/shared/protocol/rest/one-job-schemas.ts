@@ -153,7 +153,7 @@ export const OutcomesQuery = Type.Object(
   {
     ...NameQuery.properties,
     jobs: Type.String({
-      pattern: `^\\d{1,7}:\\d{1,15}(,\\d{1,7}:\\d{1,15}){0,${OUTCOMES_MAX - 1}}$`,
+      pattern: `^(-1|\\d{1,7}):\\d{1,15}(,(-1|\\d{1,7}):\\d{1,15}){0,${OUTCOMES_MAX - 1}}$`,
       description: `up to ${OUTCOMES_MAX} positions, such as 0:250,0:251`,
     }),
     since: Type.Optional(

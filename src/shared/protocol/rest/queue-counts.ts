@@ -1,7 +1,13 @@
 import type { Phase } from './job-phases.ts'
 import { PHASES } from './job-phases.ts'
 import type { ReasonCounts, Redriven } from './letter-schemas.ts'
-import type { JobCounts, PhaseCounts, QueuePartition, QueueRow } from './queue-view-schemas.ts'
+import type {
+  JobCounts,
+  PhaseCounts,
+  QueuePartition,
+  QueueRow,
+  SubscriptionView,
+} from './queue-view-schemas.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
 type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
@@ -61,6 +67,12 @@ export function isAtLimit({ limitedBy, tracked, available }: QueueRow): boolean 
   return limitedBy != null || (tracked?.windowMax !== undefined && available > 0)
 }
 
+/** Null: it reads, or pauses only since enough jobs wait. */
+export function whyStopped({ stoppedBy, fault }: SubscriptionView): string | null {
+  if (stoppedBy === 'dead') return 'it has too many dead jobs'
+  return stoppedBy === 'full' ? 'its node has no room for more jobs' : fault
+}
+
 /** Only a direct queue knows whether a key with a long backlog moves. */
 export function stuckKeyMsOf({ ofStatuses, oldestBlockedMs = 0 }: QueueRow): number {
   return Math.min(oldestBlockedMs, ofStatuses?.keys?.stuckMs ?? oldestBlockedMs)
@@ -81,12 +93,13 @@ export function figuresOf(
   | 'deleted'
   | 'finished'
   | 'failed'
+  | 'unread'
   | Age
 > {
   const { unsent = 0, limitedUntil = null } = tracked ?? {}
   const { oldestAvailableMs = 0, direct, keys } = ofStatuses ?? {}
   const { dying = 0, finished = 0, failed = 0 } = direct ?? {}
-  const sum = (name: keyof JobCounts | 'finished' | 'failed'): number =>
+  const sum = (name: keyof JobCounts | 'finished' | 'failed' | 'unread'): number =>
     partitions.reduce((all, one) => all + (one[name] ?? 0), 0)
   const oldest = (name: Age): number => partitions.reduce((most, one) => Math.max(most, one[name] ?? 0), 0)
   return {
@@ -96,6 +109,7 @@ export function figuresOf(
       partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? direct?.letterFault ?? null,
     dying: sum('dying') + dying,
     deleted: sum('deleted'),
+    ...(partitions.some(({ unread }) => unread !== undefined) && { unread: sum('unread') }),
     finished: sum('finished') + finished,
     failed: sum('failed') + failed,
     limitedBy:

@@ -13,16 +13,21 @@ import { TRACKED_LIMITS } from './tracked-limits.ts'
 
 const Name = Type.String({ minLength: 1, maxLength: 1_000 })
 const Config = MapOf(ConfigValue, { keyLengthMax: 200, entriesMax: 100 })
-const From = oneOf(
-  ['earliest', 'latest'],
-  'latest: skip the existing records of the topic. Left out: earliest',
-)
+const From = Type.Union([Type.String({ maxLength: 100 }), Type.Object({ group: Name }, closed)], {
+  description:
+    'the first record of a new queue: earliest or latest. A direct queue also takes a time ago such as 7d, a time in ISO 8601, or the committed offsets of a consumer group. Left out: earliest',
+})
+const OfEvents = (description: string) => Type.Optional(Type.String({ maxLength: 1_000, description }))
 
 export const CreateQueueBody = Type.Object(
   {
     name: Type.String({ ...Name, description: '1 to 200 of a-z A-Z 0-9 . _ -' }),
     topic: Type.Optional(
-      Type.String({ ...Name, description: 'left out: the one that the queue has, or else its name' }),
+      Type.String({
+        ...Name,
+        description:
+          'the topic whose records become its jobs. Left out: the one that the queue has, or else its name',
+      }),
     ),
     partitions: Type.Optional(
       positive(
@@ -38,6 +43,8 @@ export const CreateQueueBody = Type.Object(
       }),
     ),
     from: Type.Optional(From),
+    where: OfEvents('only the events that match become jobs, such as type = "uploaded". Empty: all'),
+    keyBy: OfEvents("the field of an event's value that is the key of its job. Empty: the record's key"),
     attempts: Type.Optional(
       positive('the maximum attempts before a job goes to the dead-letter queue. Left out: 5', 1_000),
     ),
@@ -63,7 +70,7 @@ export const CreateQueueBody = Type.Object(
     direct: Type.Optional(
       Type.Union([Type.Boolean(), Type.Literal('ifNew')], {
         description:
-          "true: the leader of its schedule hands out the jobs, which takes two commits for each. All are tracked, and Kafka's consumers do not see those that are added there. It needs metadata.version 20. ifNew: only if the cluster has that, and neither the queue nor its topic exists",
+          "true: the leader of its schedule hands out the jobs, which takes two commits for each. All are tracked, and Kafka's consumers do not see those that are added there. It needs metadata.version 20. ifNew: only if the cluster has that, and neither the queue nor its topic exists. Left out: true for a new queue with another topic, where or keyBy",
       }),
     ),
     isBullmq: flag(
@@ -124,10 +131,44 @@ export type CreatedQueue = Static<typeof CreatedQueue>
 export const OpenQueueBody = Type.Object({
   version: Version,
   topic: Type.Optional(Type.String({ description: 'left out: only asks whether there may be such a group' })),
-  from: Type.Optional(From),
+  from: Type.Optional(Type.Enum(['earliest', 'latest'])),
 })
 export type OpenQueueBody = Static<typeof OpenQueueBody>
 export const OpenedQueue = Type.Object({ isNew: Type.Boolean(), version: Version })
+
+const Place = (description: string) =>
+  Type.Union(
+    [
+      Type.String({ maxLength: 100 }),
+      Type.Record(
+        Type.String({ pattern: '^\\d{1,7}$' }),
+        Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }),
+        closed,
+      ),
+    ],
+    { description },
+  )
+export const ReplayBody = Type.Object(
+  {
+    from: Place(
+      'earliest, a time ago such as 2h, a time in ISO 8601, or offsets by partition. With offsets, only their partitions are read',
+    ),
+    to: Type.Optional(
+      Place('the first event that is left out. Left out: the first that the queue has not read yet'),
+    ),
+    requestId: Type.Optional(
+      Type.String({ maxLength: 100, description: 'a repeat with the same one begins no second replay' }),
+    ),
+    dryRun: flag('true: it only counts'),
+  },
+  closed,
+)
+export type ReplayBody = Static<typeof ReplayBody>
+export const Replayed = Type.Object({
+  events: Type.Integer({
+    description: 'the offsets that are read again. Aborted records and those that `where` skips give no job',
+  }),
+})
 
 const Database = described(Id, 'the `connection.db` of the program')
 export const ClaimDatabaseBody = Type.Object({ db: Database }, closed)

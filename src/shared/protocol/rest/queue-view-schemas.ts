@@ -14,13 +14,16 @@ const counts = {
   waiting: count('jobs in a backoff'),
   blocked: count('jobs that wait for their key, or for their children'),
   dying: count('dead jobs whose letters are not written yet'),
-  lag: count('all of these'),
+  lag: count('all of these, and the unread events'),
   deleted: count('jobs that retention, compaction or DeleteRecords removed unfinished, since the last purge'),
-  oldestAvailableMs: count('the age of the oldest available job; 0: there is none'),
+  oldestAvailableMs: count('the age of the oldest available job or unread event; 0: there is none'),
 }
 export type JobCounts = Record<keyof typeof counts, number>
 
 const limitsAndTotals = {
+  unread: Type.Optional(
+    count('events that a subscription has yet to make jobs of, or to skip. Left out: the queue has none'),
+  ),
   limitedBy: Type.Optional(
     Nullable(
       oneOf(
@@ -169,6 +172,21 @@ export const StatusCounts = Type.Object(
 )
 export type StatusCounts = Static<typeof StatusCounts>
 
+export const SubscriptionView = Type.Object(
+  {
+    replaying: count('those of the unread events that a replay reads again'),
+    stoppedBy: Nullable(
+      oneOf(
+        ['dead', 'full', 'fault'],
+        'why it reads no more: the queue has too many dead jobs, its node has no room, or see fault',
+      ),
+    ),
+    fault: Nullable(Type.String({ description: 'what it waits for, such as the schema registry' })),
+  },
+  { description: 'left out: the queue has no subscription, or its leader does not answer' },
+)
+export type SubscriptionView = Static<typeof SubscriptionView>
+
 export const QueueRow = Type.Object({
   name: Type.String({ description: 'the name of the queue' }),
   displayName: Type.Optional(
@@ -179,6 +197,7 @@ export const QueueRow = Type.Object({
   isBullmq: flag("true: BullMQ decides on attempts and backoffs, and the queue's own do not apply"),
   phases: PhaseCounts,
   ofStatuses: Type.Optional(StatusCounts),
+  subscription: Type.Optional(SubscriptionView),
   coordinator: Type.Integer({ description: 'the id of the broker that coordinates its share group' }),
   topics: Type.Array(Type.String(), { description: 'the topics that hold its jobs' }),
   isPaused: Type.Boolean({ description: 'true: workers get no jobs until the queue is resumed' }),
@@ -193,7 +212,9 @@ export const QueueRow = Type.Object({
   dead: Nullable(count('dead jobs that were not redriven yet, but for those in `dying`; null: not known')),
   usualDead: Type.Optional(count('up to this number of dead jobs raise no alert; left out: 0')),
   startable: Type.Optional(
-    count('available jobs that the limits of the queue would let begin now, if there were enough workers'),
+    count(
+      'available jobs and unread events that the limits of the queue would let begin now, if there were enough workers',
+    ),
   ),
   lettersOfDying: Type.Optional(
     count('jobs that are in both `dying` and `dead`, since their dead letters have just been written'),
@@ -268,6 +289,10 @@ export const QueueView = Type.Object({
         areLimitsPinned: flag('true: creating the queue again changes none of its limits'),
         track: flag('true: every job is tracked, at the latest when a worker takes it'),
         direct: flag('true: the leader of its schedule hands out the jobs'),
+        where: Type.Optional(Type.String({ description: 'only the events that match become jobs' })),
+        keyBy: Type.Optional(
+          Type.String({ description: 'the field of an event that is the key of its job' }),
+        ),
         historyMax: Type.Optional(
           Type.Integer({ description: 'how many completed tracked jobs are kept, and how many failed ones' }),
         ),

@@ -79,11 +79,11 @@ export const RecordsQuery = Type.Object(
 export type RecordsQuery = Static<typeof RecordsQuery>
 
 /** Content of a key, value or header. Bytes that are valid UTF-8 are sent as text, others as `{ "base64": "..." }`. Null: there is no content. */
-export const Content = Type.Union([
-  Type.String(),
-  Type.Object({ base64: Type.String({ description: 'bytes that are not valid UTF-8, in Base64' }) }, closed),
-  Type.Null(),
-])
+export const Base64 = Type.Object(
+  { base64: Type.String({ description: 'bytes that are not valid UTF-8, in Base64' }) },
+  closed,
+)
+export const Content = Type.Union([Type.String(), Base64, Type.Null()])
 export type Content = Static<typeof Content>
 
 const header = {

@@ -33,7 +33,7 @@ export function needsOfChanges(access: Access, queue: string, body: Unchecked['b
 }
 
 export function needsOfKind(access: Access, queue: string, kind: Kind): Need[] {
-  if (kind === 'work') return [onGroup('READ', queue), onTopic('READ', queue)]
+  if (kind === 'work') return [onGroup('READ', queue), onTopic('READ', access.topicOfQueue(queue))]
   if (kind === 'operate') return [onStatuses(access, 'READ', queue), onStatuses(access, 'WRITE', queue)]
   const write = onTopic('WRITE', scheduleNameOf(queue))
   const onlyWrites =

@@ -54,14 +54,21 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
         tracked: undefined,
         ofStatuses: undefined,
         startable: undefined,
+        unread: undefined,
+        subscription: undefined,
       }
   return {
     ...row,
-    ...(ofStatuses?.flows && { ofStatuses: { ...ofStatuses, flows: visibleFlows(ofStatuses.flows, sees) } }),
+    ...(ofStatuses?.flows && {
+      ofStatuses: {
+        ...ofStatuses,
+        flows: visibleFlows(ofStatuses.flows, queue => sees(access.topicOfQueue(queue))),
+      },
+    }),
     ...(!seesTopics && figures),
     ...(!seesLetters && { letterTopic: null }),
     ...(!seesSchedule && { schedule: null }),
-    ...olderCountsOf(phases, figures),
+    ...olderCountsOf(phases, { ...figures, unread: figures.unread ?? 0 }),
     phases,
   }
 }
@@ -77,7 +84,7 @@ function visibleFlows(flows: FlowCounts, sees: (queue: string) => boolean): Flow
 export function visibleRelatives(access: Access, all: readonly Relative[]): Relative[] {
   return all.map(({ queue, ids, ...facts }) => ({
     ...facts,
-    queue: queue !== null && access.sees(onTopic('DESCRIBE', queue)) ? queue : null,
+    queue: queue !== null && access.sees(onTopic('DESCRIBE', access.topicOfQueue(queue))) ? queue : null,
     ids: queue !== null && access.sees(onTopic('READ', scheduleNameOf(queue))) ? ids : [],
   }))
 }

@@ -1,6 +1,7 @@
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { RETENTION_CONFIGS, retentionCountsArrival } from '../../../shared/metadata/retention-config.ts'
+import { subscriptionsTo } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import type { Kept } from '../../records/kept.ts'
@@ -24,7 +25,7 @@ export type RetentionParts = {
   readonly isCopying: () => boolean
   /** {@link PeerRecords.startOf} */
   readonly startOf: (brokerId: number, held: HeldPartition) => Promise<number | null>
-  /** Resolves with a function that returns the first offset that a share group has not finished; 0: that is not known. */
+  /** Resolves with a function that returns the first offset that a subscription or this share group still needs; 0: that is not known. */
   readonly unfinishedFrom: (held: LocalPartition, group: string) => Promise<() => number>
 }
 
@@ -89,19 +90,20 @@ export class Retention {
         ? before.get(topic.id) !== rules
         : topic.modifiedAt > topic.createdAt
       if (!held.replica.isLeader || held.end === held.start || (topics === 'changed' && !hasChanged)) continue
-      const group = config[RETENTION_WAITS_FOR] ?? ''
+      const named = config[RETENTION_WAITS_FOR] ?? ''
+      const group = named !== '' || subscriptionsTo(image, topic.name).length > 0 ? named : null
       if (held.tier !== null) {
         deleting.push(this.#deleteInBothTiers(held, held.tier, config, group))
         continue
       }
       const from = this.#keptFrom(held, config)
       if (from <= held.start) continue
-      deleting.push(group === '' ? held.deleteBefore(from) : this.#deleteFinished(held, config, group))
+      deleting.push(group === null ? held.deleteBefore(from) : this.#deleteFinished(held, config, group))
     }
     await Promise.all(deleting)
   }
 
-  /** Deletes for their age only records that the group has finished. `retention.bytes` does not wait: the disk would fill up. */
+  /** Deletes for their age only records that the group and all subscriptions have finished with. `retention.bytes` does not wait: the disk would fill up. */
   async #deleteFinished(held: HeldPartition, config: Topic['config'], group: string): Promise<void> {
     const { leaderEpoch } = held
     const startOf = await this.#parts.unfinishedFrom(held, group)
@@ -115,13 +117,13 @@ export class Retention {
     held: HeldPartition,
     tier: TieredPartition,
     config: Topic['config'],
-    group: string,
+    group: string | null,
   ): Promise<void> {
     const { leaderEpoch } = held
     if (!isDeleting(config)) return
     const kept = this.#keptBy(config)
     let from = await tier.logStartFor(kept)
-    if (group !== '' && from > held.start) {
+    if (group !== null && from > held.start) {
       const bySize = await tier.logStartFor({ ...kept, since: Number.NEGATIVE_INFINITY })
       from = Math.max(bySize, Math.min(from, (await this.#parts.unfinishedFrom(held, group))()))
     }

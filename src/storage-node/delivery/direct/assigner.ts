@@ -28,6 +28,7 @@ import { viewOf } from '../job-store/reads/views.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
 import { hashOf } from '../schedule/tracked-keys.ts'
+import type { Subscription } from '../subscription/subscription.ts'
 import { receiptText, trackedReceipt } from '../workers/receipt.ts'
 import type { HeldLocks } from './held-locks.ts'
 import type { Intake } from './intake.ts'
@@ -56,6 +57,7 @@ export type AssignerParts = {
   readonly store: Store
   readonly locks: HeldLocks
   readonly intake: Intake
+  readonly subscription: Subscription
   readonly times: () => JobTimes
   /** Returns how many jobs each worker wants that waits at another node. */
   readonly wantedElsewhere: () => number[]
@@ -240,7 +242,12 @@ export class Assigner {
       const limit = suspectLimitOf(status, store.rules)
       if (limit !== null && roomFor(limit, suspects) === 0) continue
 
-      const offering = transaction.run(own => this.#offer(own, asker, status))
+      // A handler that has stored another value has decoded the event itself.
+      const isRetryOfUndecoded = status.undecoded && status.failures !== undefined && status.revision === 0
+      const offering =
+        isRetryOfUndecoded && !(await this.#parts.subscription.decodeAgain(transaction, status))
+          ? 'cannotRun'
+          : transaction.run(own => this.#offer(own, asker, status))
       const offered = offering instanceof Promise ? await offering : offering
       if (offered === 'refused') return
       jobs.delete(status)

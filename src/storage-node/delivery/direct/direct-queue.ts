@@ -16,6 +16,8 @@ import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { LOOK_MS, type Routine } from '../schedule/routine.ts'
 import type { DeadLetters } from '../shares/dead-letters.ts'
 import { IdleWorkers } from '../shares/idle-workers.ts'
+import { Subscription, type SubscriptionParts } from '../subscription/subscription.ts'
+import { TopicBarriers } from '../subscription/topic-barriers.ts'
 import { Departures } from '../workers/departures.ts'
 import { Assigner, type TakeRequest } from './assigner.ts'
 import { DirectLetters } from './direct-letters.ts'
@@ -25,15 +27,16 @@ import { countRunnable } from './next-jobs.ts'
 import { RemoteWorkers } from './remote-workers.ts'
 import { countOutcomes } from './statistics.ts'
 
-/** So long a worker that does not wait lets the intake look at the topic. */
+/** So long a worker that does not wait lets the queue look at its topic. */
 const INTAKE_MS = 2_000
 
 type Asked = Pick<TakeRequest, 'take' | 'call' | 'omitsHeaders'>
 
-export type DirectParts = Pick<IntakeParts, 'leaders' | 'receiver' | 'freeCapacity'> & {
-  readonly letters: DeadLetters
-  readonly times: () => JobTimes
-}
+export type DirectParts = Pick<IntakeParts, 'leaders' | 'receiver'> &
+  SubscriptionParts & {
+    readonly letters: DeadLetters
+    readonly times: () => JobTimes
+  }
 
 /** `wakes`: the node at which the worker waits; -1: none. `left`: only a worker at this node has it, and waits here for a second at most. */
 export type Taking = Omit<RequestIn<typeof takeJobs>, 'topicId'> & { readonly left?: EndSignal }
@@ -41,6 +44,8 @@ export type Taking = Omit<RequestIn<typeof takeJobs>, 'topicId'> & { readonly le
 /** What the leader of a schedule does for a direct queue. It also ends the locks and writes the letters of one that is no longer direct. */
 export class DirectQueue {
   readonly intake: Intake
+  readonly subscription: Subscription
+  readonly barriers: TopicBarriers
   readonly letters: DirectLetters
   readonly locks: HeldLocks
   readonly #store: Store
@@ -69,11 +74,17 @@ export class DirectQueue {
       await hashOldKeys(store)
       void this.#assigning.run()
     })
-    this.intake = new Intake({ ...parts, store, hasWorkers: () => this.#assigner.hasRequests })
+    const barriers = new TopicBarriers(store, async () =>
+      store.rules.subscription === null ? null : ((await this.subscription.cursor.known())?.next ?? []),
+    )
+    this.barriers = barriers
+    this.subscription = new Subscription(store, barriers, parts)
+    this.intake = new Intake({ ...parts, store, barriers, hasWorkers: () => this.#assigner.hasRequests })
     this.#assigner = new Assigner({
       store,
       locks: this.locks,
       intake: this.intake,
+      subscription: this.subscription,
       times: parts.times,
       hashOldKeys: () => void this.#hashing.run(),
       wantedElsewhere: () => this.#remote.wanted(),
@@ -111,7 +122,8 @@ export class DirectQueue {
     const { clock, timeouts } = store.broker
     const now = clock.monotonic()
     if (this.#departures.hasLeftSince('', take.worker, now - taking.ageMs)) return 'isOver'
-    const looking = this.intake.want()
+    const isSubscribed = store.rules.subscription !== null
+    const looking = isSubscribed ? null : this.intake.want()
     if (waitMs > 0) this.#idle.waits(take.worker, now + waitMs)
     this.#remote.forget(take.worker)
     if (wakes >= 0) this.#remote.wakeLater(wakes)
@@ -121,9 +133,9 @@ export class DirectQueue {
       taken !== 'isOver' &&
       taken.jobs.length + taken.heldMs + waitMs === 0 &&
       take.max > 0 &&
-      looking !== null
+      (isSubscribed || looking !== null)
     ) {
-      await within(looking, timeoutOf(clock, INTAKE_MS), timeouts, undefined)
+      await within(looking ?? this.subscription.look(), timeoutOf(clock, INTAKE_MS), timeouts, undefined)
       taken = await this.#takeOnce(taking, false)
     }
     if (taken === 'isOver') return taken
@@ -152,7 +164,7 @@ export class DirectQueue {
   /** Has this transaction lock jobs, or the next one if it is full. The caller waits for their commit. */
   takeWith(transaction: OpenTransaction, asked: Asked): Promise<Taken> {
     const { asker, served } = this.#newRequest(asked, false)
-    void this.intake.want()
+    if (this.#store.rules.subscription === null) void this.intake.want()
     this.#add(transaction, asker)
     return served
   }
@@ -240,6 +252,7 @@ export class DirectQueue {
     if (this.locks.size + this.locks.droppedCount > 0) this.#expiry.runWithin(LOOK_MS)
     this.letters.written()
     this.intake.written()
+    this.subscription.written()
     this.#wakeIfRunnable(counters.direct ?? NO_DIRECT_STATE, now)
   }
 

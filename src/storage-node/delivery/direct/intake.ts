@@ -4,7 +4,7 @@ import { LOCK_MS_MAX } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { Beginning } from '../../../shared/protocol/peers/tracked-messages.ts'
-import { INTAKE_WORKER } from '../../../shared/protocol/rest/job-limits.ts'
+import { INTAKE_WORKER, PASSED_MAX, READY_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
@@ -20,16 +20,12 @@ import { beginningAt, runHeaderAmong } from '../job-store/job-record.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
 import type { Routine } from '../schedule/routine.ts'
+import { type End, type Entry, IntakeRow } from '../subscription/intake-row.ts'
+import type { TopicBarriers } from '../subscription/topic-barriers.ts'
 import { type Acknowledgement, askFinished, type JobPosition, type Leaders } from '../workers/leaders.ts'
 import type { Receiver } from '../workers/receiver.ts'
-import { type End, type Entry, IntakeRow } from './intake-row.ts'
 import { findLost, type Lost, reopenLost } from './lost-jobs.ts'
-import { TopicBarriers } from './topic-barriers.ts'
 
-/** It pauses while so many of its jobs could run. So the backlog of a topic takes no memory. */
-export const TAKEN_IN_MAX = 1_000
-/** So many more may wait for their keys, so that the records behind those are reached. */
-const PASSED_MAX = 100_000
 const AT_ONCE = 200
 const WAIT_MS = 5_000
 const RETRY_MS = 250
@@ -40,7 +36,7 @@ const SETTLE_MS = 30_000
 
 export type IntakeParts = {
   readonly store: Store
-
+  readonly barriers: TopicBarriers
   readonly leaders: () => Leaders
   readonly receiver: () => Receiver
   readonly freeCapacity: (rows: number) => Promise<void>
@@ -48,7 +44,7 @@ export type IntakeParts = {
 }
 
 /**
- * The only worker of a direct queue's share group. It gives each record a status, and accepts the record when that is committed. The
+ * For a direct queue without a subscription: one that was switched, or stored before level 22. It is the only worker of its share group. It gives each record a status, and accepts the record when that is committed. The
  * same commit names the record, so that it is passed over if it comes again, also when its job has finished and is gone by then.
  */
 export class Intake {
@@ -75,7 +71,7 @@ export class Intake {
 
   constructor(parts: IntakeParts) {
     this.#parts = parts
-    this.barriers = new TopicBarriers(parts.store)
+    this.barriers = parts.barriers
     this.routine = parts.store.routine(parts.store.broker.clock, () => this.#run())
     // An earlier leader may have left records locked.
     if (parts.store.rowOf('intake') !== undefined) this.routine.runWithin(0)
@@ -112,7 +108,7 @@ export class Intake {
   get #capacity(): number {
     const { table, keys } = this.#parts.store
     const passed = Math.min(PASSED_MAX, keys.lanes?.sums.stoppedTakenIn ?? 0)
-    return TAKEN_IN_MAX + passed - table.countMarked('ready', MARKS.takenIn)
+    return READY_MAX + passed - table.countMarked('ready', MARKS.takenIn)
   }
 
   /** Resolves with a test for the records that have had their statuses. */
@@ -156,6 +152,7 @@ export class Intake {
     const { schedule, broker } = store
     this.#state = 'busy'
     for (let waitMs = 0; schedule.isOurs && !this.#left.aborted && store.target !== undefined; ) {
+      if (store.rules.subscription !== null) break
       const { target } = store
       if (target.id !== this.#topicId) this.#lost = null
       this.#topicId = target.id
@@ -189,7 +186,7 @@ export class Intake {
     const group = store.queue
     const row = await this.#load()
     const away = [...rows.keys()].filter(partition => !this.#hasLeader(target, partition))
-    const lost = this.#lost?.isWhole ? this.#lost : await findLost(store, target, away, row, TAKEN_IN_MAX)
+    const lost = this.#lost?.isWhole ? this.#lost : await findLost(store, target, away, row, READY_MAX)
     if (lost === UNKNOWN) return false
     this.#lost = lost
     // With this row, each later leader knows that it has to do the same.

@@ -12,7 +12,7 @@ import type { Delivery } from '../shares/delivery.ts'
 import { inShares } from '../shares/in-shares.ts'
 import { reopenRecord } from '../shares/reopen-record.ts'
 import type { SharePartitionLeader } from '../shares/share-partition-leader.ts'
-import type { IntakeRow } from './intake-row.ts'
+import type { IntakeRow } from '../subscription/intake-row.ts'
 
 type LostRecords = TopicIdPartition & OffsetRange
 /** `round`: the last one that the group knows. `isWhole` false: a partition had no leader, and may have lost jobs. */

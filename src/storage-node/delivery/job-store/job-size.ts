@@ -1,5 +1,6 @@
 import type { Image } from '../../../shared/metadata/image.ts'
-import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { BESIDE_JOB_BYTES, scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { RUN_BYTES } from './own-headers.ts'
@@ -12,7 +13,10 @@ export function jobBytesMaxOf({ image, brokerId }: View, queue: string): number 
     const topic = image.topic(name)
     return configNumber(topic === undefined ? {} : image.configOf(topic, brokerId), 'max.message.bytes')
   }
-  return Math.max(0, Math.min(limitOf(queue), limitOf(scheduleNameOf(queue))) - RUN_BYTES)
+  const ofSchedule = limitOf(scheduleNameOf(queue))
+  // The topic of another name is not the queue's own, and its limit is not raised with that of the schedule.
+  const raised = topicOfQueue(image, queue) === queue ? 0 : ofSchedule - BESIDE_JOB_BYTES.schedule
+  return Math.max(0, Math.min(Math.max(limitOf(queue), raised), ofSchedule) - RUN_BYTES)
 }
 
 /** A queue for small jobs still takes a result that lies in the status of its job. */

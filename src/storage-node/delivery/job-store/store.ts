@@ -3,6 +3,7 @@ import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -66,6 +67,9 @@ type Facts = {
 export class Store {
   /** Of the workers' rate limit, which only their requests name. */
   lastFullWindow: { readonly max: number; readonly ms: number; readonly end: number } | null = null
+  /** True: its subscription knows of unread events, so the queue is not drained. `owesDrained`: it would have been. */
+  isBehind = false
+  owesDrained = false
   readonly broker: Broker
   readonly schedule: ScheduleLeader
   readonly keys = new Keys(this)
@@ -114,7 +118,7 @@ export class Store {
       image,
       version: image.version,
       queue,
-      target: image.topic(queue),
+      target: image.topic(topicOfQueue(image, queue)),
       rules: shareRulesOf(image.cluster, queue),
       batchBytesMax,
       jobBytesMax: jobBytesMaxOf(clusterView, queue),
@@ -367,6 +371,13 @@ export class Store {
     const isCommitted = await (schedule.held.end === since ? this.#sharedProof() : schedule.committed())
     if (!isCommitted || !schedule.isOurs) throw new NotLeaderOrNotReady()
     return result
+  }
+
+  /** For a subscription that has read all. Its last events may have given no job. */
+  async tellIfDrained(): Promise<void> {
+    if (!this.owesDrained) return
+    this.owesDrained = false
+    await this.write(transaction => transaction.tellIfDrained())
   }
 
   /** Throws unless this node still leads, and all that it has written is committed. */

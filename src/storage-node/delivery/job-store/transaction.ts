@@ -366,6 +366,13 @@ export class Transaction extends Reader {
     return this.#events.push(event) - 1
   }
 
+  tellIfDrained(): void {
+    const { store } = this
+    if (!isDrained(store, this.#statuses)) return
+    store.owesDrained = store.isBehind
+    if (!store.isBehind) this.emit({ event: 'drained' })
+  }
+
   // Its end.
 
   /** `listener` is called when this is appended, or has failed. */
@@ -383,7 +390,7 @@ export class Transaction extends Reader {
     const statuses = this.#statuses
     const hasFinished =
       this.counters.completed + this.counters.failed > this.#before.completed + this.#before.failed
-    if (hasFinished && isDrained(store, statuses)) this.emit({ event: 'drained' })
+    if (hasFinished) this.tellIfDrained()
     const base = store.schedule.held.end
     const events = this.#events.map(one =>
       one.resultAt === undefined ? one : { ...one, resultAt: offsetAt(one.resultAt, base) },

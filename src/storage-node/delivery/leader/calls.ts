@@ -13,6 +13,7 @@ import { setKey } from '../job-store/keys/key-rows.ts'
 import { listKeys, viewOfKey } from '../job-store/keys/key-views.ts'
 import { listStatuses } from '../job-store/reads/phases.ts'
 import { eventsAfter, read } from '../job-store/reads/views.ts'
+import { replay, skipUnread } from '../subscription/operations.ts'
 import { changeJobs, rowsOf } from './change-jobs.ts'
 import type { JobLeader } from './job-leader.ts'
 
@@ -112,13 +113,22 @@ export const LEADER_CALLS = {
     }),
   ),
 
+  // About the subscription.
+  wake: call(messages.wakeSubscription, async ({ direct }) => {
+    void direct.subscription.look()
+    return true
+  }),
+  cursor: call(messages.showCursor, ({ direct }) => direct.subscription.committed()),
+  skipUnread: call(messages.skipUnread, ({ direct }, { filter }) => skipUnread(direct.subscription, filter)),
+  replay: call(messages.replayEvents, ({ direct }, { body }) => replay(direct.subscription, body)),
+
   // The leaders of other queues, about flows.
   carryFlows: call(
     messages.carryFlows,
     async ({ flows, direct, freeCapacity }, request) => {
       const rows = request.items.reduce((sum, item) => sum + (item.type === 'add' ? rowsOf(item.jobs) : 0), 0)
       if (rows > 0) await freeCapacity(rows)
-      if (rows > 0) await direct.intake.barriers.raise()
+      if (rows > 0) await direct.barriers.raise()
       return flows.inbox.take(request)
     },
     { ...ONCE, slots: 'flowCarry' },

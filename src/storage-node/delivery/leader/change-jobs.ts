@@ -33,7 +33,7 @@ export async function changeJobs(
   const { changes } = body
   const rows = changes.reduce((sum, change) => sum + rowsOfChange(change), 0)
   if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rowsThatMayFit(leader, changes))
-  const raising = changes.some(({ add }) => add?.key != null) && direct.intake.barriers.raise()
+  const raising = changes.some(({ add }) => add?.key != null) && direct.barriers.raise()
   if (raising) await raising
   const capacity = flows.keyCapacity.isNeededBy(changes)
     ? await flows.keyCapacity.take({ body, faults })

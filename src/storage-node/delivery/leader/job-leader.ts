@@ -131,6 +131,7 @@ export class JobLeader {
   }
 
   metadataChanged(): void {
+    this.direct.subscription.metadataChanged()
     const before = this.#rules
     this.#rules = this.store.rules
     if (before === this.#rules) return

@@ -1,8 +1,11 @@
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { addDueRuns } from '../job-store/changes/record-jobs.ts'
+import { CANNOT_COMMIT } from '../job-store/promotion.ts'
 import { Markers } from '../schedule/markers.ts'
+import { unlessNotReady } from '../schedule/not-ready.ts'
 import { RepeatingJobs } from '../schedule/repeating-jobs.ts'
-import { Rounds } from '../schedule/rounds.ts'
+import { type DueRun, Rounds } from '../schedule/rounds.ts'
 import { LOOK_MS, Routine } from '../schedule/routine.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import { type TargetParts, TargetWriter } from '../schedule/target-writer.ts'
@@ -44,7 +47,13 @@ export class LedSchedule {
     this.unique = new UniqueJobs(schedule, this.markers, row => this.tracked.store.statusAt(row))
     this.repeating = new RepeatingJobs(schedule, () => this.#roundEnd)
     const writer = new TargetWriter(broker, target)
-    this.rounds = new Rounds({ broker, schedule, writer, repeating: this.repeating })
+    this.rounds = new Rounds({
+      broker,
+      schedule,
+      writer,
+      repeating: this.repeating,
+      addRuns: runs => this.#addRuns(runs),
+    })
     this.#deliveries = new Routine(
       broker.expiryClock,
       () => this.#deliverAll(),
@@ -65,13 +74,25 @@ export class LedSchedule {
     return this.#tracked
   }
 
-  /** Null: it has never had a tracked job. */
+  /** Null: it has never had a tracked job, and its queue has no subscription. */
   get trackedIfAny(): JobLeader | null {
-    return this.schedule.isLoaded && this.schedule.tracked.table.size > 0 ? this.tracked : null
+    const { isLoaded, tracked, isSubscribed } = this.schedule
+    return isLoaded && (tracked.table.size > 0 || isSubscribed) ? this.tracked : null
   }
 
   metadataChanged(): void {
-    this.#tracked?.metadataChanged()
+    const leader = this.#tracked ?? (this.schedule.isOurs ? this.trackedIfAny : null)
+    leader?.metadataChanged()
+  }
+
+  async #addRuns(runs: readonly DueRun[]): Promise<string | null> {
+    const { store, direct, freeCapacity } = this.tracked
+    const adding = async (): Promise<string | null> => {
+      await freeCapacity(runs.length)
+      if (runs.some(({ record }) => record.key !== null)) await direct.barriers.raise()
+      return addDueRuns(store, runs)
+    }
+    return unlessNotReady(adding(), CANNOT_COMMIT)
   }
 
   stop(): void {

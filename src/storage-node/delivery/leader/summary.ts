@@ -10,6 +10,8 @@ import type { JobLeader } from './job-leader.ts'
 export async function summaryOf(leader: JobLeader): Promise<Summary> {
   const { store, history } = leader
   const { table } = store
+  // Read before the jobs, so that an event which becomes one meanwhile is counted twice, and not never.
+  const cursor = await leader.direct.subscription.facts()
   const counts = await countsOf(store)
   const ofStatuses = await statusCountsOf(store)
   const limitedUntil = await unlessNotReady(fullUntil(store), null)
@@ -22,6 +24,7 @@ export async function summaryOf(leader: JobLeader): Promise<Summary> {
     unsent: table.count('ready') + table.count('prioritized'),
     nextDueAt: table.first('delayed')?.sortKey ?? null,
     limitedUntil,
+    ...(cursor && { cursor }),
     ...(windowMax !== undefined && { windowMax }),
     ...(droppedEarly && { droppedEarly }),
     ofStatuses: { ...ofStatuses, ...(direct && { direct: direct.counts }), ...(flows && { flows }) },

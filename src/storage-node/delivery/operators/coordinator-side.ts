@@ -4,6 +4,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
 import { isRedriveGroup, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { DyingJobs, GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
@@ -76,19 +77,20 @@ export class CoordinatorSide {
   }
 
   /** Returns every partition of the group's topics, in their order. */
-  #sharesOf(groups: ShareGroups, { group, topic }: Subject): Share[] {
+  #sharesOf(groups: ShareGroups, { group, topic, cursor }: Subject): Share[] {
     const { image } = this.#broker.clusterView
     const kept = groups.group(group)
     if (kept === undefined && topic === undefined) throw unknownQueue(group)
     const ids = new Set(kept?.shares.values().map(({ key }) => key.topicId))
     const begun = [...ids].flatMap(id => image.topicById(id)?.name ?? []).sort()
     // A topic that was deleted and created again has no state before its first fetch.
-    const names = topic !== undefined ? [topic] : begun.length > 0 ? begun : [group]
+    const isOwn = begun.length === 0 || hasSubscription(image, group)
+    const names = topic !== undefined ? [topic] : isOwn ? [topicOfQueue(image, group)] : begun
     const topics = names.flatMap(name => image.topic(name) ?? [])
     return topics.flatMap(({ id: topicId, name, rows }) =>
       Array.from(rows, (_, partition) => {
         const key = { group, topicId, partition }
-        const state = groups.share(key)?.state
+        const state = cursor === undefined ? groups.share(key)?.state : stateAt(cursor[partition] ?? 0)
         return { ...key, topic: name, next: state?.progress.nextOffset ?? null, state: state ?? NO_JOBS }
       }),
     )
@@ -328,6 +330,11 @@ export class CoordinatorSide {
     const others = census.running.filter(job => !isLockOfJob(job)).length
     return { ...partition, running: partition.running - others, lag: partition.lag - others }
   }
+}
+
+/** A subscription has met all records before its cursor, and none of them is unfinished in the topic. */
+function stateAt(nextOffset: number): ShareState {
+  return new ShareState({ progress: { ...NO_PROGRESS, nextOffset }, ranges: [] })
 }
 
 /** Returns what is left of a peek that has paused at an offset. Its `offsets` rise, and lie before all records that the group has not met. */

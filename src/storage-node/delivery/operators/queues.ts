@@ -74,8 +74,8 @@ export class Queues {
       .filter(id => !isRedriveGroup(id))
   }
 
-  describeTopics(group: string): Promise<ResponseIn<typeof messages.describeQueue>> {
-    return this.#ask(messages.describeQueue, { group })
+  describeTopics(group: string, cursor?: number[]): Promise<ResponseIn<typeof messages.describeQueue>> {
+    return this.#ask(messages.describeQueue, { group, cursor })
   }
 
   /** Counts the dead letters that were not redriven yet. Null: that is not known now. */

@@ -3,6 +3,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Cancelled, ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
@@ -34,6 +35,7 @@ export async function cancelDelayed(
 
 export type ScheduleFacts = Pick<QueueRow, 'schedule' | 'tracked' | 'ofStatuses'> & {
   readonly direct?: Summary['direct']
+  readonly cursor?: Summary['cursor']
   /** Left out: it has not answered. */
   readonly leader?: Pick<ShownSchedule, 'end'>
 }
@@ -45,7 +47,8 @@ export async function scheduleOf(
   topics: readonly string[],
 ): Promise<ScheduleFacts> {
   const { image } = broker.clusterView
-  const target = topics.find(
+  const owners = hasSubscription(image, queue) ? [queue] : topics
+  const target = owners.find(
     one => scheduleTargetOf(image.topic(scheduleNameOf(one)) ?? { config: {} }) === one,
   )
   if (target === undefined) return { schedule: null }
@@ -73,12 +76,13 @@ export async function scheduleOf(
     isFull,
   }
   if (summary === null || target !== queue) return { schedule, leader: { end } }
-  const { ofStatuses, direct, ...tracked } = summary
+  const { ofStatuses, direct, cursor, ...tracked } = summary
   return {
     schedule,
     leader: { end },
     tracked,
     ...(ofStatuses && { ofStatuses }),
     ...(direct && { direct }),
+    ...(cursor && { cursor }),
   }
 }

@@ -18,7 +18,7 @@ import {
   repeatNameIn,
   stateIn,
 } from './own-records.ts'
-import { runIdOf } from './run-id.ts'
+import { runIdOf, runIdOfRun } from './run-id.ts'
 import type { ScheduleLeader, TableEntry } from './schedule-leader.ts'
 
 const ROUND_JOBS = 4_000
@@ -101,6 +101,6 @@ function jobOf({ id, stored, state }: StoredJob, bytesMax: number): KeyAndValue 
 /** The run of a repeating job has its name as its id. Two jobs with one name may be due at once, and their runs must differ. */
 function runOf(stored: ReadRecord, { nextAt: dueAt, queue = '' }: RepeatState): KeyAndValue {
   const name = repeatNameIn(stored.key!)
-  const runId = `${name}@${new Date(dueAt).toISOString()}${isSharedRepeatKey(stored.key!) ? `@${queue}` : ''}`
+  const runId = `${runIdOfRun(name, dueAt)}${isSharedRepeatKey(stored.key!) ? `@${queue}` : ''}`
   return deliveredForm({ ...stored, key: name }, { runId, dueAt })
 }

@@ -1,3 +1,4 @@
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { StatusTable } from '../../queues/table/status-table.ts'
@@ -46,6 +47,9 @@ async function checkEach<Job extends Delivered & Holder>(
 ): Promise<Map<Job, FinishedResult>> {
   const results = new Map<Job, FinishedResult>(jobs.map(job => [job, UNKNOWN]))
   const target = clusterView.image.topic(targetName)
+  // A subscription finishes no records, so there only the status tells.
+  for (const job of jobs)
+    if (hasSubscription(clusterView.image, job.queue ?? targetName)) results.set(job, 'finished')
   if (target === undefined) return results
   // The target may have been created again, with fewer partitions. A job of a direct queue has only its status.
   for (const job of jobs) if (target.rows[job.partition] === undefined) results.set(job, 'finished')

@@ -32,7 +32,7 @@ export type MarkerState = Omit<UniqueState, 'kind'> &
     readonly reopensBy?: number | undefined
     /** It is what stays of a repeating job that was stopped, and these are its further runs that may be unfinished. */
     readonly earlier?: readonly Delivered[] | undefined
-    /** That job was paused. If it has had no run, the partition is -1. */
+    /** That job was paused. If it has had no run, the offset is -1. */
     readonly isPaused?: true | undefined
   }
 

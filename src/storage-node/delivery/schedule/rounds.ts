@@ -1,4 +1,5 @@
 import { assert } from '../../../shared/base/assert.ts'
+import { topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
@@ -25,11 +26,20 @@ const DAMAGED = 'some records of the schedule are damaged, and wait for their re
 /** Such a run is late, and not skipped. */
 const LAST_RUN_UNKNOWN = 'no leader says whether the last run of a repeating job is finished'
 
+/** A job that goes into its queue without passing a topic. `record`: as a target would get it. */
+export type DueRun = {
+  readonly record: KeyAndValue
+  readonly isCurrent: () => boolean
+  /** Returns the record that takes its place in the schedule. */
+  readonly successorAt: (position: Delivered) => KeyAndValue
+}
+
 export type RoundsParts = {
   readonly broker: Broker
   readonly schedule: ScheduleLeader
   readonly writer: TargetWriter
   readonly repeating: RepeatingJobs
+  readonly addRuns: (runs: readonly DueRun[]) => Promise<Fault>
 }
 
 /** Why jobs are not delivered; null: all are, or were refused. */
@@ -88,31 +98,62 @@ export class Rounds {
   async #deliverDue(): Promise<Fault> {
     const { writer } = this.#parts
     const schedule = this.#schedule
-    const before = writer.targetNamed(schedule.targetName)
+    const before = this.#target()
     if (typeof before === 'string') return before
     // The time is taken first. So each cancel that was acknowledged before a job was due lies before the record of its batch.
     const { now } = schedule
-    const { jobs, hasMore, isDamaged } = await readDueJobs(schedule, now, writer.bytesMaxOf(before))
+    const { jobs, hasMore, isDamaged } = await readDueJobs(
+      schedule,
+      now,
+      before === null ? schedule.batchBytesMax : writer.bytesMaxOf(before),
+    )
     if (jobs.length === 0 && !(await schedule.committed())) return CANNOT_COMMIT
     const lastRuns = await this.#lastRunsOf(jobs)
     // It may have been deleted during these waits, and its rows may now be those of another topic.
-    const target = writer.targetNamed(schedule.targetName)
+    const target = this.#target()
     if (typeof target === 'string') return target
 
     const skipped = jobs.filter(job => lastRuns.get(job) === 'unfinished' && schedule.isCurrent(job))
     schedule.appendAll(skipped.map(job => this.#successorOf(job, null)))
-    const anyPartition = writer.nextPartitionOf(target, schedule.pending)
-    const byPartition = Map.groupBy(
+    const { own = [], others = [] } = Object.groupBy(
       jobs.filter(job => !lastRuns.has(job)),
-      ({ record: { key } }) => (key === null ? anyPartition : partitionOfKey(key, target.rows.length)),
+      job => (target === null || this.#isOfQueue(job) ? 'own' : 'others'),
     )
-    const faults = await Promise.all(
-      Array.from(byPartition, ([partition, own]) => this.#deliverTo(target, partition, own)),
+    const anyPartition = others.length === 0 ? 0 : writer.nextPartitionOf(target!, schedule.pending)
+    const byPartition = Map.groupBy(others, ({ record: { key } }) =>
+      key === null ? anyPartition : partitionOfKey(key, target!.rows.length),
     )
+    const faults = await Promise.all([
+      own.length === 0 ? null : this.#parts.addRuns(own.map(job => this.#runOf(job))),
+      ...Array.from(byPartition, ([partition, some]) => this.#deliverTo(target!, partition, some)),
+    ])
     if (lastRuns.values().some(result => result !== 'unfinished')) faults.push(LAST_RUN_UNKNOWN)
     const fault = faults.find(one => one !== null) ?? null
     if (fault !== null && hasMore) this.#putBehindOthers(jobs, now)
     return fault ?? (isDamaged ? DAMAGED : null)
+  }
+
+  /** Returns the topic that gets its records, or why none does now. Null: its queue reads the topic of another, and gets all itself. */
+  #target(): Topic | string | null {
+    const { targetName, isSubscribed } = this.#schedule
+    const isFurther =
+      isSubscribed && topicOfQueue(this.#parts.broker.clusterView.image, targetName) !== targetName
+    return isFurther ? null : this.#parts.writer.targetNamed(targetName)
+  }
+
+  /** A subscription believes no header, so through its topic a run would lose its run id. A delayed record is the topic's. */
+  #isOfQueue({ state }: ReadyJob): boolean {
+    const schedule = this.#schedule
+    const isJob = state?.kind === 'repeat' || state?.kind === 'unique'
+    return isJob && schedule.isSubscribed && schedule.ownerOf(state) === schedule.targetName
+  }
+
+  #runOf(job: ReadyJob): DueRun {
+    return {
+      record: job.record,
+      isCurrent: () => this.#schedule.isCurrent(job),
+      successorAt: position => this.#successorOf(job, position),
+    }
   }
 
   /** Those that are left fill the round, and would hold up the jobs for other partitions. So they go behind all that are due. */

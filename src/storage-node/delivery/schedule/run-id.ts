@@ -23,3 +23,8 @@ export function takesIdUntilDone(runId: string, queue: string | undefined): bool
 function endFor(queue: string | undefined): string {
   return queue === undefined ? 'u' : `u${idHash(Buffer.from(queue))[0].toString(36)}`
 }
+
+/** For the run of a repeating job. */
+export function runIdOfRun(name: Buffer | string, dueAt: number): string {
+  return `${name}@${new Date(dueAt).toISOString()}`
+}

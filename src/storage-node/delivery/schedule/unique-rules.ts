@@ -46,7 +46,7 @@ export function markerAfter(state: UniqueState, position: Delivered, now: number
 
 /** The jobs that must be finished before a marker goes. */
 export function positionsIn({ earlier = [], partition, offset }: MarkerState): Delivered[] {
-  return partition < 0 ? [] : [...earlier, { partition, offset }]
+  return offset < 0 ? [] : [...earlier, { partition, offset }]
 }
 
 /** Returns the marker of a dead job that is retried. `isReopened` false: it is still dead. */

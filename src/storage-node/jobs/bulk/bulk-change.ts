@@ -8,9 +8,9 @@ import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { ownPhasesOf, previewOf } from '../../../shared/protocol/rest/bulk-counts.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import { parsedJson } from '../../../shared/where/comparison.ts'
 import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import { endsOf } from '../../delivery/operators/queues.ts'
-import { parsedJson } from '../../where/comparison.ts'
 import { firstRedrivePlace } from '../dead/redrive.ts'
 import type { OpenQueue } from '../source.ts'
 import { type Bulk, type BulkRequest, Cursor, type Done, PAGE, type Stage } from './bulk.ts'
@@ -24,6 +24,7 @@ import {
   purgeLateDead,
   scheduleFactsOf,
   selectStatuses,
+  skipUnread,
   stopAdoption,
 } from './statuses.ts'
 
@@ -94,6 +95,8 @@ async function begin(bulk: Bulk): Promise<number> {
       'INVALID_TOPIC',
       `${copy.name} is being copied. Run first: ${commandLine('topic promote', [copy.name])}`,
     )
+  // Before the selection, so that no event becomes a job in between.
+  await skipUnread(bulk)
   const facts = await scheduleFactsOf(bulk)
   cursor.scheduleEnd = facts.leader?.end ?? -1
   const selected = await selectStatuses(bulk, facts)
@@ -101,7 +104,7 @@ async function begin(bulk: Bulk): Promise<number> {
   if (action === 'retry' && phases.includes('dead') && !isDryRun && topics.letters !== null)
     cursor.redrive = await firstRedrivePlace(access, topics)
   // The jobs that earlier stages make due get records, and may fail before the stage of the topic.
-  if (action === 'retry' && phases.includes('retrying'))
+  if (action === 'retry' && phases.includes('retrying') && !bulk.sources.topic.isSubscribed)
     cursor.ends = endsOf((await bulk.sources.topic.count()).partitions)
   const others = isDryRun ? 0 : await countElsewhere(bulk, facts)
   if (others > 0) cursor.epochs = epochsOf(bulk)

@@ -50,6 +50,8 @@ export type Done = {
   readonly tally: Tally
   spared: number
   left?: number
+  /** Events that are no jobs yet, and are skipped if they match. */
+  unread?: number
   relatives?: readonly Relatives[]
   staysDead?: StayingDead
 }

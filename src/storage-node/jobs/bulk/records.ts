@@ -24,7 +24,7 @@ export const changeRecords: Stage = async bulk => {
       ? phase === 'retrying'
       : recordStateOf(phase) !== null && !(dropsRanges && phase === 'dead')
   const phases = bulk.phases.filter(isMeant)
-  if (phases.length === 0) return true
+  if (phases.length === 0 || sources.topic.isSubscribed) return true
   if (dropsTopicRanges(bulk)) return hasAll(bulk, IN_TOPIC) ? dropAll(bulk) : dropStates(bulk, phases)
   cursor.ends ??= endsOf((await sources.topic.count()).partitions)
   return changePage(bulk, phases)

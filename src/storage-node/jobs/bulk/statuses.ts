@@ -10,9 +10,28 @@ import type { Stepped } from '../../delivery/bulk/bulk-changes.ts'
 import { statusesOf } from '../../delivery/job-store/statuses-of.ts'
 import type { LeaderRequest } from '../../delivery/leader/tracked-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
+import { sumOf } from '../../delivery/subscription/cursor.ts'
 import { served, statusesNotServed } from '../faults.ts'
 import { type Bulk, count, dropsTopicRanges, hasAll, IN_TOPIC, type Stage } from './bulk.ts'
 import { ownEndsOf } from './records.ts'
+
+/** Unread events would be available jobs. Without a filter they are dropped and counted as those. */
+export async function skipUnread(bulk: Bulk): Promise<void> {
+  const { access, topics, sources, action, phases, test, isDryRun, done } = bulk
+  const schedule = statusesOf(access.node.image, topics.queue)
+  if (schedule === null || !sources.topic.isSubscribed || action === 'retry' || !phases.includes('available'))
+    return
+  const filter = test === null ? {} : { filter: bulk.filter! }
+  const unread = isDryRun
+    ? sumOf(
+        (await sources.topic.count((await sources.statuses.facts()).cursor)).partitions.map(
+          one => one.unread ?? 0,
+        ),
+      )
+    : await served(schedule, access.jobs.tracked.ask('skipUnread', schedule, filter))
+  if (test === null) count(bulk, 'available', unread)
+  else if (unread > 0) done.unread = unread
+}
 
 /** Lets the leader select the jobs that are there now. Resolves with their number. */
 export async function selectStatuses(bulk: Bulk, facts: ScheduleFacts): Promise<number> {

@@ -188,7 +188,9 @@ export class Redrive {
   async #revive(all: readonly Taken[], known: ReadonlyMap<Taken, string>): Promise<Taken[]> {
     // A flow that was set aside has to take its id again, as a job without a status does.
     const failed = new Map([...known].filter(([job, id]) => !isSetAside(job, id)))
-    const meant = all.filter(({ letter }) => this.#asked.topics.includes(letter.topic))
+    const meant = all.filter(({ letter }) =>
+      isDirect(letter) ? letter.topic === this.#queue : this.#asked.topics.includes(letter.topic),
+    )
     this.#done.unusable += all.length - meant.length
     const ids = new DeadIds(this.#records, this.#queue)
     const results = await ids.take(meant)

@@ -187,7 +187,7 @@ export class LetterSource implements JobSource {
     const topic = onlyTopicOf(this.#topics)
     if (source === null) return []
     const isWanted = (letter: Letter, record: object): boolean =>
-      letter.topic === topic.name && isMeant(letter, record as TopicRecord)
+      letter.topic === (isDirect(letter) ? queue : topic.name) && isMeant(letter, record as TopicRecord)
     const search = await searchDead(
       this.#records,
       { queue, letterTopic: source.name, isWanted, before },

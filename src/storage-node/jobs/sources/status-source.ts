@@ -27,7 +27,7 @@ import type { LeaderRequest } from '../../delivery/leader/tracked-client.ts'
 import type { ScheduleFacts } from '../../delivery/operators/schedule-side.ts'
 import { scheduleOf } from '../../delivery/operators/schedule-side.ts'
 import type { JobAction } from '../../delivery/workers/leaders.ts'
-import { isAt, isDirect } from '../../queues/tracked/attempt.ts'
+import { isAt, isDirect, type Position } from '../../queues/tracked/attempt.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 import { type ExpiredLetters, expiredLettersOf } from '../dead/expired-letters.ts'
 import { errorOf, served, statusesNotServed } from '../faults.ts'
@@ -211,6 +211,14 @@ export class StatusSource implements JobSource {
   async #findDirect(schedule: Topic, directOffset: number): Promise<Found[]> {
     const listed = await this.#askToList(schedule, { directOffset }, VALUE_BYTES.found)
     return listed.jobs.map(one => this.listedOf(schedule, one))
+  }
+
+  /** Finds the first job of an event in a queue with a cursor. Its position is its run id, and its id unless it has asked for one. */
+  async ofEvent(position: Position): Promise<Found | undefined> {
+    const runId = `${position.partition}-${position.offset}`
+    const withId = async (id: string | undefined): Promise<Found | undefined> =>
+      id === undefined ? id : (await this.find({ id })).find(({ job }) => job.status!.runId === runId)
+    return (await withId(runId)) ?? withId(await this.#others.topic.idGivenAt(position))
   }
 
   /** Finds the job that a finished record has begun. A direct queue accepts a record when it takes it in, and a retry is another record. */

@@ -1,14 +1,17 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { CursorFacts } from '../../../shared/protocol/peers/subscription-messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { JobView, ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { phaseOf, phasesOfRecords, recordStateOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FindJobQuery, FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { NOTHING_KNOWN } from '../../../shared/protocol/rest/tracked-as-found.ts'
-import { isStatusIdOf, jobIdOf } from '../../delivery/job-store/job-id.ts'
+import { headerText, isStatusIdOf, jobIdOf } from '../../delivery/job-store/job-id.ts'
 import { rangesIn } from '../../delivery/operators/coordinator-side.ts'
 import type { PageOfJobs } from '../../delivery/operators/queues.ts'
 import { shownRecord } from '../../delivery/shares/shown-record.ts'
@@ -35,6 +38,7 @@ import {
 } from '../source.ts'
 import type { LetterSource } from './letter-source.ts'
 import { changeAt, positionOf } from './positions.ts'
+import { asUnread } from './unread-events.ts'
 
 /** The leader of a partition looks up no more records for one request. */
 const PAGE_MAX = 500
@@ -56,7 +60,7 @@ export type Bounds = { readonly starts?: readonly number[] | undefined; readonly
 
 export type TopicFacts = ResponseIn<typeof messages.describeQueue>
 
-/** The jobs whose records the share group has yet to finish. A tracked job is among them while it has such a record. */
+/** The jobs whose records the share group has yet to finish. A tracked job is among them while it has such a record. A subscription has none. */
 export class TopicSource implements JobSource {
   readonly #records: RecordAccess
   readonly #topics: QueueTopics
@@ -72,9 +76,17 @@ export class TopicSource implements JobSource {
     return onlyTopicOf(this.#topics)
   }
 
-  async count(): Promise<Counted<TopicFacts>> {
-    const facts = await this.#records.jobs.queues.describeTopics(this.#topics.queue)
-    return { ...facts, phases: phasesOfRecords(facts.partitions) }
+  get isSubscribed(): boolean {
+    return hasSubscription(this.#records.broker.clusterView.image, this.#topics.queue)
+  }
+
+  /** `cursor`: that of a subscription, whose unread events are counted from there on. */
+  async count(cursor?: CursorFacts): Promise<Counted<TopicFacts>> {
+    const { isSubscribed } = this
+    const next = isSubscribed ? [...(cursor?.next ?? [])] : undefined
+    const facts = await this.#records.jobs.queues.describeTopics(this.#topics.queue, next)
+    const partitions = isSubscribed ? facts.partitions.map(one => asUnread(one, cursor)) : facts.partitions
+    return { ...facts, partitions, phases: phasesOfRecords(partitions) }
   }
 
   list(request: PageRequest): Promise<SourcePage> {
@@ -85,6 +97,7 @@ export class TopicSource implements JobSource {
 
   /** Lists by offset. `phase` null: all. */
   async walk(phase: Phase | null, request: Omit<PageRequest, 'phase'>, bounds?: Bounds): Promise<SourcePage> {
+    if (this.isSubscribed) return NO_JOBS
     const [page, isComplete] = await Promise.all([
       this.#page((phase && recordStateOf(phase)) ?? undefined, request, bounds),
       (phase ?? 'available') !== 'available' || this.#doLeadersAnswer(),
@@ -178,6 +191,7 @@ export class TopicSource implements JobSource {
   }
 
   async find(which: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    if (this.isSubscribed) return []
     const { id, partition = 0, offset, first } = which
     if (id === undefined)
       return [
@@ -203,6 +217,7 @@ export class TopicSource implements JobSource {
 
   /** Finds the newest record of a job that no source has. */
   async findDone({ id, partition = 0, offset }: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    if (this.isSubscribed) return []
     const hasId = (record: TopicRecord): boolean => jobIdOf(record.headers, record) === id
     const records =
       id === undefined
@@ -218,6 +233,11 @@ export class TopicSource implements JobSource {
         letters: [],
       }
     })
+  }
+
+  /** Resolves with the id that the event at a position asks for. Undefined: none, or it is deleted. */
+  async idGivenAt({ partition, offset }: Position): Promise<string | undefined> {
+    return headerText((await this.#recordAt(partition, offset))?.headers ?? [], SCHEDULE_HEADERS.id)
   }
 
   /** Unlike {@link find} it does not read the record. Undefined: the job is finished. */

@@ -1,3 +1,4 @@
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import { deleteGroups } from '../../../shared/protocol/kafka/apis/delete-groups.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { onGroup } from '../../../shared/security/acl.ts'
@@ -8,10 +9,16 @@ import { groupCodeOf } from './group-refusal.ts'
 export const handleDeleteGroups = handler(
   deleteGroups,
   { each: 'groupsNames', need: groupId => onGroup('DELETE', groupId), answeredIn: 'results' },
-  async ({ groups }, { groupsNames }) => ({
+  async ({ groups, broker }, { groupsNames }) => ({
     throttleTimeMs: 0,
     results: await Promise.all(
-      groupsNames.map(async groupId => ({ groupId, errorCode: await deleted(groups, groupId) })),
+      groupsNames.map(async groupId => ({
+        groupId,
+        // Its cursor would stay, unseen, and keep the retention of its topic waiting. `dmq queue delete` ends both.
+        errorCode: hasSubscription(broker.clusterView.image, groupId)
+          ? KAFKA_ERRORS.NON_EMPTY_GROUP
+          : await deleted(groups, groupId),
+      })),
     ),
   }),
 )

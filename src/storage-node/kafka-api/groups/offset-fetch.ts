@@ -12,6 +12,7 @@ import type { NamedTopic } from '../named-topic.ts'
 import { isById, topicIn } from '../named-topic.ts'
 import { refuseRepeatedPartitions, refuseRepeats } from '../repeats.ts'
 import { type Guard, onNamedTopic, split } from '../rights.ts'
+import { subscribedOffsets } from '../subscribed-offsets.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
 type WantedTopic = NamedTopic & { readonly partitionIndexes: readonly number[] }
@@ -88,17 +89,33 @@ export const handleOffsetFetch = handler(offsetFetch, guard, async (context, req
 
 /** `topics` null: all topics with committed offsets. */
 async function offsetsOf(
-  { groups, broker }: KafkaContext,
+  context: KafkaContext,
   { groupId, topics, isStable, memberId = null, memberEpoch = -1 }: Wanted,
 ) {
+  const { groups, broker } = context
   const shard = await groups.shardOf(groupId)
   const caller = { memberId: memberId ?? '', instanceId: null, generation: memberEpoch }
   const error = typeof shard === 'string' ? shard : shard.fetchFault(groupId, caller)
   if (typeof shard === 'string' || error !== null)
     return { groupId, topics: [], errorCode: groupCodeOf(error) }
 
+  const subscribed = await subscribedOffsets(context, groupId)
+  // A scaler would take offsets that are missing for a group that has read nothing, or all.
+  if (subscribed?.next === null)
+    return { groupId, topics: [], errorCode: KAFKA_ERRORS.COORDINATOR_LOAD_IN_PROGRESS }
   const kept = shard.group(groupId)
-  const offsets = new Offsets(kept && groups.committedBy(kept))
+  const offsets = new Offsets(
+    subscribed?.next.map((offset, partition) => ({
+      topic: subscribed.topic.name,
+      topicId: subscribed.topic.id,
+      partition,
+      offset,
+      leaderEpoch: -1,
+      metadata: '',
+      time: 0,
+    })) ??
+      (kept && groups.committedBy(kept)),
+  )
   const { image } = broker.clusterView
   const wanted: readonly WantedTopic[] =
     topics ??

@@ -1,4 +1,5 @@
 import type { Image } from '../../../shared/metadata/image.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import {
@@ -96,11 +97,16 @@ function resetOf(image: Image, topic: Topic, partition: number, next: number): S
 
 /** Changes a group unless it has members. Null: that is done. */
 async function whileEmpty(
-  { groups }: KafkaContext,
+  { groups, broker }: KafkaContext,
   groupId: string,
   change: (shares: ShareGroups) => ReturnType<ShareGroups['reset']>,
 ): Promise<ApiError | null> {
   if (groupId === '') return refusal('INVALID_GROUP_ID', 'the group id is empty')
+  if (hasSubscription(broker.clusterView.image, groupId))
+    return refusal(
+      'INVALID_REQUEST',
+      `${groupId} is a queue with a cursor of its own. Use dmq queue replay, or dmq queue purge`,
+    )
   const shard = await groups.shardOf(groupId)
   if (typeof shard === 'string') return shareRefusal(shard)
   const error =

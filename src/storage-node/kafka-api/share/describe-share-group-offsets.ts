@@ -16,6 +16,7 @@ import type { KafkaCall, KafkaContext } from '../handler.ts'
 import { handler } from '../handler.ts'
 import { refuseRepeatedPartitions, refuseRepeats } from '../repeats.ts'
 import { lacking } from '../rights.ts'
+import { subscribedOffsets } from '../subscribed-offsets.ts'
 import { shareRefusal } from './share-refusal.ts'
 
 type WantedGroup = RequestOf<typeof describeShareGroupOffsets>['groups'][number]
@@ -60,9 +61,13 @@ async function described(
   if (typeof shard === 'string') return failed(shareRefusal(shard))
 
   const group = shard.shares.group(groupId)
-  const ends = version < LAG_FROM || group === undefined ? null : await endsOf(context, group)
-  const wanted =
-    topics ?? topicsOf(context, group).filter(({ topicName }) => access.sees(onTopic('DESCRIBE', topicName)))
+  const subscribed = group === undefined ? null : await subscribedOffsets(context, groupId)
+  const own =
+    subscribed === null
+      ? topicsOf(context, group)
+      : [{ topicName: subscribed.topic.name, partitions: [...subscribed.topic.rows.keys()] }]
+  const ends = version < LAG_FROM || group === undefined ? null : await endsOf(context, groupId, own)
+  const wanted = topics ?? own.filter(({ topicName }) => access.sees(onTopic('DESCRIBE', topicName)))
   const answers = wanted.map(({ topicName, partitions }) => {
     const refused = lacking(access, [onTopic('DESCRIBE', topicName)])
     const topicId = (refused === null && context.broker.clusterView.image.topic(topicName)?.id) || NO_UUID
@@ -74,7 +79,12 @@ async function described(
       partitions: partitions.map(partition => {
         const name = shareName({ topicId, partition })
         return {
-          ...offsetOf(group?.shares.get(name), ends?.get(name), showsJobs),
+          ...(subscribed === null
+            ? offsetOf(group?.shares.get(name), ends?.get(name), showsJobs)
+            : offsetAt(
+                subscribed.topic.id === topicId ? subscribed.next?.[partition] : undefined,
+                ends?.get(name),
+              )),
           partitionIndex: partition,
           ...refused,
         }
@@ -98,6 +108,12 @@ function offsetOf(
   return { ...shareOffset, startOffset: state.start, leaderEpoch: state.progress.nextEpoch, lag, unfinished }
 }
 
+/** For a subscription, whose log has all else. */
+function offsetAt(next: number | undefined, end: number | undefined): typeof shareOffset {
+  if (next === undefined) return shareOffset
+  return { ...shareOffset, startOffset: next, lag: end === undefined ? -1 : Math.max(0, end - next) }
+}
+
 /** Returns the partitions in which a group has a state, or is about to get one. */
 function topicsOf({ groups: { topics } }: KafkaContext, group: KeptShareGroup | undefined): WantedTopic[] {
   if (group === undefined) return []
@@ -110,18 +126,24 @@ function topicsOf({ groups: { topics } }: KafkaContext, group: KeptShareGroup | 
 }
 
 /** Asks the leaders how far the group can read, by {@link shareName}. Partitions without an answer are left out. */
-async function endsOf(context: KafkaContext, group: KeptShareGroup): Promise<Map<string, number>> {
+async function endsOf(
+  context: KafkaContext,
+  groupId: string,
+  read: readonly WantedTopic[],
+): Promise<Map<string, number>> {
   const { broker, leaders } = context
   const { image } = broker.clusterView
-  const isolationLevel = shareRulesOf(image.cluster, group.id).readsCommitted
+  const isolationLevel = shareRulesOf(image.cluster, groupId).readsCommitted
     ? READ_COMMITTED
     : READ_UNCOMMITTED
-  const all = topicsOf(context, group).flatMap(({ topicName: name, partitions }) =>
-    partitions.map(partitionIndex => ({
-      name,
-      partitions: [{ partitionIndex, currentLeaderEpoch: -1, timestamp: LATEST }],
-    })),
-  )
+  const all = read
+    .filter(({ topicName }) => image.topic(topicName) !== undefined)
+    .flatMap(({ topicName: name, partitions }) =>
+      partitions.map(partitionIndex => ({
+        name,
+        partitions: [{ partitionIndex, currentLeaderEpoch: -1, timestamp: LATEST }],
+      })),
+    )
   const ids = new Map(all.map(({ name }) => [name, image.topic(name)!.id]))
   const ends = new Map<string, number>()
   const byLeader = Map.groupBy(all, ({ name, partitions }) =>

@@ -19,9 +19,11 @@ export function idsFault(groupId: string | null, memberId: string | null): ApiEr
 
 /** Null: share consumers may have the jobs of this group. */
 export function directFault({ cluster }: Image, groupId: string): ApiError | null {
-  if (!shareRulesOf(cluster, groupId).isDirect) return null
+  const { isDirect, subscription } = shareRulesOf(cluster, groupId)
+  if (!isDirect) return null
+  const orSwitch = `, or end direct delivery with: ${commandLine('queue create', [groupId], { '--no-direct': true })}`
   return refusal(
     'INVALID_REQUEST',
-    `${groupId} is a direct queue, whose jobs only workers over HTTP can get. Choose another group id, or end direct delivery with: ${commandLine('queue create', [groupId], { '--no-direct': true })}`,
+    `${groupId} is a direct queue, whose jobs only workers over HTTP can get. Choose another group id${subscription === null ? orSwitch : ''}`,
   )
 }

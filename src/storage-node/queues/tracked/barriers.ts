@@ -85,3 +85,11 @@ export function turnAt(all: readonly Barrier[], { partition, offset }: Position)
   if (span.backlog === null) return null
   return offset < span.backlog.first ? undefined : span.turn + offset - span.backlog.first
 }
+
+/** Returns a barrier that waits for no record from this offset on: later ones there were written after it. It is the same object if it did not. */
+export function cutAt(barrier: Barrier, partition: number, offset: number): Barrier {
+  const span = barrier.spans[partition]
+  if (span?.backlog == null || span.backlog.end <= offset) return barrier
+  const backlog = { first: Math.min(span.backlog.first, offset), end: offset }
+  return { ...barrier, spans: barrier.spans.with(partition, { ...span, backlog }) }
+}

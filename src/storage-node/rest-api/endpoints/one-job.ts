@@ -1,4 +1,5 @@
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { ChangedJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
@@ -54,8 +55,11 @@ async function act(
     body,
     action,
     ({ job: { phase } }) => {
+      const owner = hasSubscription(context.node.image, queue.topics.queue)
+        ? queue.topics.queue
+        : onlyTopicOf(queue.topics).name
       if (phase === 'scheduled' || phase === 'completed')
-        requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(onlyTopicOf(queue.topics).name))])
+        requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(owner))])
     },
     () => reachOf(context, caller),
   )

@@ -2,6 +2,8 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -11,6 +13,7 @@ import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
 import { directScheduleOf } from '../../delivery/job-store/statuses-of.ts'
+import { served } from '../../jobs/faults.ts'
 import { QueueJobs } from '../../jobs/queue-jobs.ts'
 import { countRetryReasons, isOfRetries } from '../../jobs/retry-reasons.ts'
 import type { StorageContext } from '../context.ts'
@@ -21,7 +24,14 @@ const LIMIT = 100
 const QUEUES_AT_ONCE = 4
 
 export const handleOpenQueue = storageEndpoint(routes.openQueue, async (context, call) => {
-  const { isNew } = await context.jobs.queues.open(groupIn(call), call.body)
+  const queue = groupIn(call)
+  const { isNew } = await context.jobs.queues.open(queue, call.body)
+  const { image } = context.node
+  const topic = image.topic(call.body.topic ?? '')
+  const schedule = directScheduleOf(image, queue)
+  // An event that is written after the response must lie behind `latest`.
+  if (topic !== undefined && !topic.config[COPY_OF] && schedule !== null && hasSubscription(image, queue))
+    await served(schedule, context.jobs.tracked.ask('cursor', schedule, {}))
   return { isNew, version: context.node.image.version }
 })
 

@@ -9,6 +9,7 @@ import { seesSubject } from '../../../shared/protocol/rest/subject-rights.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { isAnonymous } from '../../../shared/security/caller.ts'
+import { pathsIn } from '../../../shared/where/where.ts'
 import type { RecordAccess } from '../../jobs/record-access.ts'
 import { backwardLines } from '../../topics/backward-search.ts'
 import { decoderOf } from '../../topics/record-decoder.ts'
@@ -21,7 +22,6 @@ import { writeWithTicket } from '../../topics/ticket-write.ts'
 import { withUnstable } from '../../topics/unstable.ts'
 import type { TicketOwner } from '../../topics/write-ticket.ts'
 import { ticketText } from '../../topics/write-ticket.ts'
-import { pathsIn } from '../../where/where.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { refuseIfDirect } from '../queues/direct-sends.ts'
 import { nameLeader } from './leader-hint.ts'
@@ -96,6 +96,8 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
   const { topic } = params
   // The parser of lines leaves them as bytes, so that those that are not UTF-8 can be refused.
   const body = Buffer.isBuffer(call.body) ? call.body : Buffer.from(call.body as string)
+  // A direct queue may have no topic with its name.
+  refuseIfDirect(context, call, topic)
   const client = accessOf(context, topic).client.as(call.caller)
   const held =
     body.length > 0 && awaitQuota(client, produce, call, brokerId => client.leadsSome(brokerId, topic))

@@ -5,6 +5,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { sleep, timeoutOf } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
@@ -38,6 +39,15 @@ export async function receive(
   const held = awaitQuota(client, fetch, call, brokerId => brokerId === node.brokerId)
   if (held !== null) await held
   const left = call.ended ?? call.left?.()
+  const other = queues.find(
+    ({ group, topic }) =>
+      hasSubscription(node.image, group) && topicOfQueue(node.image, group) !== topic.name,
+  )
+  if (other !== undefined)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the queue ${other.group} does not read the topic ${other.topic.name}. Leave the topic out`,
+    )
   const needs: Need[] = []
   for (const { group, topic } of queues) needs.push(onGroup('READ', group), onTopic('READ', topic.name))
   const reception: Reception = {
@@ -54,7 +64,7 @@ export async function receive(
     },
   }
   const isDirect = ({ group, topic }: AskedQueue): boolean =>
-    group === topic.name && shareRulesOf(node.image.cluster, group).isDirect
+    topicOfQueue(node.image, group) === topic.name && shareRulesOf(node.image.cluster, group).isDirect
   for (let waitMs = body.waitMs ?? 0, alongside = beside; ; alongside = undefined) {
     const ways = queues.map(isDirect)
     const isOutdated = (): boolean => queues.some((queue, i) => isDirect(queue) !== ways[i])

@@ -88,6 +88,9 @@ export function QueuePage({
             of={{
               State: <QueueMark queue={queue} />,
               Workers: <a href={href(['queues', name, 'workers'])}>{count(queue.workers.length)}</a>,
+              ...(queue.unread !== undefined && { 'Unread events': count(queue.unread) }),
+              ...(queue.settings?.where && { Where: printable(queue.settings.where) }),
+              ...(queue.settings?.keyBy && { 'Key by': printable(queue.settings.keyBy) }),
               ...(queue.available > 0 && { 'Oldest available': span(queue.oldestAvailableMs) }),
               ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
               ...(queue.oldestBlockedMs && { 'Oldest blocked': span(queue.oldestBlockedMs) }),
@@ -184,7 +187,9 @@ function Partitions({ queue: { partitions, settings, isBullmq } }: OfQueue): VNo
           },
           { title: 'Start', is: 'number wide', cell: one => count(one.start) },
           { title: 'End', is: 'number wide', cell: one => count(one.end) },
-          { title: 'Available', is: 'number', cell: one => count(one.available) },
+          partitions[0]?.unread === undefined
+            ? { title: 'Available', is: 'number', cell: one => count(one.available) }
+            : { title: 'Unread', is: 'number', cell: one => count(one.unread!) },
           { title: 'Running', is: 'number', cell: one => count(one.running) },
           { title: 'Retrying', is: 'number wide', cell: one => count(one.waiting) },
           { title: 'Blocked', is: 'number wide', cell: one => count(one.blocked) },

@@ -50,6 +50,7 @@ const COLUMNS: readonly Column<QueueRow>[] = [
     cell: (queue: QueueRow) => jobsIn(queue, phase),
     is: phase === 'available' || phase === 'dead' ? 'number' : 'number wide',
   })),
+  { title: 'Unread', is: 'number wide', cell: ({ unread }) => (unread === undefined ? '' : count(unread)) },
   { title: 'Oldest', is: 'number wide', cell: ({ oldestAvailableMs }) => span(oldestAvailableMs) },
 ]
 

@@ -88,9 +88,11 @@ function Times({ all }: { readonly all: readonly number[] }): VNode {
 }
 
 function LastRuns({
+  name,
   runs,
   outcomes,
 }: {
+  readonly name: string
   readonly runs: readonly Run[]
   readonly outcomes: ReadonlyMap<string, Outcome>
 }): VNode {
@@ -100,7 +102,7 @@ function LastRuns({
         const { outcome = '', reason = null } = outcomes.get(positionOf(run)) ?? {}
         return (
           <div key={positionOf(run)}>
-            <a href={hrefWith({ job: positionOf(run) })}>
+            <a href={hrefWith(run.partition < 0 ? { job: name, by: 'id' } : { job: positionOf(run) })}>
               <Time at={run.dueAt} ago />
             </a>{' '}
             {outcome === 'dead' ? <b>dead</b> : outcome}
@@ -192,7 +194,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
             {
               title: 'Last runs',
               is: 'wrap',
-              cell: one => <LastRuns runs={runsOf(one)} outcomes={outcomes} />,
+              cell: one => <LastRuns name={one.name} runs={runsOf(one)} outcomes={outcomes} />,
             },
             { title: 'Skipped', is: 'number wide', cell: ({ skipped }) => count(skipped) },
             { title: 'Value', is: 'long wide', cell: ({ job }) => lineOf(job?.value) },

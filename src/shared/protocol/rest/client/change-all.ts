@@ -1,5 +1,6 @@
 // A purge, a bulk retry or a bulk removal from its first request to its last. The nodes decide what each request does.
 
+import { counted } from '../../../base/counted.ts'
 import { sumOfPurged } from '../bulk-counts.ts'
 import type { ChangedJobs, ChangeJobsBody, FlowsTouched, Purged, StayingDead } from '../bulk-schemas.ts'
 
@@ -11,6 +12,7 @@ export type ChangeSums = {
   readonly counts: Purged
   readonly spared: number
   readonly cancelled: number
+  readonly unread: number
   readonly left: number
   readonly mayMiscount: boolean
   readonly flows?: FlowsTouched | undefined
@@ -22,6 +24,7 @@ export const NOTHING_CHANGED: ChangeSums = {
   counts: { jobs: 0, scheduled: 0, dead: 0 },
   spared: 0,
   cancelled: 0,
+  unread: 0,
   left: 0,
   mayMiscount: false,
   staysDead: { deleted: 0, unusable: 0, idTaken: 0, stalled: null },
@@ -51,6 +54,7 @@ export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'> | Cha
     counts: sumOfPurged(sums.counts, page.counts ?? { ...NOTHING_CHANGED.counts, jobs: page.changed }),
     spared: sums.spared + page.spared,
     cancelled: sums.cancelled + (page.cancelled ?? 0),
+    unread: Math.max(sums.unread, page.unread ?? 0),
     left: page.left ?? 0,
     mayMiscount: sums.mayMiscount || page.mayMiscount === true,
     flows: page.flows ?? sums.flows,
@@ -61,6 +65,11 @@ export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'> | Cha
       stalled: stalled ?? before.stalled,
     },
   }
+}
+
+/** Says what a change with a filter does to the events that are no jobs yet. */
+export function unreadSentence(unread: number): string {
+  return `${counted(unread, 'event')} of the topic ${unread === 1 ? 'is' : 'are'} unread, and not in this count. Those that match are skipped too`
 }
 
 /** Says which flows a change concerns, one sentence for each queue. `shown` makes a name or an id safe to print. */

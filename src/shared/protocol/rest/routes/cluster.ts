@@ -2,7 +2,7 @@ import { onCluster, onGroup } from '../../../security/acl.ts'
 import { ChangesAnswer, ChangesBody } from '../change-schemas.ts'
 import { ChangeConfigsBody, ConfigsSchema } from '../config-schemas.ts'
 import { FeaturesSchema, UpdateFeaturesBody } from '../feature-schemas.ts'
-import { ALL_NODES, clusterRight, rights, textIn, writesBy } from '../needs.ts'
+import { ALL_NODES, clusterRight, onTopicIn, rights, textIn } from '../needs.ts'
 import { MetadataProcesses } from '../node-schemas.ts'
 import { metadataRoute } from '../route.ts'
 import { ClusterSchema, ClusterSummarySchema, ControllerSchema, ReadQuery, WriteQuery } from '../schemas.ts'
@@ -49,7 +49,7 @@ export const changeConfigs = metadataRoute({
   path: '/configs',
   needs: rights(({ body }) => [
     body.group === undefined ? onCluster('ALTER_CONFIGS') : onGroup('ALTER_CONFIGS', textIn(body.group)),
-    ...writesBy(body.config, 'errors.deadletterqueue.topic.name'),
+    ...onTopicIn(body.config, 'errors.deadletterqueue.topic.name', 'WRITE'),
   ]),
   mayBePassedOn: true,
   mayBeBatched: true,

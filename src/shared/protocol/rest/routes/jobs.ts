@@ -18,9 +18,12 @@ export const receiveJobs = storageRoute({
   name: 'receiveJobs',
   method: 'POST',
   path: '/queues/:groupId/receive',
-  needs: rights(({ params, query, body }) => {
+  needs: rights(({ params, query, body }, access) => {
     const group = nameOf(params.groupId, query)
-    return [onGroup('READ', group), onTopic('READ', body.topic === undefined ? group : textIn(body.topic))]
+    return [
+      onGroup('READ', group),
+      onTopic('READ', body.topic === undefined ? access.topicOfQueue(group) : textIn(body.topic)),
+    ]
   }),
   nameInQuery: 'groupId',
   audit: 'use',
@@ -41,10 +44,10 @@ export const receiveInOrder = storageRoute({
   name: 'receiveInOrder',
   method: 'POST',
   path: '/jobs/receive',
-  needs: rights(({ body: { queues } }) =>
+  needs: rights(({ body: { queues } }, access) =>
     (Array.isArray(queues) && queues.length > 0 ? queues.slice(0, QUEUES_MAX) : [null]).flatMap(queue => [
       onGroup('READ', textIn(queue?.name)),
-      onTopic('READ', textIn(queue?.topic ?? queue?.name)),
+      onTopic('READ', textIn(queue?.topic ?? access.topicOfQueue(textIn(queue?.name)))),
     ]),
   ),
   audit: 'use',

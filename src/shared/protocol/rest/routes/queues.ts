@@ -39,6 +39,8 @@ import {
   OpenedQueue,
   OpenQueueBody,
   RecordDatabaseBody,
+  ReplayBody,
+  Replayed,
 } from '../queue-schemas.ts'
 import { QueueList, QueueView } from '../queue-view-schemas.ts'
 import { metadataRoute, passedOn, relayed, storageRoute } from '../route.ts'
@@ -196,6 +198,25 @@ export const changeJobsAtStorage = storageRoute({
   },
 })
 export const changeJobs = relayed(changeJobsAtStorage)
+
+export const replayQueueAtStorage = storageRoute({
+  name: 'replayQueue',
+  method: 'POST',
+  path: '/queues/:groupId/replay',
+  needs: groupRight('READ'),
+  nameInQuery: 'groupId',
+  schema: {
+    summary: 'Makes new jobs of events that a direct queue has read before. No other queue runs them.',
+    description:
+      'It responds when the range is stored; its events count as unread until they are jobs. It needs the permissions of a purge.',
+    params: QueueParams,
+    querystring: NameQuery,
+    body: ReplayBody,
+    response: { 200: Replayed },
+  },
+})
+
+export const replayQueue = relayed(replayQueueAtStorage)
 
 export const listLettersAtStorage = storageRoute({
   name: 'listLetters',

@@ -1,17 +1,16 @@
 import { Type } from 'typebox'
-import { SCHEDULE_TARGET } from '../../../metadata/topic-config.ts'
 import { onCluster, onTopic } from '../../../security/acl.ts'
 import { DeletedRangesBody } from '../deletion-schemas.ts'
 import { IsrStatusBatchAnswer, IsrStatusBatchBody } from '../isr-schemas.ts'
 import { CopyList, TopicLogs } from '../log-schemas.ts'
 import {
   clusterRight,
+  needsOfTopicConfig,
   rights,
   STORAGE_NODES,
   textIn,
   topicOrClusterRight,
   topicRight,
-  writesBy,
 } from '../needs.ts'
 import { TopicConfigs } from '../overview-schemas.ts'
 import { metadataRoute } from '../route.ts'
@@ -55,7 +54,7 @@ export const createTopic = metadataRoute({
   path: '/topics',
   needs: rights(({ body }, access) => [
     ...(access.isGranted(onCluster('CREATE')) ? [] : [onTopic('CREATE', textIn(body.topicName))]),
-    ...writesBy(body.config, SCHEDULE_TARGET),
+    ...needsOfTopicConfig(body.config),
   ]),
   mayBePassedOn: true,
   mayBeBatched: true,
@@ -230,7 +229,7 @@ export const updateTopic = metadataRoute({
   path: '/topics/:name',
   needs: rights(({ params, body }) => [
     body.replicationFactor === undefined ? onTopic('ALTER_CONFIGS', textIn(params.name)) : onCluster('ALTER'),
-    ...writesBy(body.config, SCHEDULE_TARGET),
+    ...needsOfTopicConfig(body.config),
   ]),
   mayBePassedOn: true,
   mayBeBatched: true,

@@ -73,7 +73,9 @@ function formError(limits: QueueLimits, job: ChangeOf<'add'>, now: number): Chan
   const own = job.headers?.find(({ name }) => isOwnHeader(name))
   if (own !== undefined)
     return refusal('INVALID_REQUEST', `the header ${own.name} is set by the queue; leave it out`)
-  if (job.value === null) return refusal('INVALID_REQUEST', 'the value is null; expected the job')
+  // The dead letter of a tombstone comes back with its run id.
+  if (job.value === null && job.past?.runId === undefined)
+    return refusal('INVALID_REQUEST', 'the value is null; expected the job')
   if (job.descendants?.length && job.id === undefined)
     return refusal('INVALID_REQUEST', 'a job with children needs an id')
   if (job.reserves !== undefined && job.unless !== undefined)

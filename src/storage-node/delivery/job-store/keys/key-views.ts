@@ -23,7 +23,7 @@ import {
   UNCOUNTED,
 } from './key-census.ts'
 import type { StoredSettings } from './key-rows.ts'
-import { wantedKeyOf } from './wanted-key.ts'
+import { type NamedKey, wantedKeyOf } from './wanted-key.ts'
 
 const LISTED = 20
 
@@ -75,7 +75,7 @@ export async function listKeys(
   return { keys, total, ...(unread > 0 && { unsearched: unread }) }
 }
 
-export async function viewOfKey(store: Store, named: Pick<KeysAsked, 'key' | 'keySha256'>): Promise<KeyView> {
+export async function viewOfKey(store: Store, named: NamedKey): Promise<KeyView> {
   const lanes = store.keys.required
   const keyHash = wantedKeyOf(named)!.hash
   lanes.wake()
@@ -117,7 +117,7 @@ function stateOf(store: Store, census: Census, sample: Sample): KeyState {
   return { sample, first: table.ofKey(keyHash, 0), lastFailureAt, figures: { ...counts, ...state } }
 }
 
-async function viewOf(store: Store, state: KeyState, given?: string): Promise<KeyView> {
+async function viewOf(store: Store, state: KeyState, given?: NamedKey['key']): Promise<KeyView> {
   const { sample, first, lastFailureAt, figures } = state
 
   const { key: _, ...settings } =

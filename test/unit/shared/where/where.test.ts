@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { matcherOf } from '../../../../src/storage-node/where/where.ts'
+import { matcherOf } from '../../../../src/shared/where/where.ts'
 
 const order = Buffer.from(
   '{"total":120,"customer":{"id":"c-7","vip":false},"items":[{"unit price":5}],"paid":null,"id":9007199254740993}',

@@ -14,11 +14,12 @@ import {
   type Barrier,
   barrierFor,
   completed,
+  cutAt,
   turnAt,
 } from '../../queues/tracked/barriers.ts'
 import { spareRowsOf } from '../job-store/capacity.ts'
 import type { Store } from '../job-store/store.ts'
-import type { Transaction } from '../job-store/transaction.ts'
+import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
 import type { Routine } from '../schedule/routine.ts'
 import { IntakeRow } from './intake-row.ts'
 
@@ -33,14 +34,17 @@ export class TopicBarriers {
   /** The partitions for which the first barrier has waited at the last look. */
   awaited: readonly number[] = []
   readonly #store: Store
+  readonly #readUpTo: () => Promise<readonly number[] | null>
   /** In the order of their turns. Null: they are not read yet. */
   #all: Barrier[] | null = null
   /** False: as far as this leader knows, nobody has ever written to the topic. */
   #hasRecords = false
   #completing: Promise<void> | null = null
 
-  constructor(store: Store) {
+  /** `readUpTo`: resolves with the cursor of the queue's subscription; null: its share group knows how far it is. */
+  constructor(store: Store, readUpTo: () => Promise<readonly number[] | null>) {
     this.#store = store
+    this.#readUpTo = readUpTo
     this.routine = store.routine(store.broker.clock, () => this.#lift())
     if (this.#rows().length === 0) this.#all = []
     else this.routine.runWithin(0)
@@ -76,7 +80,7 @@ export class TopicBarriers {
     const backlogs = await this.#ask(topic, partition => all.at(-1)?.spans[partition]?.backlog !== null)
     this.#hasRecords ||= all.length > 0 || backlogs.some(one => one?.end)
     // Most direct queues get only sends. Their jobs must not wait for a topic that they do not use.
-    if (!this.#hasRecords && !(backlogs.includes(null) && (await IntakeRow.load(store)).round > 0)) return
+    if (!this.#hasRecords && !(backlogs.includes(null) && (await this.#hasRead()))) return
     if (barrierFor(topic.id, backlogs, all.at(-1), 0) === null) return
     await store.write(transaction => {
       const barrier = barrierFor(topic.id, backlogs, all.at(-1), transaction.counters.lastTurn)
@@ -85,6 +89,25 @@ export class TopicBarriers {
       put(transaction, barrier, () => all.push(barrier))
     })
     if (all.length === 1) void this.routine.run()
+  }
+
+  async #hasRead(): Promise<boolean> {
+    const cursor = await this.#readUpTo()
+    return cursor === null ? (await IntakeRow.load(this.#store)).round > 0 : cursor.some(offset => offset > 0)
+  }
+
+  async loaded(): Promise<void> {
+    await this.#load()
+  }
+
+  /** Follows a cursor back to where its partitions were cut. They must be {@link loaded}. */
+  cut(transaction: OpenTransaction, cuts: readonly Position[]): void {
+    const all = this.#all!
+    for (const before of all) {
+      const after = cuts.reduce((barrier, { partition, offset }) => cutAt(barrier, partition, offset), before)
+      if (after !== before)
+        put(transaction, after, () => all.includes(before) && all.splice(all.indexOf(before), 1, after))
+    }
   }
 
   /** Resolves with a function that tells the turns of these records, within a transaction. Null: it cannot be told yet. */
@@ -117,6 +140,7 @@ export class TopicBarriers {
     isAsked: (partition: number) => boolean = () => true,
   ): Promise<Backlog[]> {
     const { broker, queue: group } = this.#store
+    const cursor = await this.#readUpTo()
     const asked = [...rows.keys()].filter(isAsked)
     // From an offset behind the log on, a leader reads no record.
     const items = asked.map(partition => ({
@@ -129,7 +153,13 @@ export class TopicBarriers {
     const asking = broker.peerClient.askLeaders(items, {
       message: inspectLogs,
       requestOf: own => own,
-      resultsOf: facts => facts.map(one => (one === null ? UNKNOWN : (one.backlog ?? EMPTY))),
+      resultsOf: (facts, own) =>
+        facts.map((one, i) => {
+          if (one?.backlog === undefined) return one === null ? UNKNOWN : EMPTY
+          const { end } = one.backlog
+          const first = cursor && Math.min(end, Math.max(one.start, cursor[own[i]!.partition] ?? 0))
+          return first === null ? one.backlog : { first, end }
+        }),
       ifDeleted: EMPTY,
       timeoutMs: 0,
     })
@@ -179,7 +209,11 @@ export class TopicBarriers {
   }
 }
 
-function put(transaction: Transaction, barrier: Barrier, stored: () => unknown): void {
+function put(
+  transaction: Pick<Transaction, 'setRow' | 'whenEnded'>,
+  barrier: Barrier,
+  stored: () => unknown,
+): void {
   transaction.setRow('intake', barrier.turn, barrier, { ...BARRIER_ROWS, turn: turnOf(barrier.turn) })
   transaction.whenEnded(isStored => isStored && stored())
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Quantities } from '../../../../src/shared/schemas/quantities.ts'
 import type { Schema } from '../../../../src/shared/schemas/schema.ts'
-import { matcherOf, pathsIn } from '../../../../src/storage-node/where/where.ts'
+import { matcherOf, pathsIn } from '../../../../src/shared/where/where.ts'
 import { parsed } from '../../shared/schemas/parsed.ts'
 
 const avro = (type: unknown) => parsed('AVRO', { type: 'record', name: 'R', fields: [{ name: 'v', type }] })

@@ -1,9 +1,9 @@
-import { DmqError } from '../../shared/base/errors.ts'
-import { MANY_DIGITS } from '../../shared/schemas/exact-json.ts'
-import { compareExact, exactNumber } from '../../shared/schemas/exact-number.ts'
-import { nanosOfTime } from '../../shared/schemas/iso-time.ts'
-import type { Quantity } from '../../shared/schemas/quantities.ts'
-import { quoted } from '../../shared/schemas/schema.ts'
+import { DmqError } from '../base/errors.ts'
+import { MANY_DIGITS } from '../schemas/exact-json.ts'
+import { compareExact, exactNumber } from '../schemas/exact-number.ts'
+import { nanosOfTime } from '../schemas/iso-time.ts'
+import type { Quantity } from '../schemas/quantities.ts'
+import { quoted } from '../schemas/schema.ts'
 
 /** A number of JSON that a double would round. */
 class Digits {
@@ -14,6 +14,10 @@ class Digits {
   }
 
   toString(): string {
+    return this.#text
+  }
+
+  toJSON(): string {
     return this.#text
   }
 }
@@ -86,7 +90,7 @@ function secondsOf(text: string): string | null {
   return nanos === null ? null : `${nanos}e-9`
 }
 
-function isNumber(value: unknown): value is number | Digits {
+export function isNumber(value: unknown): value is number | Digits {
   return typeof value === 'number' || value instanceof Digits
 }
 

@@ -1,5 +1,5 @@
-import { DmqError } from '../../shared/base/errors.ts'
-import type { Path, Quantity } from '../../shared/schemas/quantities.ts'
+import { DmqError } from '../base/errors.ts'
+import type { Path, Quantity } from '../schemas/quantities.ts'
 import { type Constant, constantOf, orderOfJson, orderOfQuantity, parsedJson } from './comparison.ts'
 
 /**
@@ -45,21 +45,32 @@ export type Matches = (
  * quantities, the function throws INVALID_REQUEST for a constant that the field's type cannot be compared with.
  */
 export function matcherOf(where: string): Matches {
+  const matches = jsonMatcherOf(where)
+  return (value, quantities) =>
+    matches(value === null ? undefined : parsedJson(value.toString()), typeof value === 'string', quantities)
+}
+
+export type MatchesJson = (
+  json: unknown,
+  isDecoded: boolean,
+  quantities?: readonly (Quantity | undefined)[],
+) => boolean
+
+/** The same for a value that {@link parsedJson} has parsed. */
+export function jsonMatcherOf(where: string): MatchesJson {
   const comparisons = comparisonsIn(where)
-  return (value, quantities = []) => {
-    const json = value === null ? undefined : parsedJson(value.toString())
-    return comparisons.every(({ path, condition }, i) => {
-      const found = path.reduce(fieldOf, json)
+  return (json, isDecoded, quantities = []) =>
+    comparisons.every(({ path, condition }, i) => {
+      const found = fieldAt(json, path)
       if (found === undefined || condition === null) return found !== undefined
       const { operator, constant } = condition
       const quantity = quantities[i]
       return OPERATORS[operator]!(
         quantity === undefined
-          ? orderOfJson(found, constant, typeof value === 'string')
+          ? orderOfJson(found, constant, isDecoded)
           : orderOfQuantity(quantity, constant, path.join('.')),
       )
     })
-  }
 }
 
 /** Returns the path of each comparison. */
@@ -89,6 +100,16 @@ function refusal(fault: string): DmqError {
     'INVALID_REQUEST',
     `where ${fault}; expected is something as total > 100 and customer.id = "c-7", with =, !=, <, <=, >, >= or exists`,
   )
+}
+
+/** Reads the path of one field. Null: it is none. */
+export function pathIn(text: string): Path | null {
+  const isPath = new RegExp(String.raw`^${NAME}(?:\.${NAME})*$`).test(text)
+  return isPath ? pathsIn(`${text} exists`)[0]! : null
+}
+
+export function fieldAt(json: unknown, path: Path): unknown {
+  return path.reduce(fieldOf, json)
 }
 
 function fieldOf(value: unknown, name: string): unknown {

@@ -1,0 +1,39 @@
+// The settings of a new or changed queue that concern its subscription.
+
+import { DmqError } from '../../../shared/base/errors.ts'
+import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
+import { KEY_BY, WHERE } from '../../../shared/metadata/share-config.ts'
+import type { Start } from '../../../shared/metadata/subscriptions.ts'
+import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { type Need, onTopic } from '../../../shared/security/acl.ts'
+import { pathIn, pathsIn } from '../../../shared/where/where.ts'
+
+/** True if only a subscription can begin there. */
+export function needsCursor(from: CreateQueueBody['from']): boolean {
+  return from !== undefined && from !== 'earliest' && from !== 'latest'
+}
+
+export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): Start {
+  if (typeof from !== 'string' || from === 'earliest' || from === 'latest') return from
+  const time = pastTimeIn(from, now)
+  if (time !== null && time <= now) return { time }
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `from is ${JSON.stringify(from)}${time === null ? '' : ', which lies ahead'}; expected earliest, latest, ${PAST_TIMES}`,
+  )
+}
+
+export function checkSelection(config: Readonly<Record<string, string>>): void {
+  const { [WHERE]: where, [KEY_BY]: keyBy } = config
+  if (where) pathsIn(where)
+  if (keyBy && pathIn(keyBy) === null)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `keyBy is ${JSON.stringify(keyBy)}; expected a field of the value, such as tenant or customer.id`,
+    )
+}
+
+/** The counts of a queue would tell, one filter after the other, what its events have. So ALTER on the cluster does not stand in. */
+export function needsOfSelection(changes: Readonly<Record<string, string | null>>, topic: string): Need[] {
+  return changes[WHERE] || changes[KEY_BY] ? [onTopic('READ', topic)] : []
+}

@@ -1,0 +1,68 @@
+// Which queues subscribe to which topic, and where they have begun.
+
+import type { Image } from './image.ts'
+import { scheduleNameOf } from './schedule-topic.ts'
+import { DIRECT, FROM, KEY_BY, shareRulesOf, WHERE } from './share-config.ts'
+import type { Topic } from './topic.ts'
+import { COPY_ENDS, LINEAGE, QUEUE_TOPIC } from './topic-config.ts'
+
+type Config = Readonly<Record<string, string>>
+
+/** The first event of a subscription. `time`: epoch milliseconds. */
+export type Start = 'earliest' | 'latest' | { readonly time: number } | { readonly group: string }
+
+/** Returns the config {@link FROM}. Its time tells the queue from an earlier one with its name, whose log may have been kept. */
+export function fromText(start: Start, now: number): string {
+  if (typeof start === 'string') return `${Math.floor(now)} ${start}`
+  return `${Math.floor(now)} ${'time' in start ? `time ${Math.floor(start.time)}` : `group ${start.group}`}`
+}
+
+export function startIn(from: string): Start {
+  const [, kind, rest = ''] = /^\d+ (\w+) ?(.*)$/s.exec(from)!
+  if (kind === 'earliest' || kind === 'latest') return kind
+  return kind === 'time' ? { time: Number(rest) } : { group: rest }
+}
+
+export function hasSubscription({ cluster }: Pick<Image, 'cluster'>, queue: string): boolean {
+  return shareRulesOf(cluster, queue).subscription !== null
+}
+
+/** Returns the topic that a subscription reads. For any other queue it is the name of that. */
+export function topicOfQueue(image: Image, queue: string): string {
+  return (hasSubscription(image, queue) && image.topic(scheduleNameOf(queue))?.config[QUEUE_TOPIC]) || queue
+}
+
+/** Two topics with one lineage have the same records at the same offsets. */
+export function lineageOf({ id, config }: Topic): string {
+  return config[LINEAGE] || id
+}
+
+/** Returns by partition the offset up to which a restored topic has the records of its lineage. */
+export function restoredEndsOf({ config }: Topic): number[] {
+  return config[COPY_ENDS] ? config[COPY_ENDS].split(',').map(Number) : []
+}
+
+const BY_TOPIC = new WeakMap<Image, { readonly version: number; readonly queues: Map<string, string[]> }>()
+
+export function subscriptionsTo(image: Image, topic: string): readonly string[] {
+  if (BY_TOPIC.get(image)?.version !== image.version) {
+    const all = (image.cluster.ownConfigs ?? []).flatMap(({ name, config }) => (config[FROM] ? name : []))
+    BY_TOPIC.set(image, {
+      version: image.version,
+      queues: Map.groupBy(all, name => topicOfQueue(image, name)),
+    })
+  }
+  return BY_TOPIC.get(image)!.queues.get(topic) ?? []
+}
+
+/** Returns why the configs of a group cannot change like this. A subscription begins with its queue, and ends with it. */
+export function subscriptionFault(group: string, before: Config, after: Config): string | null {
+  if (Object.keys(after).length === 0) return null
+  if (Object.keys(before).length > 0 && (before[FROM] ?? '') !== (after[FROM] ?? ''))
+    return `${FROM} of ${group} is set when the queue is created, and cannot be changed. To read events again: dmq queue replay`
+  if (after[FROM] && after[DIRECT] !== 'true')
+    return `${group} was created as a direct queue, and stays one. To write what the consumers of its topic see, use publish`
+  if (!after[FROM] && (after[WHERE] || after[KEY_BY]))
+    return `where and keyBy need a queue that was created as a direct one, and ${group} is none. Create another queue on its topic`
+  return null
+}

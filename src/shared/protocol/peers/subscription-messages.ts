@@ -1,0 +1,69 @@
+// From the leader of a queue to the leaders of the topic to which it subscribes, and to that leader about its cursor.
+
+import Type, { type Static } from 'typebox'
+import { QUEUES_SUBSCRIBE } from '../../metadata/features.ts'
+import { bytes, i32, i64, list, oneOf, struct, uuid } from '../kafka/fields.ts'
+import { DeadFilter } from '../rest/letter-schemas.ts'
+import { ReplayBody } from '../rest/queue-schemas.ts'
+import type { SubscriptionView } from '../rest/queue-view-schemas.ts'
+import { binaryMessage } from './message.ts'
+import { toSchedule } from './to-schedule.ts'
+
+const since = QUEUES_SUBSCRIBE
+
+/**
+ * Reads committed records. `leaderEpoch`: as the metadata of the sender has it. `lastEpoch`: of the record before `offset`; -1: it is
+ * not known. The node `wakes` gets {@link wakeSubscription} when a partition has more than it has told.
+ */
+export const fetchEvents = binaryMessage({
+  name: 'subscription-fetch',
+  version: 0,
+  since,
+  isIdempotent: true,
+  request: {
+    topicId: uuid,
+    schedule: uuid,
+    wakes: i32,
+    partitions: list(struct({ partition: i32, leaderEpoch: i32, offset: i64, lastEpoch: i32 })),
+  },
+  response: {
+    // The reader goes on at `next`, and `epoch` is that of the record before. `cut`: that is before its offset. `deleted`: the log begins there.
+    partitions: list(
+      struct({
+        result: oneOf(['unknown', 'read', 'cut', 'deleted']),
+        batches: list(bytes),
+        next: i64,
+        epoch: i32,
+        end: i64,
+      }),
+    ),
+  },
+})
+
+export const wakeSubscription = { ...toSchedule('subscription-wake', {}, Type.Boolean()), since }
+
+const Offsets = Type.Array(Type.Number())
+
+/** `neededFrom`: `next`, unless a replay is still to read earlier records. */
+const CommittedCursor = Type.Object({ topicId: Type.String(), next: Offsets, neededFrom: Offsets })
+export type CommittedCursor = Static<typeof CommittedCursor>
+
+export const showCursor = { ...toSchedule('subscription-cursor', {}, CommittedCursor), since }
+
+/** The response counts the events that are unread. Without a filter all of them are skipped. */
+export const skipUnread = {
+  ...toSchedule('subscription-skip', { filter: Type.Optional(DeadFilter) }, Type.Number()),
+  since,
+}
+
+export const replayEvents = {
+  ...toSchedule('subscription-replay', { body: ReplayBody }, Type.Number()),
+  since,
+}
+
+/** For those who watch a queue. The lists are by partition. `lost`: offsets that were deleted before they were read. */
+export type CursorFacts = Omit<SubscriptionView, 'replaying'> & {
+  readonly next: readonly number[]
+  readonly lost: readonly number[]
+  readonly replaying: readonly number[]
+}

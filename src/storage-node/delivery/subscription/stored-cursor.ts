@@ -1,0 +1,108 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { lineageOf, restoredEndsOf, type Start, startIn } from '../../../shared/metadata/subscriptions.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import type { Store } from '../job-store/store.ts'
+import type { OpenTransaction } from '../job-store/transaction.ts'
+import { type Cursor, grown, inOtherTopic, started } from './cursor.ts'
+import type { TopicBarriers } from './topic-barriers.ts'
+import type { Topics } from './topics.ts'
+
+const ROW = { list: 'counters', sortKey: 4 } as const
+
+/** The cursor of a queue at its leader. A transaction that changes it must not join another, so that it sees the last one. */
+export class StoredCursor {
+  readonly #store: Store
+  readonly #topics: Topics
+  #cursor: Cursor | undefined
+  #isLoaded = false
+
+  constructor(store: Store, topics: Topics) {
+    this.#store = store
+    this.#topics = topics
+  }
+
+  /** Of the last transaction, once {@link follow} has resolved with a topic. */
+  get latest(): Cursor {
+    return this.#cursor!
+  }
+
+  /** Resolves with the cursor if it is that of this queue in this topic, or in its original. */
+  async known(): Promise<Cursor | null> {
+    await this.#load()
+    const { rules, target } = this.#store
+    const cursor = this.#cursor
+    if (cursor === undefined || cursor.from !== rules.subscription?.from || target === undefined) return null
+    return cursor.topicId === target.id || target.config[COPY_OF] ? cursor : null
+  }
+
+  async #load(): Promise<void> {
+    if (this.#isLoaded) return
+    const stored = await this.#store.valueAt<Cursor>(this.#store.rowOf('cursor'), 'cursor')
+    this.#cursor ??= stored
+    this.#isLoaded = true
+  }
+
+  put(transaction: OpenTransaction, cursor: Cursor): void {
+    transaction.setRow('cursor', '', cursor, ROW)
+    transaction.whenEnded(isStored => {
+      if (isStored) this.#cursor = cursor
+    })
+  }
+
+  /** Makes the cursor fit the topic as it is now, and resolves with that. Null: there is nothing to read, or it is still being copied. */
+  async follow(barriers: TopicBarriers): Promise<Topic | null> {
+    await this.#load()
+    const store = this.#store
+    for (;;) {
+      const { target: topic, rules } = store
+      if (rules.subscription === null || topic === undefined || topic.config[COPY_OF]) return null
+      const before = this.#cursor
+      const after = await this.#fitted(before, topic, rules.subscription.from, barriers)
+      if (after === before) return topic
+      await store.writeMany(transaction => void (this.#cursor === before && this.put(transaction, after)))
+    }
+  }
+
+  async #fitted(
+    cursor: Cursor | undefined,
+    topic: Topic,
+    from: string,
+    barriers: TopicBarriers,
+  ): Promise<Cursor> {
+    const { rules, schedule } = this.#store
+    const source = { topicId: topic.id, lineage: lineageOf(topic) }
+    const partitions = topic.rows.length
+    if (cursor?.from !== from)
+      return started(cursor, from, source, await this.#offsetsOf(startIn(from), topic), schedule.now)
+    if (cursor.topicId !== topic.id)
+      return inOtherTopic(cursor, source, partitions, restoredEndsOf(topic), schedule.now)
+    if (partitions <= cursor.next.length) return cursor
+    if (!rules.isOrdered) return grown(cursor, partitions, null)
+    // A later barrier numbers its records partition by partition, which could put a key's new events before its old ones.
+    await barriers.raise()
+    const old = { ...topic, rows: topic.rows.slice(0, cursor.next.length) }
+    return grown(cursor, partitions, await this.#topics.offsetsAt(old, 'end'))
+  }
+
+  async #offsetsOf(start: Start, topic: Topic): Promise<number[]> {
+    const topics = this.#topics
+    if (start === 'latest') return topics.offsetsAt(topic, 'committed')
+    if (start !== 'earliest' && 'time' in start) return topics.offsetsAt(topic, start.time)
+    const firsts = await topics.offsetsAt(topic, 'start')
+    if (start === 'earliest') return firsts
+    return (await topics.committedBy(start.group, topic)).map((offset, i) =>
+      offset < 0 ? firsts[i]! : offset,
+    )
+  }
+
+  /** The same for a request, which is refused if there is nothing to read. */
+  async require(barriers: TopicBarriers): Promise<Topic> {
+    const topic = await this.follow(barriers)
+    if (topic !== null) return topic
+    throw new DmqError(
+      'INVALID_TOPIC',
+      `the topic of ${this.#store.queue} is deleted, or is still being copied`,
+    )
+  }
+}

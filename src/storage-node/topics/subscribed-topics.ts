@@ -1,0 +1,91 @@
+// Reads topics, schemas and the offsets of groups for the queues that subscribe to them, in the name of the cluster.
+
+import { DmqError } from '../../shared/base/errors.ts'
+import type { Topic } from '../../shared/metadata/topic.ts'
+import { READ_COMMITTED, READ_UNCOMMITTED } from '../../shared/protocol/kafka/apis/fetch.ts'
+import { EARLIEST, LATEST } from '../../shared/protocol/kafka/apis/list-offsets.ts'
+import { offsetFetch } from '../../shared/protocol/kafka/apis/offset-fetch.ts'
+import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
+import { schemaIdOf } from '../../shared/schemas/wire.ts'
+import type { DecodedValue, Topics } from '../delivery/subscription/topics.ts'
+import type { LeaderClient } from '../kafka-api/leader-client.ts'
+import type { Registry } from '../registry/registry.ts'
+import { decoderOf } from './record-decoder.ts'
+import { offsetsOf } from './records-from.ts'
+import { recordsToShow } from './topic-record.ts'
+
+/** A broker takes compressed batches that it does not open. A queue opens one at a time, so it can afford more than readers over REST. */
+const OPEN_BYTES_MAX = 256 * 1024 * 1024
+const REGISTRY_MS = 1_000
+const OFFSET_FETCH_VERSION = 7
+
+export function subscribedTopics(clientOf: () => LeaderClient, registry: Registry): Topics {
+  async function offsetsAt(
+    { name, rows }: Topic,
+    timestamp: number,
+    level = READ_COMMITTED,
+  ): Promise<number[]> {
+    const partitions = [...rows.keys()]
+    const offsets = await offsetsOf(clientOf(), name, partitions, timestamp, level)
+    return partitions.map(partition => offsets.get(partition)!)
+  }
+
+  return {
+    open: (batch, partition) => recordsToShow(batch, partition, OPEN_BYTES_MAX),
+
+    async decode(topic, events, paths) {
+      const ids = events.map(event => (event.value === null ? null : schemaIdOf(event, 'value')))
+      // No schema has an id below 1, and small numbers of eight bytes begin like that.
+      const named = events.filter((_, i) => typeof ids[i] === 'string' || Number(ids[i]) > 0)
+      if (named.length === 0) return events.map(() => null)
+      if (named.some(event => registry.known.withId(schemaIdOf(event, 'value')!).size === 0))
+        await registry.current(REGISTRY_MS)
+      const decode = decoderOf(registry, () => true, topic, paths, 'known')
+      const records = await decode(named.map(event => ({ ...event, key: null })))
+      const hasSubject = registry.known.versions(`${topic}-value`, true).length > 0
+      const decoded = new Map(
+        records.map(({ decoded, quantities }, i): [unknown, DecodedValue] => {
+          const value = decoded!.value!
+          return [
+            named[i],
+            'json' in value ? { json: value.json, quantities } : { fault: value.error, hasSubject },
+          ]
+        }),
+      )
+      return events.map(event => decoded.get(event) ?? null)
+    },
+
+    async offsetsAt(topic, place) {
+      if (place === 'start') return offsetsAt(topic, EARLIEST)
+      // Asked first, so that a record which comes in between is not passed.
+      const ends = await offsetsAt(topic, LATEST, place === 'end' ? READ_UNCOMMITTED : READ_COMMITTED)
+      if (typeof place === 'string') return ends
+      return (await offsetsAt(topic, place)).map((offset, i) => (offset < 0 ? ends[i]! : offset))
+    },
+
+    async committedBy(groupId, { name, rows }) {
+      const client = clientOf()
+      const coordinator = client.broker.peerClient.coordinatorOf(groupId)
+      const request = {
+        groupId,
+        topics: [{ name, partitionIndexes: [...rows.keys()] }],
+        groups: [],
+        requireStable: true,
+      }
+      const response =
+        typeof coordinator === 'number'
+          ? await client.ask(coordinator, offsetFetch, OFFSET_FETCH_VERSION, request)
+          : null
+      const partitions = response?.topics[0]?.partitions ?? []
+      if (
+        partitions.length === rows.length &&
+        partitions.every(({ errorCode }) => errorCode === KAFKA_ERRORS.NONE)
+      )
+        return partitions.map(({ committedOffset }) => Number(committedOffset))
+      throw new DmqError(
+        'COORDINATOR_NOT_AVAILABLE',
+        `the offsets of the consumer group ${groupId} are not known now`,
+      )
+    },
+  }
+}

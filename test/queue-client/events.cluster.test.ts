@@ -1,0 +1,324 @@
+// Queues that subscribe to a topic, as the library and the commands show them.
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, afterEach, before, test } from 'node:test'
+import { CompressionTypes } from 'kafkajs'
+import {
+  type Job,
+  type Queue,
+  type QueueOptions,
+  type QueueSettings,
+  Reject,
+} from '../../src/clients/queue-library/index.ts'
+import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
+import { avroOf, registerUploads } from '../harness/avro-events.ts'
+import { runCommand } from '../harness/cli.ts'
+import { clientOf } from '../harness/kafka/kafkajs.ts'
+import { until } from '../harness/until.ts'
+import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
+
+let scene: Scene
+before(async () => {
+  scene = await Scene.start()
+})
+afterEach(() => scene.clear())
+after(() => scene?.[Symbol.asyncDispose]())
+
+const create = (name: string, settings: QueueSettings & QueueOptions<any> = {}) =>
+  scene.connect().createQueue<any>(name, { direct: true, backoff: 'off', lockMs: HOUR_MS, ...settings })
+const write = (topic: string, ...values: unknown[]) =>
+  scene.cluster.produce(topic, ...values.map(value => ({ value: JSON.stringify(value) })))
+const numbers = (length: number) => Array.from({ length }, (_, i) => i)
+const dmq = (...args: string[]) => runCommand(args, { env: { DMQ_BOOTSTRAP: scene.cluster.restUrl } })
+
+/** Resolves with the jobs that run until the queue is drained. */
+async function drain(queue: Queue<any>, handle = (_: Job<any>): unknown => null): Promise<Job<any>[]> {
+  const jobs: Job<any>[] = []
+  await using _ = queue.work(job => jobs.push(job) && handle(job), QUIETLY)
+  await scene.cluster.drained(queue.name, PATIENTLY)
+  return jobs
+}
+const valuesOf = async (queue: Queue<any>) => (await drain(queue)).map(({ value }) => value)
+
+test('each queue on a topic has its own filter, key, jobs and results', async () => {
+  const scans = await create('scans', { topic: 'uploads', where: 'type = "file"', keyBy: 'tenant.id' })
+  const audit = await create('audit', { topic: 'uploads' })
+  await scans.publish({ type: 'file', tenant: { id: 7 } }, { key: 'doc' })
+  await scans.publish({ type: 'folder' })
+  await scans.send({ type: 'sent' }, { id: 'own' })
+  const seen = async (queue: Queue<any>) =>
+    (await drain(queue, () => queue.name)).map(({ id, key, value }) => [id, key, value.type]).sort()
+  assert.deepEqual(await seen(scans), [
+    ['0-0', '7', 'file'],
+    ['own', null, 'sent'],
+  ])
+  assert.deepEqual(await seen(audit), [
+    ['0-0', 'doc', 'file'],
+    ['0-1', null, 'folder'],
+  ])
+  assert.deepEqual((await Array.fromAsync(audit.jobs({ state: 'all' }))).map(({ id }) => id).sort(), [
+    '0-0',
+    '0-1',
+  ])
+  assert.deepEqual([await scans.result('0-0'), await audit.result('0-0')], ['scans', 'audit'])
+})
+
+test('bad settings are refused by the name of their field, and nothing is created', async () => {
+  await scene.cluster.createTopic('refusing')
+  for (const [settings, message] of [
+    [{ from: { group: 'nobody' } }, /from names the consumer group "nobody"/],
+    [{ from: 'yesterday' }, /from is "yesterday"/],
+    [{ from: new Date(Date.now() + 1_000 * HOUR_MS) }, /from is .* lies ahead/],
+    [{ where: 'type ==== ' }, /where/],
+    [{ keyBy: 'a..b' }, /keyBy is "a..b"/],
+  ] as const)
+    assert.match((await failureOf(create('refused', { topic: 'refusing', ...settings }))).message, message)
+  assert.doesNotMatch((await dmq('topic', 'list')).out, /refused/)
+})
+
+test('a queue keeps its topic, its start and its kind', async () => {
+  await create('kept', { topic: 'keeping' })
+  await write('keeping', 1)
+  assert.deepEqual(await valuesOf(await create('kept', { from: 'latest' })), [1])
+  assert.match((await failureOf(create('kept', { topic: 'another' }))).message, /from keeping/)
+  assert.match((await failureOf(create('kept', { direct: false }))).message, /use publish/)
+})
+
+test('from takes the end of the topic, a time, or the offsets of a consumer group', async () => {
+  const { cluster } = scene
+  await cluster.createTopic('begun')
+  await cluster.produce('begun', { value: '0', timestamp: Date.now() - 3 * HOUR_MS })
+  await write('begun', 1, 2)
+  const admin = clientOf(cluster.brokers).admin()
+  await admin.setOffsets({ groupId: 'old', topic: 'begun', partitions: [{ partition: 0, offset: '2' }] })
+  await admin.disconnect()
+  const starts = ['earliest', '2h', new Date(Date.now() - 2 * HOUR_MS), { group: 'old' }, 'latest'] as const
+  const queues = await Array.fromAsync(starts, (from, i) => create(`begun-${i}`, { topic: 'begun', from }))
+  await write('begun', 3)
+  assert.deepEqual(await Promise.all(queues.map(valuesOf)), [[0, 1, 2, 3], [1, 2, 3], [1, 2, 3], [2, 3], [3]])
+})
+
+test('a replay runs a range again under new run ids, in its own queue only', async () => {
+  const [search, other] = [
+    await create('search', { topic: 'edits' }),
+    await create('other', { topic: 'edits' }),
+  ]
+  await write('edits', ...numbers(4))
+  const [first] = await Promise.all([drain(search), drain(other)])
+  assert.match((await dmq('queue', 'replay', 'search', '--from', '1h')).out, /up to 4 events would run again/)
+  assert.equal(await search.replay({ from: { 0: 1 }, to: { 0: 3 } }), 2)
+  const again = await drain(search)
+  assert.deepEqual([again.map(({ value }) => value), await valuesOf(other)], [[1, 2], []])
+  assert.equal(new Set([...first, ...again].map(({ runId }) => runId)).size, 6)
+  assert.match((await failureOf(search.replay({ from: { 3: 0 } }))).message, /the partition 3/)
+})
+
+test("unread events are counted, are the lag of Kafka's tools, and are purged by their key", async () => {
+  const queue = await create('backlog')
+  const records = numbers(READY_MAX + 200).map(n => ({ key: n % 2 === 0 ? 'gone' : 'kept', value: `${n}` }))
+  await scene.cluster.produce('backlog', ...records)
+  await until('enough jobs wait', async () => (await queue.counts()).available === READY_MAX)
+  assert.equal((await queue.counts()).unread, 200)
+  const admin = clientOf(scene.cluster.brokers).admin()
+  const [committed] = await admin.fetchOffsets({ groupId: 'backlog', topics: ['backlog'] })
+  await admin.disconnect()
+  assert.equal(committed!.partitions[0]!.offset, `${READY_MAX}`)
+  assert.match((await dmq('explain', 'queue', 'backlog')).out, /200 unread events/)
+
+  await queue.purge({ key: 'gone' })
+  await scene.cluster.produce('backlog', { key: 'gone', value: '-1' })
+  assert.deepEqual(await valuesOf(queue), [...numbers(READY_MAX + 200).filter(n => n % 2 === 1), -1])
+})
+
+test('retention waits for the slowest queue of a topic', async () => {
+  const topicConfig = { 'retention.ms': `${HOUR_MS}` }
+  const quick = await create('quick', { topic: 'brief', topicConfig, where: 'n < 0' })
+  const slow = await create('slow', { topic: 'brief' })
+  await write('brief', ...numbers(READY_MAX + 5).map(n => ({ n })))
+  await drain(quick)
+  await scene.cluster.advance(3 * HOUR_MS)
+  assert.equal((await drain(slow)).length, READY_MAX + 5)
+  await until('the events are deleted', async () => {
+    await scene.cluster.advance(HOUR_MS)
+    return (await scene.cluster.records('brief')).length === 0
+  })
+})
+
+test('an event whose schema is missing is dead and holds nothing up, and its retry decodes it', async () => {
+  const { cluster } = scene
+  const queue = await create('decoded', { topic: 'avro', keyBy: 'tenant' })
+  const event = { n: 300, tenant: 'acme', type: 'file' }
+  await cluster.produce('avro', { value: avroOf(1, event) }, { value: '{"n":1}' })
+  assert.deepEqual(await valuesOf(queue), [{ n: 1 }])
+  assert.match((await queue.job('0-0'))!.reason!, /its value cannot be decoded/)
+  assert.equal(await registerUploads(cluster.schemaRegistryUrl, 'avro'), 1)
+  assert.equal(await queue.retry('0-0'), true)
+  assert.deepEqual(
+    (await drain(queue)).map(({ key, value }) => [key, value]),
+    [['acme', event]],
+  )
+})
+
+test('text, bytes and tombstones arrive as they were written, and headers decide nothing', async () => {
+  const [text, bytes] = [
+    await create('text', { format: 'text' }),
+    await create('bytes', { topic: 'text', format: 'bytes' }),
+  ]
+  const headers = { 'dmq-job-id': 'copied', 'dmq-run-id': 'copied' }
+  await scene.cluster.produce(
+    'text',
+    { value: 'a €', headers },
+    { value: null, headers },
+    { value: '', headers },
+  )
+  const jobs = await drain(text)
+  assert.deepEqual(
+    jobs.map(({ runId, value }) => [runId, value]),
+    [
+      ['0-0', 'a €'],
+      ['0-1', null],
+      ['0-2', ''],
+    ],
+  )
+  assert.deepEqual(
+    (await valuesOf(bytes)).map(one => one && Buffer.from(one).toString()),
+    ['a €', null, ''],
+  )
+})
+
+test('a batch that is larger than readers over REST open is run', async () => {
+  const queue = await create('packed', { format: 'text' })
+  const producer = clientOf(scene.cluster.brokers).producer()
+  await producer.connect()
+  const messages = numbers(70).map(() => ({ value: 'x'.repeat(500_000) }))
+  await producer.send({ topic: 'packed', messages, compression: CompressionTypes.GZIP })
+  await producer.disconnect()
+  assert.deepEqual(
+    await valuesOf(queue),
+    messages.map(({ value }) => value),
+  )
+})
+
+test('a value that parse refuses is retried, unless it throws Reject', async () => {
+  let isOld = true
+  function parse(value: unknown): unknown {
+    if (value === 'junk') throw new Reject('junk')
+    if (!isOld) return value
+    isOld = false
+    throw new Error('an unknown format')
+  }
+  const queue = await create('parsed', { parse })
+  await write('parsed', 'new', 'junk')
+  assert.deepEqual(
+    (await drain(queue)).map(({ value, attempt }) => [value, attempt]),
+    [['new', 2]],
+  )
+  assert.deepEqual(
+    (await scene.cluster.deadLetters('parsed')).map(({ id }) => id),
+    ['0-1'],
+  )
+})
+
+test('an event is published once if its response is lost', async () => {
+  await create('published')
+  const relay = await scene.relay()
+  let drops = 0
+  relay.fate = ({ path, answer }) =>
+    path.includes('/records/') && /"offset"/.test(answer ?? '') && drops++ === 0 ? 'drop' : 'pass'
+  const position = await scene.connect({ urls: relay.url }).queue('published').publish('once')
+  assert.deepEqual([drops, position], [2, { partition: 0, offset: 0 }])
+  assert.equal((await scene.cluster.records('published')).length, 1)
+})
+
+test('a topic that is made again is read from its start, under new run ids', async () => {
+  const queue = await create('follower', { topic: 'refilled' })
+  await write('refilled', 'old')
+  const [old] = await drain(queue)
+  await scene.cluster.deleteTopic('refilled')
+  await scene.cluster.createTopic('refilled')
+  await write('refilled', 'new')
+  const jobs = await drain(queue)
+  assert.deepEqual(
+    jobs.map(({ value, runId }) => [value, runId === old!.runId]),
+    [['new', false]],
+  )
+})
+
+test('a queue whose topic is deleted shows its jobs, says why they wait, and leaves nothing behind', async () => {
+  const queue = await create('orphan', { topic: 'deleted' })
+  await queue.send(1)
+  await scene.cluster.deleteTopic('deleted')
+  assert.equal((await queue.counts()).available, 1)
+  assert.match((await dmq('explain', 'queue', 'orphan')).out, /the topic of the queue orphan is deleted/)
+  assert.equal((await dmq('queue', 'delete', 'orphan', '--yes')).code, 0)
+  assert.doesNotMatch((await dmq('topic', 'list')).out, /orphan/)
+})
+
+test('a queue that has read further than its restored topic goes back to the end of that', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'dmq-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const { cluster } = scene
+  const copy = async (...args: string[]) =>
+    assert.partialDeepStrictEqual(await dmq('copy', '--topic', 'lost', ...args), { code: 0 })
+  const queue = await create('survivor', { topic: 'lost' })
+  await write('lost', 'kept')
+  await copy('--from', `kafka://${cluster.brokers[0]}`, '--to', folder)
+  await write('lost', ...numbers(READY_MAX))
+  await until('it pauses', async () => (await queue.counts()).available === READY_MAX)
+  await cluster.deleteTopic('lost')
+  await copy('--from', folder, '--to', cluster.restUrl, '--finish')
+  await write('lost', ...numbers(READY_MAX + 100).map(() => 'new'))
+  const jobs = await drain(queue)
+  const countOf = (value: string) => jobs.filter(job => job.value === value).length
+  assert.deepEqual([countOf('kept'), countOf('new')], [1, READY_MAX + 100])
+  assert.equal(new Set(jobs.map(({ runId }) => runId)).size, jobs.length)
+})
+
+test("Kafka's clients cannot delete a queue as a group, which would leave its cursor", async t => {
+  await create('undeleted')
+  const admin = clientOf(scene.cluster.brokers).admin()
+  t.after(() => admin.disconnect())
+  await assert.rejects(
+    admin.deleteGroups(['undeleted']),
+    (error: any) => error.groups[0].error.type === 'NON_EMPTY_GROUP',
+  )
+})
+
+test('deleting one queue of a topic leaves the topic and the others', async () => {
+  const [, second] = [await create('first'), await create('second', { topic: 'first' })]
+  await write('first', 1)
+  assert.equal((await dmq('queue', 'delete', 'first', '--yes')).code, 0)
+  await second.publish(2)
+  assert.deepEqual(await valuesOf(second), [1, 2])
+})
+
+test('a worker of a queue needs no more than --work, and no queue or filter is put on a topic that its creator may not read', async () => {
+  const users = {
+    worker: { work: ['mails'] },
+    operator: { roles: ['operator'] },
+  }
+  await using own = await Scene.start({ security: { users }, queues: { mails: { topic: 'orders' } } })
+  const as = (user: string) => own.connect(own.cluster.login(user))
+  await own.cluster.produce('orders', { value: '1' })
+  const seen: unknown[] = []
+  as('worker')
+    .queue('mails')
+    .work(({ value }) => void seen.push(value))
+  await own.cluster.drained('mails', PATIENTLY)
+  assert.deepEqual(seen, [1])
+  for (const [name, settings] of [
+    ['spy', { topic: 'orders' }],
+    ['mails', { where: 'pay > 1' }],
+    ['orders', { keyBy: 'pay' }],
+  ] as const) {
+    const refusal = await failureOf(as('operator').createQueue(name, settings))
+    assert.match(`${refusal.code} ${refusal.message}`, /TOPIC_AUTHORIZATION_FAILED .*READ.*orders/)
+  }
+  const { user, password } = own.cluster.login('operator')
+  const env = { DMQ_BOOTSTRAP: own.cluster.restUrl, DMQ_USER: user, DMQ_PASSWORD: password }
+  const { err } = await runCommand(['config', 'set', '--group', 'mails', 'dmq.share.where=pay > 1'], { env })
+  assert.match(err, /TOPIC_AUTHORIZATION_FAILED/)
+})
