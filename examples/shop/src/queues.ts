@@ -3,15 +3,14 @@ import { config } from './config.ts'
 import type { WithSteps } from './jobs/steps.ts'
 import type { Order } from './orders.ts'
 
-/** The topic of the events. The queue with the same name makes a job of each. */
+/** Three queues make their own jobs of its events, so a retry of a webhook repeats no mail. */
 export const TOPIC = 'orders'
 
 export const dmq = connect({ urls: config.dmqUrl })
 
-export const events = dmq.queue<Order>(TOPIC)
 export const mails = dmq.queue<Order>('mails')
 export const webhooks = dmq.queue<Order>('webhooks')
-export const shipments = dmq.queue<WithSteps<{ order: Order }>>('shipments')
+export const shipments = dmq.queue<WithSteps<Order>>('shipments')
 export const orderExports = dmq.queue<null>('exports')
 export const exportParts = dmq.queue<{ customer: string }>('export-parts')
 
@@ -25,8 +24,9 @@ const USUAL: QueueSettings = {
 }
 
 export async function createQueues(): Promise<void> {
-  await dmq.createQueue(events.name, { ...USUAL, partitions: 6, order: 'key' })
-  await dmq.createQueue(mails.name, { ...USUAL, order: 'key' })
-  await dmq.createQueue(webhooks.name, { ...USUAL, fair: true, maxRunningPerKey: 5 })
-  for (const { name } of [shipments, orderExports, exportParts]) await dmq.createQueue(name, USUAL)
+  const onEvents = { ...USUAL, topic: TOPIC, partitions: 6 }
+  await dmq.createQueue(mails.name, { ...onEvents, order: 'key' })
+  await dmq.createQueue(webhooks.name, { ...onEvents, keyBy: 'customer', fair: true, maxRunningPerKey: 5 })
+  await dmq.createQueue(shipments.name, { ...onEvents, where: 'status = "paid"' })
+  for (const { name } of [orderExports, exportParts]) await dmq.createQueue(name, USUAL)
 }

@@ -1,4 +1,4 @@
-// A consumer group reads the same events as the queue, and keeps the table `sales`. Neither takes anything from the other.
+// A consumer group reads the same events as the queues, and keeps the table `sales`. None takes anything from another.
 
 import { addAbortSignal } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'

@@ -1,14 +1,12 @@
 import { once } from 'node:events'
-import { handleEvent } from './jobs/events.ts'
 import { exportOrders, exportPart } from './jobs/export.ts'
 import { sendMail, sendWebhook } from './jobs/notifications.ts'
 import { ship } from './jobs/shipment.ts'
-import { events, exportParts, mails, orderExports, shipments, webhooks } from './queues.ts'
+import { exportParts, mails, orderExports, shipments, webhooks } from './queues.ts'
 
 export async function runWorker(signal: AbortSignal): Promise<void> {
   const options = { concurrency: 10, timeoutMs: 60_000 }
   const workers = [
-    events.work(handleEvent, options),
     mails.work(sendMail, options),
     webhooks.work(sendWebhook, options),
     shipments.work(ship, options),

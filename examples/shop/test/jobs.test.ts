@@ -60,7 +60,7 @@ test('a mail is retried, and the later mails of its order wait for it', async ()
   let failures = 0
   scene.decide = async ({ key, partner }) => {
     if (partner !== 'mail' || key !== 'retried.1') return 200
-    const isNextWaiting = (await dmq.queue('mails').job('retried.2')) !== null
+    const isNextWaiting = (await dmq.queue('mails').key('retried')).blocked > 0
     if (failures > 0 && isNextWaiting) return 200
     failures++
     return 503
@@ -76,25 +76,17 @@ test('a mail is retried, and the later mails of its order wait for it', async ()
   ])
 })
 
-test('an event whose job fails holds up the later events of its order, and its retry sends no second mail', async () => {
-  // The job sends its mail, and then finds no room for its webhook.
-  const webhooks = dmq.queue('webhooks')
-  await webhooks.setKey('full', { isPaused: true, maxJobs: 1 })
-  await webhooks.send(newOrder('filler', 'full'), { key: 'full' })
-  const { length } = await cluster.records('orders')
-  await place(newOrder('held', 'full'))
+test('the webhooks of a paused customer hold up neither its mails nor its shipment', async () => {
+  const webhooksOf = (id: string) => calls.filter(call => call.partner === 'webhook' && call.body.id === id)
+  await dmq.queue('webhooks').setKey('paused', { isPaused: true })
+  await place(newOrder('held', 'paused'))
   await pay('held')
-  await mailed('held', 'placed')
-  await cluster.records('orders', { atLeast: length + 2, ...patiently })
-  await cluster.idle('orders', patiently)
-  assert.equal(await dmq.queue('mails').job('held.2'), null)
-
-  await webhooks.setKey('full', { isPaused: false, resets: true })
   await mailed('held', 'shipped')
-  assert.deepEqual(
-    mailsOf('held'),
-    ['placed', 'paid', 'shipped'].map(status => `Order held is ${status}: 200`),
-  )
+  assert.deepEqual(webhooksOf('held'), [])
+
+  await dmq.queue('webhooks').setKey('paused', { isPaused: false })
+  await scene.drained()
+  assert.deepEqual([webhooksOf('held').length, mailsOf('held').length], [3, 3])
 })
 
 test('a shipment whose steps all run again changes nothing', async () => {
@@ -102,22 +94,19 @@ test('a shipment whose steps all run again changes nothing', async () => {
   await pay('again')
   await mailed('again', 'shipped')
   const order = await request('GET', '/orders/again')
-  await dmq.queue('shipments').send({ order })
+  await dmq.queue('shipments').send(order)
   await cluster.drained('shipments', patiently)
   assert.deepEqual(await request('GET', '/orders/again'), order)
   assert.equal(new Set(stepsOf('again').map(call => call.id)).size, 2)
 })
 
-test('a copy of an event starts no second shipment', async () => {
+test('a copy of an event causes no second invoice or label', async () => {
   await place(newOrder('copied'))
   const paid = await pay('copied')
   await mailed('copied', 'shipped')
   await cluster.produce('orders', { key: 'copied', value: JSON.stringify(paid) })
   await scene.drained()
-  assert.deepEqual(
-    stepsOf('copied').map(call => call.partner),
-    ['invoice', 'label'],
-  )
+  assert.equal(new Set(stepsOf('copied').map(call => call.id)).size, 2)
 })
 
 test('a shipment goes on at the step at which it has failed, died, or lost its worker', async () => {
@@ -159,15 +148,14 @@ test("a customer's webhook does not wait behind the backlog of another", async (
   const ids = Array.from({ length: 30 }, (_, i) => `bulk-${i}`)
   for (const id of ids) await place(newOrder(id, 'wholesale'))
   for (const id of ids) await mailed(id, 'placed')
-  await cluster.drained('orders', patiently)
   await place(newOrder('single', 'kiosk'))
   await mailed('single', 'placed')
-  await cluster.drained('orders', patiently)
+  const single = (await cluster.jobs('webhooks')).find(job => job.key === 'kiosk')!
 
   const events = await webhooks.events({ signal: AbortSignal.timeout(patiently.withinMs) })
   await webhooks.resume()
   const begun: unknown[] = []
   for await (const { event, id } of events) if (event === 'active' && begun.push(id) === 5) break
   // With `maxRunningPerKey` alone it would be the sixth.
-  assert.ok(begun.includes('single.1'), `the first were ${begun}`)
+  assert.ok(begun.includes(single.id), `the first were ${begun}`)
 })

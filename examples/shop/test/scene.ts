@@ -15,7 +15,7 @@ import type { Trap } from './trap.ts'
 export const patiently = { withinMs: 180_000 }
 
 /** Those of an order, the earlier ones first. */
-export const QUEUES = ['orders', 'shipments', 'mails', 'webhooks']
+export const QUEUES = ['shipments', 'mails', 'webhooks']
 
 export const changes = new EventEmitter().setMaxListeners(0)
 

@@ -35,13 +35,12 @@ test('one trace leads from the request through the outbox and the topic to the l
 
   const request = 'POST /orders/:id/pay'
   await until('the span of the request arrives', () => spans.some(span => span.name === request))
-  const shipment = `${request} > process orders > process shipments`
+  const shipment = `${request} > process shipments`
   const causedBy = (change: string) => [
     change,
     `${change} > process sales`,
-    `${change} > process orders`,
-    `${change} > process orders > process mails`,
-    `${change} > process orders > process webhooks`,
+    `${change} > process mails`,
+    `${change} > process webhooks`,
   ]
   assert.deepEqual(
     new Set(spans.map(pathOf).filter(path => path.startsWith(request))),

@@ -4,9 +4,9 @@ import { type Order, shipOrder } from '../orders.ts'
 import { callPartner } from '../partners.ts'
 import { stepsOf, type WithSteps } from './steps.ts'
 
-/** A crash can repeat the step that was running, so each step is idempotent too. */
-export async function ship(job: Job<WithSteps<{ order: Order }>>): Promise<void> {
-  const { id, cents } = job.value.order
+/** A crash can repeat the step that was running, and a copy of the event all of them. So each step is idempotent too. */
+export async function ship(job: Job<WithSteps<Order>>): Promise<void> {
+  const { id, cents } = job.value
   const once = { key: id, signal: job.signal }
   const step = stepsOf(job)
 
