@@ -10,6 +10,7 @@ import { HOST_COUNTERS } from './hosts/counters.ts'
 import { KEY_COUNTERS } from './keys/counters.ts'
 import { QUEUE_COUNTERS } from './queues/counters.ts'
 import { SCHEMA_COUNTERS } from './schemas/counters.ts'
+import { SUBSCRIPTION_COUNTERS } from './subscriptions/counters.ts'
 import { TIER_COUNTERS } from './tiers/counters.ts'
 import { UPGRADE_COUNTERS } from './upgrades/counters.ts'
 
@@ -25,6 +26,7 @@ export const FEATURES = {
   upgrades: { share: 0.25, counters: UPGRADE_COUNTERS },
   flows: { share: 0.3, counters: FLOW_COUNTERS },
   keys: { share: 0.2, counters: KEY_COUNTERS },
+  subscriptions: { share: 0.2, counters: SUBSCRIPTION_COUNTERS },
 }
 
 export type Feature = keyof typeof FEATURES

@@ -11,6 +11,7 @@ import { OrderedQueue } from './keys/ordered-queue.ts'
 import { QueuesRun } from './queues/run.ts'
 import { type RunOptions, type RunResult, resultOf } from './run.ts'
 import { SchemaChanges } from './schemas/schema-changes.ts'
+import { SubscribedQueue } from './subscriptions/subscribed-queue.ts'
 import { Tiering } from './tiers/tiering.ts'
 import { Upgrading } from './upgrades/upgrading.ts'
 
@@ -20,20 +21,22 @@ export type MixedRunOptions = RunOptions & { readonly brokers: number; readonly 
 export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult> {
   const has = (feature: Feature): boolean => options.features.includes(feature)
   const hasClients = has('clients')
+  const hasOtherQueues = has('keys') || has('subscriptions')
   const layers: Layer[] = [
     ...(has('hosts') ? [new SharedHosts()] : []),
     ...(has('schemas') ? [new SchemaChanges()] : []),
     ...(has('flows')
-      ? [new Flowing({ isCopied: has('copies'), isAlone: !has('queues') && !has('keys') })]
+      ? [new Flowing({ isCopied: has('copies'), isAlone: !has('queues') && !hasOtherQueues })]
       : []),
     ...(has('keys') ? [new FairQueue(), new OrderedQueue()] : []),
+    ...(has('subscriptions') ? [new SubscribedQueue()] : []),
     ...(has('copies') ? [new Copying()] : []),
     ...(has('clones') ? [new Cloning()] : []),
     ...(has('tiers')
       ? [
           new Tiering({
             hasClients,
-            mayLose: !hasClients && !has('schemas') && !has('flows') && !has('keys'),
+            mayLose: !hasClients && !has('schemas') && !has('flows') && !hasOtherQueues,
           }),
         ]
       : []),

@@ -19,6 +19,7 @@ import { REPLICATION_BUGS } from './replication.ts'
 import { RESTORE_BUGS } from './restores.ts'
 import { SCHEMAS_BUGS } from './schemas.ts'
 import { SNAPSHOTS_BUGS } from './snapshots.ts'
+import { SUBSCRIPTIONS_BUGS } from './subscriptions.ts'
 import { TIERS_BUGS } from './tiers.ts'
 
 /**
@@ -44,6 +45,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...QUEUES_BUGS,
   ...FLOWS_BUGS,
   ...KEYS_BUGS,
+  ...SUBSCRIPTIONS_BUGS,
   ...CLONES_BUGS,
   ...TIERS_BUGS,
   ...RESTORE_BUGS,

@@ -29,6 +29,8 @@ const CONFIG = {
 /** A layer with direct queues of its own, and with senders, workers and an operator of those. */
 export abstract class DirectLayer implements Layer {
   readonly createsQueues = true
+  /** The level from which its queues can be created. */
+  protected readonly since: number = QUEUES_CAN_BE_DIRECT
   protected run!: BrokerRun
   protected chance!: Chance
   protected calls!: QueueCalls
@@ -85,7 +87,7 @@ export abstract class DirectLayer implements Layer {
       ...names.map(scheduleNameOf),
     ])
     this.#created = this.#guard(this.#createQueues())
-    if (supports(run.operator.image!.cluster, QUEUES_CAN_BE_DIRECT))
+    if (supports(run.operator.image!.cluster, this.since))
       await this.runToEnd(this.#created, `${names} are created`)
   }
 

@@ -1,0 +1,22 @@
+import type { Mutation } from './mutation.ts'
+
+function mutation(id: string, file: string, find: string, replace: string): Mutation {
+  const edits = [{ file: `src/storage-node/delivery/subscription/${file}`, find, replace }]
+  return { id: `subscriptions: ${id}`, bugClass: 'JOBS', edits, brokers: 4, scenario: 'subscriptions' }
+}
+
+/** Bugs by which an event becomes no job, or two. */
+export const SUBSCRIPTIONS_BUGS: readonly Mutation[] = [
+  mutation(
+    'the cursor is stored one commit after its jobs',
+    'stored-cursor.ts',
+    "transaction.setRow('cursor', '', cursor, ROW)",
+    "transaction.setRow('cursor', '', this.#cursor ?? cursor, ROW)",
+  ),
+  mutation(
+    'the events of a new topic get the run ids of the old one',
+    'cursor.ts',
+    'offset < (cursor.reusedBefore[partition] ?? 0)',
+    'false',
+  ),
+]
