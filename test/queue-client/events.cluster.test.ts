@@ -16,6 +16,7 @@ import {
 import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import { avroOf, registerUploads } from '../harness/avro-events.ts'
 import { runCommand } from '../harness/cli.ts'
+import { ask } from '../harness/http.ts'
 import { clientOf } from '../harness/kafka/kafkajs.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
@@ -124,6 +125,7 @@ test("unread events are counted, are the lag of Kafka's tools, and are purged by
   assert.equal((await queue.counts()).unread, 200)
   const admin = clientOf(scene.cluster.brokers).admin()
   const [committed] = await admin.fetchOffsets({ groupId: 'backlog', topics: ['backlog'] })
+  assert.equal((await admin.describeGroups(['backlog'])).groups[0]!.state, 'Empty')
   await admin.disconnect()
   assert.equal(committed!.partitions[0]!.offset, `${READY_MAX}`)
   assert.match((await dmq('explain', 'queue', 'backlog')).out, /200 unread events/)
@@ -160,6 +162,32 @@ test('an event whose schema is missing is dead and holds nothing up, and its ret
     (await drain(queue)).map(({ key, value }) => [key, value]),
     [['acme', event]],
   )
+})
+
+test('Avro, Protobuf and JSON Schema arrive as JSON with all digits, and where reads their fields', async () => {
+  const schemas = {
+    AVRO: '{"type":"record","name":"Paid","fields":[{"name":"account","type":"long"},{"name":"kind","type":"string"}]}',
+    PROTOBUF: 'syntax = "proto3"; message Paid { int64 account = 1; string kind = 2; }',
+    JSON: '{"type":"object"}',
+  }
+  for (const [schemaType, schema] of Object.entries(schemas)) {
+    const queue = await create(schemaType, { where: 'kind = "card"', keyBy: 'account' })
+    const url = `${scene.cluster.schemaRegistryUrl}/subjects/${schemaType}-value/versions`
+    assert.equal((await ask('POST', url, { schemaType, schema })).status, 200)
+    for (const kind of ['cash', 'card']) {
+      const value = `{"account":1234567890123456789,"kind":"${kind}"}`
+      assert.partialDeepStrictEqual(
+        await dmq('produce', schemaType, '--schema', 'latest', '--value', value),
+        { code: 0 },
+      )
+    }
+    // As in `dmq consume --decode`.
+    const account = schemaType === 'JSON' ? 1234567890123456789n : '1234567890123456789'
+    assert.deepEqual(
+      (await drain(queue)).map(({ key, value }) => [key, value]),
+      [[`${account}`, { account, kind: 'card' }]],
+    )
+  }
 })
 
 test('text, bytes and tombstones arrive as they were written, and headers decide nothing', async () => {

@@ -1,3 +1,4 @@
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import { describeGroups, GROUPS_MUST_BE_FROM } from '../../../shared/protocol/kafka/apis/describe-groups.ts'
 import { NO_OPERATIONS } from '../../../shared/protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
@@ -11,7 +12,7 @@ import { groupCodeOf } from './group-refusal.ts'
 export const handleDescribeGroups = handler(
   describeGroups,
   { each: 'groups', need: groupId => onGroup('DESCRIBE', groupId), answeredIn: 'groups', refusedFirst: true },
-  async ({ groups }, request, { version, access }) => {
+  async ({ groups, broker }, request, { version, access }) => {
     refuseRepeats(request.groups)
 
     const found = request.groups.map(async groupId => {
@@ -22,6 +23,13 @@ export const handleDescribeGroups = handler(
       if (typeof shard === 'string') return noClassicGroup(groupId, groupCodeOf(shard), '')
       const kept = shard.group(groupId)
       if (kept?.group instanceof Group) return { ...described(groupId, kept.group), authorizedOperations }
+      // Kafka's tools show the lag only of a group that exists.
+      if (hasSubscription(broker.clusterView.image, groupId))
+        return {
+          ...noClassicGroup(groupId, KAFKA_ERRORS.NONE, 'Empty'),
+          protocolType: 'consumer',
+          authorizedOperations,
+        }
       // Groups of KIP-848 are described by another request, which clients send after this one.
       const errorCode = version < GROUPS_MUST_BE_FROM ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.GROUP_ID_NOT_FOUND
       return {
