@@ -115,8 +115,8 @@ function foundIfAllAreEmpty(core: Core): void {
   const { id, uuid, configuredVoters, newClusterId } = core.options
   const role = core.role
   if (role.kind !== 'founding' || awaited(core).length > 0 || id !== Math.min(...configuredVoters)) return
+  if (core.options.mayFound?.() === false) return heardOfCluster(core)
   if (core.options.heldClusterId !== undefined || core.now - role.quietSince < quietMs(core)) return
-  if (core.options.mayFound?.() === false) return
 
   const voters = configuredVoters
     .toSorted((a, b) => a - b)

@@ -14,7 +14,7 @@ export type RaftOptions = {
   readonly newClusterId: string
   /** The cluster whose records this node's machine holds. An empty node then founds none, and joins no other. */
   readonly heldClusterId?: string
-  /** Returns false while storage nodes elsewhere may hold the records of a cluster. Left out: there are none. */
+  /** Returns false while storage nodes elsewhere may hold the records of a cluster. That time does not count as quiet. Left out: there are none. */
   readonly mayFound?: () => boolean
   /** Left out: members change only when an operator asks. */
   readonly autoJoin?: AutoJoin

@@ -131,7 +131,6 @@ export async function startMetadataServer(
   image = () => metadata.image
   const host = options.host ?? self.host
   await nodeSecurity.admitAddresses([host])
-  void holders.start()
 
   // Duties of the controller.
   const links = new BrokerLinks()
@@ -251,6 +250,8 @@ export async function startMetadataServer(
     else socket.end('HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
   })
   await listenForRest(app, { host, port: options.port ?? self.port }, { certificates, options, onClosing })
+  // Only now can a call be heard. On a slow machine, the start alone would use up the time for which an empty node listens.
+  void holders.start()
   const started = { url: self.url, folder, version: VERSION }
   log(
     'info',

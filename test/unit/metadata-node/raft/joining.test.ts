@@ -243,3 +243,14 @@ describe('no second cluster', () => {
     assert.match(node.refusals.at(-1)!.text, /holds records of cluster old/)
   })
 })
+
+test('an empty node listens for its whole quiet time, however long its server has taken to start', () => {
+  let isListening = false
+  const cluster = new Cluster(1)
+  const node = cluster.add(joins(1, { configuredVoters: [1], mayFound: () => isListening }))
+  cluster.run(10 * electionTimeoutMs)
+  isListening = true
+  cluster.run(2 * electionTimeoutMs)
+  assert.equal(node.status.clusterId, null)
+  cluster.until(() => node.status.clusterId !== null, 2 * electionTimeoutMs, 'it founds')
+})
