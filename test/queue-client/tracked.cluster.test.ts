@@ -361,8 +361,11 @@ if (holdsOn(['tracked'], 'other readers of the topic see no job of a direct queu
     const second = await scene
       .connect()
       .createQueue(`${queue.name}-too`, { topic: queue.name, direct: false })
-    for (const options of [{}, { track: true }])
-      assert.match((await failureOf(second.send(1, options))).message, /is not direct.*use publish/)
+    assert.match((await failureOf(second.send(1))).message, /is not direct.*use publish/)
+    assert.match(
+      (await failureOf(second.send(1, { track: true }))).message,
+      /Only the queue with the name of a topic/,
+    )
     const id = await queue.send('twice')
     queue.work(({ attempt }) => attempt === 1 && Promise.reject(new Error('once')), QUIETLY)
     await queue.result(id)

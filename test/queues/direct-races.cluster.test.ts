@@ -143,21 +143,17 @@ describe('races in a direct queue', () => {
       assert.ok(isRunningIn(await scene.atStorage('GET', `/queues/${name}${path}`)))
     })
 
-  for (const [kind, direct, message] of [
-    ['subscribed', true, 'subscription-skip'],
-    ['switched', true, 'jobs-drop'],
-    ['tracked', false, 'jobs-drop'],
-  ] as const)
-    test(`a purge of available jobs spares one that is added after it has begun: ${kind}`, async t => {
+  for (const direct of [true, false])
+    test(`a purge of available jobs spares one that is added after it has begun; direct: ${direct}`, async t => {
       const { scene } = shared
-      const name = `spared-${kind}`
-      if (kind === 'switched') await scene.createPlain(name)
+      const name = `spared-${direct}`
+      await scene.createPlain(name)
       const queue = await directQueueIn(scene, name, { direct, track: true })
       const { peerClient } = scene.cluster.nodes.running[0]!.broker
       const askLeaders = peerClient.askLeaders.bind(peerClient)
       const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
         const results = await askLeaders(items, call)
-        if (call.message.name !== message) return results
+        if (call.message.name !== 'jobs-drop') return results
         asking.mock.restore()
         await scene.advance(1_000)
         await queue.add('new')

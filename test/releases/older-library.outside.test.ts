@@ -27,6 +27,16 @@ test("the last release's library passes its own tests of sends and workers at th
     )
     writeFileSync(file, text.replace(/(true|false) waiting /g, '$1 retrying '))
   }
+  // Those of the schedule look for the runs of repeating jobs in the topic, where only a queue without a cursor has them.
+  const scene = readFileSync(join(folder, 'test/queue-client/scene.ts'), 'utf8')
+  const creation = 'await this.cluster.createQueue(name, {'
+  assert.ok(scene.includes(creation))
+  writeFileSync(
+    join(folder, 'test/queue-client/switched-scene.ts'),
+    scene.replace(creation, `${creation} partitions: options.partitions ?? 1 })\n${creation}`),
+  )
+  const ofSchedule = join(folder, files.at(-1)!)
+  writeFileSync(ofSchedule, readFileSync(ofSchedule, 'utf8').replace("'./scene.ts'", "'./switched-scene.ts'"))
   // With that variable the runner would take itself for a part of this one.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   const { status, stdout } = spawnSync(process.execPath, ['--test', '--test-timeout=600000', ...files], {

@@ -26,7 +26,7 @@ export function requireStatuses(context: StorageContext, queue: string): Topic {
   throw new DmqError(
     'INVALID_REQUEST',
     image.topic(queue) === undefined
-      ? `the queue ${queue} reads a topic of another name. Only the queue with the name of a topic can track its jobs`
+      ? `the queue ${queue} is not direct, and reads a topic of another name. Only the queue with the name of a topic can track its jobs there`
       : `the queue ${queue} has no schedule, which keeps the statuses of its jobs. Run: ${commandLine('queue create', [queue])}`,
   )
 }
