@@ -36,7 +36,9 @@ test("the last release's library passes its own tests of sends and workers at th
     scene.replace(creation, `${creation} partitions: options.partitions ?? 1 })\n${creation}`),
   )
   const ofSchedule = join(folder, files.at(-1)!)
-  writeFileSync(ofSchedule, readFileSync(ofSchedule, 'utf8').replace("'./scene.ts'", "'./switched-scene.ts'"))
+  const switched = readFileSync(ofSchedule, 'utf8').replace("'./scene.ts'", "'./switched-scene.ts'")
+  // The upgrade step for a further queue that this library creates.
+  writeFileSync(ofSchedule, switched.replace('{ topic: first.name }', '{ topic: first.name, direct: false }'))
   // With that variable the runner would take itself for a part of this one.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   const { status, stdout } = spawnSync(process.execPath, ['--test', '--test-timeout=600000', ...files], {
