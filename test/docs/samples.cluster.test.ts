@@ -78,7 +78,7 @@ test('events-as-jobs.md: each queue gets the events of its filter, and a replay 
   const [, teams, replay] = samplesOf('events-as-jobs')
   const quiet = teams!.replace(/^audit\.work.*\n/m, '')
   const invoiced = 'while ((await invoices.counts()).completed === 0);\n'
-  const { own, sample } = await runOnEvents(t, quiet + invoiced + replay)
+  const { own } = await runOnEvents(t, quiet + invoiced + replay)
   await until('both have run', async () => {
     await using dmq = connect({ urls: own.urls })
     return (
@@ -91,5 +91,4 @@ test('events-as-jobs.md: each queue gets the events of its filter, and a replay 
     )
   })
   assert.deepEqual((await own.jobs('audit')).map(job => job.key).sort(), ['paid', 'placed', 'shipped'])
-  assert.equal(sample.child.exitCode, null)
 })

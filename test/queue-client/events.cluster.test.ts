@@ -67,6 +67,17 @@ test('each queue on a topic has its own filter, key, jobs and results', async ()
   assert.deepEqual([await scans.result('0-0'), await audit.result('0-0')], ['scans', 'audit'])
 })
 
+test('a position names the job of its event, also as a dead letter, and no job that only has it for an id', async () => {
+  const queue = await create('placed', { historyMax: 0 })
+  await write('placed', 'event')
+  await drain(queue, () => Promise.reject(new Reject('a bug')))
+  await scene.cluster.advance(HOUR_MS)
+  await queue.send('sent', { id: '0-1' })
+  assert.equal((await queue.job({ partition: 0, offset: 0 }))!.phase, 'dead')
+  assert.equal(await queue.remove({ partition: 0, offset: 1 }), false)
+  assert.deepEqual(await valuesOf(queue), ['sent'])
+})
+
 test('bad settings are refused by the name of their field, and nothing is created', async () => {
   await scene.cluster.createTopic('refusing')
   for (const [settings, message] of [

@@ -17,7 +17,7 @@ import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
 import type { FindJobQuery, Outcomes, WhichJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
-import { jobIdOf, jobNameOf } from '../delivery/job-store/job-id.ts'
+import { jobIdOf, jobNameOf, runIdIn } from '../delivery/job-store/job-id.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'
 import type { Position } from '../queues/tracked/attempt.ts'
 import type { BulkRequest } from './bulk/bulk.ts'
@@ -138,15 +138,14 @@ export class QueueJobs {
   }
 
   /** Finds the jobs with an id, or the one at an offset. */
-  async find(asked: FindJobQuery): Promise<FoundWithLookup> {
-    this.#check(asked)
-    const { partition = 0, offset } = asked
-    // The first job of an event is named by its position.
-    const isEvent = this.#sources.topic.isSubscribed && offset !== undefined && partition !== NO_PARTITION
-    const which = isEvent ? { id: `${partition}-${offset}` } : asked
+  async find(which: FindJobQuery): Promise<FoundWithLookup> {
+    this.#check(which)
+    const { partition = 0, offset } = which
     const lookup = newLookup()
-    const ofEvent = isEvent ? await this.#sources.statuses.ofEvent({ partition, offset }) : undefined
-    if (ofEvent !== undefined) return { ...lookup, all: [ofEvent] }
+    if (this.#sources.topic.isSubscribed && offset !== undefined && partition !== NO_PARTITION) {
+      const all = await this.#findEvent({ partition, offset }, lookup)
+      return { ...lookup, all }
+    }
     // A status answers at once. Only a job without one is searched for.
     const tracked = await this.#sources.statuses.find(which)
     if (tracked.length > 0) {
@@ -156,6 +155,15 @@ export class QueueJobs {
     }
     const all = await this.#sources.statuses.inPlaceOf(await this.#findRecords(which, lookup), which)
     return { ...lookup, all }
+  }
+
+  /** Finds the first job of an event by its run id, since any sender may have given its own job the id `0-17`. */
+  async #findEvent(position: Position, lookup: Lookup): Promise<Found[]> {
+    const kept = await this.#sources.statuses.ofEvent(position)
+    if (kept !== undefined) return [kept]
+    const runId = `${position.partition}-${position.offset}`
+    const dead = await this.#sources.letters.find({ id: runId }, lookup)
+    return dead.filter(({ job }) => runIdIn(job.record?.headers ?? [], position) === runId)
   }
 
   /** The schedule says whether the id is taken. A plain job may wait there with the id of a tracked one that has run. */
