@@ -68,20 +68,14 @@ describe('the store of jobs', () => {
       for (let i = 0; i < 4; i++) Buffer.allocUnsafe(Buffer.poolSize / 4)
     }
     const { store } = queue.tracked()
-    const assertKeptTogether = async () => {
-      const statuses = await Promise.all(ids.map(id => store.statusAt(store.rowOf('status', id))))
-      const all = statuses.map(status => store.recentDataAt(status!.dataAt)!)
-      const parts = all.flatMap(({ value, headers }) => [value!, headers![0]!.value!])
-      assert.deepEqual(
-        parts.map(String),
-        ids.flatMap(id => [id, `key ${id}`]),
-      )
-      assert.ok(new Set(parts.map(({ buffer }) => buffer)).size <= 2)
-      for (const status of statuses) store.forgetAt(status!.dataAt)
-    }
-    await assertKeptTogether()
-    for (const id of ids) await store.keepAtHand(store.rowOf('status', id)!)
-    await assertKeptTogether()
+    const statuses = await Promise.all(ids.map(id => store.statusAt(store.rowOf('status', id))))
+    const all = statuses.map(status => store.recentDataAt(status!.dataAt)!)
+    const parts = all.flatMap(({ value, headers }) => [value!, headers![0]!.value!])
+    assert.deepEqual(
+      parts.map(String),
+      ids.flatMap(id => [id, `key ${id}`]),
+    )
+    assert.ok(new Set(parts.map(({ buffer }) => buffer)).size <= 2)
   })
 
   test('a direct queue builds what carries jobs through its topic only while jobs are there', async () => {

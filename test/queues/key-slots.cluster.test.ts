@@ -4,10 +4,8 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { isAtLimit } from '../../src/shared/protocol/rest/queue-counts.ts'
-import { KeyAssignment } from '../../src/storage-node/delivery/direct/key-assignment.ts'
 import { droppedRowsIn } from '../../src/storage-node/delivery/job-store/changes/dropped-locks.ts'
 import { WaitingLine } from '../../src/storage-node/delivery/workers/waiting-line.ts'
-import { NO_SUSPECTS } from '../../src/storage-node/queues/suspects.ts'
 import { until, within } from '../harness/until.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
@@ -154,31 +152,5 @@ describe('the slots of a direct queue', () => {
     await queue.untilPhases({ blocked: 1 })
     await scene.advance(HOUR_MS)
     assert.deepEqual(valuesOf(await scene.take('lapsed', 1)), ['a2'])
-  })
-
-  test('one read of the log serves several jobs of a key, also if its batch is evicted between them', async t => {
-    const { scene } = shared
-    const queue = await queueIn(scene, 'ahead', 'direct', { fair: true })
-    await queue.send(named('job', 10), 'a')
-    const { store } = queue.tracked()
-    const { schedule } = store
-    const { end } = schedule.held
-    for (let offset = 0; offset < end; offset++) store.forgetAt(offset)
-    const [read, atOnce] = [schedule.recordAt.bind(schedule), schedule.recordAtOnce.bind(schedule)]
-    let isCached = false
-    t.mock.method(schedule, 'recordAtOnce', (offset: number) =>
-      isCached || offset >= end ? atOnce(offset) : null,
-    )
-    t.mock.method(schedule, 'recordAt', (offset: number) => read(offset).finally(() => (isCached = true)))
-    const rows = store.table.slice('ready', 1, 10)
-    await store.writeMany(transaction => {
-      isCached = false
-      return new KeyAssignment(transaction, store.keys.required).jobsFor(1, NO_SUSPECTS)
-    })
-    isCached = false
-    assert.deepEqual(
-      rows.map(({ offset }) => store.isAtHand(offset)),
-      Array(9).fill(true),
-    )
   })
 })

@@ -31,7 +31,7 @@ export type MemoryBudgets = {
   readonly schemaHeapBytes: number
   /** Unfinished jobs of the partitions that this node leads, and as much for those of the groups that it coordinates. */
   readonly jobBytes: number
-  /** Batches from which jobs were handed out last. */
+  /** Batches from which jobs were handed out last, and as much for where the records of schedules lie in their files. */
   readonly jobBatchBytes: number
   /** Jobs in the schedules that this node leads. Each takes 48 to 72 bytes. */
   readonly scheduledMax: number

@@ -23,6 +23,7 @@ import type { Aborted, TransactionInDoubt } from '../records/producers/transacti
 import { Transactions } from '../records/producers/transactions.ts'
 import type { Records } from '../records/records.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
+import type { PlacedBatches } from '../records/segments/segment-search.ts'
 import type { TieredEnd } from '../records/tiered-end.ts'
 import { UnreadableRecords } from '../records/unreadable-records.ts'
 import { Arrivals } from './arrivals.ts'
@@ -292,6 +293,15 @@ export class HeldPartition implements LocalPartition, LogEnds {
     const log = this.#log
     if (log === null || offset < log.start || offset >= log.end || log.gaps.all.length > 0) return []
     return log.reader.isInMemory(offset) ? (log.read(offset, bytesMax) as Buffer[]) : []
+  }
+
+  batchInMemory(offset: number): Buffer | undefined {
+    return this.#log?.reader.batchInMemory(offset)
+  }
+
+  async readPlaced(offset: number, bytesMax: number): Promise<PlacedBatches | null> {
+    const log = this.#log
+    return log === null || log.gaps.all.length > 0 ? null : log.reader.placed(offset, bytesMax)
   }
 
   async offsetForTime(

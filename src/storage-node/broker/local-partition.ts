@@ -4,6 +4,7 @@ import type { EpochEnd } from '../records/leader-epochs.ts'
 import type { SequenceVerdict } from '../records/producers/producers.ts'
 import type { Aborted } from '../records/producers/transactions.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
+import type { PlacedBatches } from '../records/segments/segment-search.ts'
 import type { MissedRead } from './missed-reads.ts'
 import type { Later, ReadLimit, ReadRequest, ReadResult, Searcher, TimeResult } from './partition-reads.ts'
 import type {
@@ -117,6 +118,10 @@ export type LocalPartition = {
   whenAppended(wake: () => void): () => void
   /** Returns the batches from the one with this offset on, committed or not. Empty: they are not in memory. */
   readFromMemory(offset: number, bytesMax: number): Buffer[]
+  /** Returns only that batch, and makes no copy. It is good until the next `await`. */
+  batchInMemory(offset: number): Buffer | undefined
+  /** Reads the batches around an offset from their segment, committed or not. Null: {@link read} tells why not. */
+  readPlaced(offset: number, bytesMax: number): Promise<PlacedBatches | null>
 
   /** Appends a batch, if its producer's earlier batches allow it. The log may keep its bytes. */
   appendAsLeader(batch: Buffer, options?: AppendOptions): AppendResult
@@ -138,3 +143,5 @@ export type LocalPartition = {
   /** Returns the transactions that no marker has ended here, those in doubt first. */
   unendedTransactions(): UnendedTransaction[]
 }
+
+export type { PlacedBatches }

@@ -78,6 +78,12 @@ export class Tail {
     return at < this.#flushed && baseOffsetOf(this.#batches[at]!.bytes) <= offset
   }
 
+  /** It may be flushed. */
+  batchWith(offset: number): Buffer | undefined {
+    const batch = this.#batches[this.#indexOf(offset)]?.bytes
+    return batch !== undefined && baseOffsetOf(batch) <= offset ? batch : undefined
+  }
+
   /** Yields the batches from the one with this offset on, flushed or not. */
   *from(offset: number): Iterable<Buffer> {
     const batches = this.#batches

@@ -58,8 +58,6 @@ export class Lists {
     const end = Math.min(selection.size, next + ROWS_MAX)
     for (let bytes = 0; next < end && jobs.length < asked.limit && bytes < LISTED_BYTES; ) {
       const row = store.table.get(selection.at(next++).id)
-      // A dashboard polls the first page.
-      if (row !== undefined && asked.from === null) await store.keepAtHand(row)
       const status = await store.statusAt(row && store.table.get(row.id))
       if (status === undefined) continue
       jobs.push(await listedOf(store, status, asked.valueBytes, `${next}`))

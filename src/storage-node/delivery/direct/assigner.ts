@@ -237,6 +237,8 @@ export class Assigner {
     const { take, taken } = asker
     let suspects = this.#suspectsOf(transaction, take.worker)
     let bytes = 0
+    const fetching = store.prefetch(Array.from(jobs.values().take(count), ({ dataAt }) => dataAt))
+    if (fetching !== null) await fetching
     for (const status of jobs) {
       if (taken.jobs.length === count || bytes >= RESPONSE_BYTES || transaction.isNearlyFull) break
       const limit = suspectLimitOf(status, store.rules)

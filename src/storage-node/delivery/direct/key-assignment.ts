@@ -1,13 +1,10 @@
 import { Choice } from '../../queues/keys/choice.ts'
 import type { KeyLanes } from '../../queues/keys/key-lanes.ts'
 import { type HeldSuspects, roomFor, together } from '../../queues/suspects.ts'
-import type { Row } from '../../queues/table/status-table.ts'
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { putRate } from '../job-store/keys/key-rows.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
-
-const READ_AHEAD = 16
 
 /** The jobs that one transaction hands out by their keys. The lanes follow the table, so it must not have changed a job before. */
 export class KeyAssignment {
@@ -39,9 +36,7 @@ export class KeyAssignment {
     let suspects = held
     choice.nextWorker()
     while (jobs.size < count && choice.next !== undefined) {
-      const reading = store.isAtHand(choice.next.offset)
-        ? store.statusAt(choice.next)
-        : this.#readAhead(choice.next)
+      const reading = store.statusAt(choice.next)
       const status = reading instanceof Promise ? await reading : reading
       this.isOutdated = this.#lanes.version !== this.#version || store.table.watcher !== this.#lanes
       if (status === undefined || this.isOutdated) break
@@ -56,27 +51,6 @@ export class KeyAssignment {
       jobs.add(status)
     }
     return jobs
-  }
-
-  /**
-   * Reads a job, and keeps the next ones of its key that the same read has brought. In a backlog that was sent key by key, each key
-   * has its own large batch, which would be gone from the cache by its next turn.
-   */
-  async #readAhead(row: Row): Promise<Status | undefined> {
-    const { store } = this.#transaction
-    const { table } = this.#lanes
-    const length = Math.min(READ_AHEAD, this.#lanes.get(row.keyHash!)?.waiting ?? 0)
-    const next =
-      table.watcher === this.#lanes
-        ? Array.from({ length }, (_, rank) => table.ofKey(row.keyHash!, rank)!)
-        : []
-    const status = await store.statusAt(row)
-    for (const one of next) {
-      const later =
-        one.offset > row.offset && store.isAtHand(one.offset) ? await store.statusAt(one) : undefined
-      if (later !== undefined && store.isAtHand(later.dataAt)) await store.keepAtHand(one)
-    }
-    return status
   }
 
   /** To be called for each of those that is locked. */

@@ -26,6 +26,8 @@ export async function nextJobs(transaction: OpenTransaction, wanted: number): Pr
       for (let from = 0, left = lacking; left > 0 && from < table.count(list); ) {
         const rows = table.slice(list, from, from + left)
         from += rows.length
+        const fetching = store.prefetch(rows.map(({ offset }) => offset))
+        if (fetching !== null) await fetching
         for (const row of rows) {
           const reading = store.statusAt(row)
           const status = reading instanceof Promise ? await reading : reading

@@ -5,7 +5,8 @@ import { carryOut } from './changes/steps.ts'
 import type { Store } from './store.ts'
 import type { Transaction } from './transaction.ts'
 
-const AT_ONCE = 1_000
+/** Their statuses fit into one prefetch, and workers get their turn in between. */
+const AT_ONCE = 128
 const RETRY_MS = 200
 
 export const CANNOT_COMMIT = 'the schedule cannot commit: too few of its replicas are in sync'
@@ -59,7 +60,9 @@ export class Promotion {
   async #promoteSome(): Promise<boolean> {
     const store = this.#store
     const due = Math.min(AT_ONCE, store.table.countUpTo('delayed', store.schedule.now))
-    await store.writeEach(store.table.slice('delayed', 0, due), promote)
+    const rows = store.table.slice('delayed', 0, due)
+    await store.prefetch(rows.map(({ offset }) => offset))
+    await store.writeEach(rows, promote)
     return due === AT_ONCE
   }
 }

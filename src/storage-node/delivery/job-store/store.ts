@@ -231,19 +231,11 @@ export class Store {
     this.#parts.recent.setData(this.#owner, offset, data)
   }
 
-  /** Reads a job, and keeps it among the recent records. For jobs that are asked for again and again, and may each lie in another batch. */
-  async keepAtHand(row: Row): Promise<void> {
-    const isKept = (offset: number): boolean => this.recentAt(offset) !== undefined
-    const status = await this.statusAt(row)
-    if (status === undefined) return
-    if (!isKept(row.offset)) this.remember(row.offset, status, JSON.stringify(status).length)
-    const data = isKept(status.dataAt) ? null : await this.recordAt(status.dataAt)
-    if (data !== null) this.rememberData(status.dataAt, data)
-  }
-
-  /** True: this record needs no read of the log. */
-  isAtHand(offset: number): boolean {
-    return this.recentAt(offset) !== undefined || this.schedule.recordAtOnce(offset) !== null
+  /** For work that is about to read these records one by one. Null: there is nothing to wait for. */
+  prefetch(offsets: readonly number[]): Promise<unknown> | null {
+    return this.schedule.prefetch(
+      offsets.filter(offset => offset >= 0 && this.recentAt(offset) === undefined),
+    )
   }
 
   /** What is kept for no use would be copied by each collection of garbage. */

@@ -8,6 +8,7 @@ import { countRunnable } from '../direct/next-jobs.ts'
 import { RecentRecords } from '../job-store/recent-records.ts'
 import { evictionsOf, failedRowsMaxOf, type History } from '../schedule/history-rules.ts'
 import { ScheduleLeader } from '../schedule/schedule-leader.ts'
+import type { ReadCaches } from '../schedule/single-records.ts'
 import { roomLeft } from '../schedule/unique-rules.ts'
 import { BatchCache } from '../shares/batch-cache.ts'
 import { LedSchedule, type LedScheduleParts } from './led-schedule.ts'
@@ -41,7 +42,7 @@ export class Schedules {
   /** The most ids of a schedule that is alone here. Markers and repeating jobs count too. */
   readonly jobsMax: number
   readonly #broker: Broker
-  readonly #cache: BatchCache
+  readonly #caches: ReadCaches
   readonly #recent: RecentRecords
   readonly #parts: SchedulesParts
   /** By the id of the topic. */
@@ -58,7 +59,10 @@ export class Schedules {
     this.#broker = broker
     const recentBytes = Math.floor(budgets.jobBatchBytes / 2)
     this.#recent = new RecentRecords(recentBytes)
-    this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes - recentBytes)
+    this.#caches = {
+      bytes: new BatchCache(broker.clock, budgets.jobBatchBytes - recentBytes),
+      slices: new BatchCache(broker.clock, budgets.jobBatchBytes),
+    }
   }
 
   get all(): Iterable<LedSchedule> {
@@ -134,7 +138,7 @@ export class Schedules {
     if (!isWanted) return null
 
     const { budgets } = this.#parts
-    const schedule = new ScheduleLeader(this.#broker, held, this.#cache, budgets.recordsPerIndex)
+    const schedule = new ScheduleLeader(this.#broker, held, this.#caches, budgets.recordsPerIndex)
     const led: LedSchedule = new LedSchedule(schedule, {
       ...this.#parts,
       renew: () => this.#led.get(held.topicId) === led && void this.of(held),

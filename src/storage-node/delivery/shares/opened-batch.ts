@@ -44,6 +44,11 @@ export class OpenedBatch {
     return scan.advance(new Turn()) ? new OpenedBatch(batch, scan.fault?.message ?? null) : null
   }
 
+  /** For an uncompressed batch that this process has checked or built. */
+  static unchecked(batch: Buffer): OpenedBatch {
+    return new OpenedBatch(batch, null)
+  }
+
   static async of(batch: Buffer, clock: Clock): Promise<OpenedBatch> {
     try {
       const opened = await decompressed(batch)

@@ -90,10 +90,10 @@ export class RecordReader {
    * Returns the piece with a new record, if the log has that in memory and it is no part of a transaction. The record need not be
    * committed: the caller knows how far it may go.
    */
-  fromMemory(offset: number, access: Access = 'sequential'): Piece | undefined {
+  fromMemory(offset: number): Piece | undefined {
     const pieces: Piece[] = []
     let bytes = 0
-    for (const batch of this.#held.readFromMemory(offset, READ_BYTES[access])) {
+    for (const batch of this.#held.readFromMemory(offset, READ_BYTES.sequential)) {
       const first = baseOffsetOf(batch)
       const followsOn = pieces.length === 0 ? first <= offset : first === pieces.at(-1)!.end
       if (!followsOn || isTransactional(batch) || isControl(batch) || recordCountOf(batch) === 0) break
@@ -107,7 +107,9 @@ export class RecordReader {
       })
       bytes += batch.length + OBJECT_BYTES
     }
-    return pieces.length === 0 || this.#isClosed ? undefined : this.#keepRead(offset, pieces, access, bytes)
+    return pieces.length === 0 || this.#isClosed
+      ? undefined
+      : this.#keepRead(offset, pieces, 'sequential', bytes)
   }
 
   /** Returns the index of the first span that ends behind an offset. */

@@ -5,7 +5,7 @@ import type { Lending } from '../segments/segment-file.ts'
 import { DamagedRange, fitting } from '../segments/segment-file.ts'
 import { hiddenIn } from '../segments/segment-index.ts'
 import { hiddenInPart } from '../segments/segment-reader.ts'
-import type { SegmentSearch, TrustedRange } from '../segments/segment-search.ts'
+import type { PlacedBatches, SegmentSearch, TrustedRange } from '../segments/segment-search.ts'
 import type { LogContent } from './log-content.ts'
 import type { LogDamage } from './log-damage.ts'
 import { batchSince, latestBatch } from './time-search.ts'
@@ -48,6 +48,16 @@ export class LogReader {
 
   isInMemory(offset: number): boolean {
     return offset >= this.#log.flushedEnd || this.#log.tail.hasFlushed(offset)
+  }
+
+  /** Returns the batch with this offset without a copy, so it is good only until the next `await`. */
+  batchInMemory(offset: number): Buffer | undefined {
+    return this.#log.tail.batchWith(offset)
+  }
+
+  /** {@link SegmentSearch.placed} */
+  placed(offset: number, bytesMax: number): Promise<PlacedBatches | null> {
+    return this.#search.placed(offset, bytesMax)
   }
 
   async #readFlushed(offset: number, bytesMax: number, lending?: Lending): Promise<Buffer[]> {

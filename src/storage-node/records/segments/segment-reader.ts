@@ -58,6 +58,22 @@ export class SegmentReader {
     return []
   }
 
+  /** Reads the sound batches around an offset, with their position. Null: the segment has none there. */
+  async runWith(segment: Segment, offset: number, bytesMax: number): Promise<Run | null> {
+    const from = await this.#rowOf(segment, row => row.offset <= offset)
+    for await (const run of this.#runs(segment, from, bytesMax))
+      if (batchesFrom(offset, run, segment).length > 0) return run
+    return null
+  }
+
+  /** Reads bytes that nothing checks. Null: the file is gone, or shorter. */
+  bytesAt(segment: Segment, position: number, length: number): Promise<Buffer | null> {
+    return this.#reading(segment, async file => {
+      const bytes = Buffer.allocUnsafeSlow(length)
+      return (await file.read(bytes, position)) === length ? bytes : null
+    })
+  }
+
   /**
    * Finds trusted batches between two rows of the index: from the first row at or behind `offset`, and before the
    * offset `end`. With the batches before that row they have `bytesMax` at most. Null: there are none.

@@ -2,6 +2,7 @@ import { FileRange } from '../../../shared/base/file-range.ts'
 import type { Loan } from '../../../shared/base/memory-pool.ts'
 import type { AsyncFile } from '../../../shared/io/async-disk.ts'
 import type { Gap } from '../gaps.ts'
+import { UnreadableRecords } from '../unreadable-records.ts'
 import type { OpenFiles } from './open-files.ts'
 import { indexPath, type Segment } from './segment.ts'
 import type { Lending } from './segment-file.ts'
@@ -13,6 +14,13 @@ import type { LogFacts } from './sound-runs.ts'
 
 /** Batches in a file, from the offset `from` up to `to`. */
 export type TrustedRange = { readonly range: FileRange; readonly from: number; readonly to: number }
+
+/** Sound batches that lie one behind the other, in one buffer and in their file. */
+export type PlacedBatches = {
+  readonly batches: readonly Buffer[]
+  /** `position` counts from the first batch. The caller must check the bytes. Null: their segment is replaced, or cannot be read. */
+  readonly readAgain: (position: number, length: number) => Promise<Buffer | null>
+}
 
 /**
  * Finds batches among all segments of one log, by offset or by time. Segments may be removed or replaced during a
@@ -49,6 +57,20 @@ export class SegmentSearch {
     const at = this.#list.all.indexOf(segment)
     const next = at < 0 ? offset : this.#list.all[at + 1]?.base
     return next === undefined ? [] : this.read(next, bytesMax, lending)
+  }
+
+  /** Null: no segment has this offset in a sound batch. Only {@link read} reports damage. */
+  async placed(offset: number, bytesMax: number): Promise<PlacedBatches | null> {
+    const segment = this.#list.holding(offset)
+    const run = segment && (await this.#reader.runWith(segment, offset, bytesMax).catch(nullIfUnreadable))
+    return run ? { batches: run.batches, readAgain: this.#readerFrom(segment, run.position) } : null
+  }
+
+  #readerFrom(segment: Segment, start: number): PlacedBatches['readAgain'] {
+    return async (position, length) =>
+      this.#list.holding(segment.base) === segment
+        ? this.#reader.bytesAt(segment, start + position, length).catch(nullIfUnreadable)
+        : null
   }
 
   /** {@link SegmentReader.trustedStretch}. Its file stays open until the loan ends. Null: the batches must be read. */
@@ -123,4 +145,9 @@ export class SegmentSearch {
   batchesIn(segments: readonly Segment[], from = 0): AsyncIterable<Buffer> {
     return this.#reader.batchesIn(segments, from)
   }
+}
+
+function nullIfUnreadable(error: unknown): null {
+  if (error instanceof UnreadableRecords) return null
+  throw error
 }

@@ -97,8 +97,6 @@ async function pageOfStatuses(store: Store, { which, valueBytes }: Asked): Promi
   let bytes = 0
   let rows = 0
   for (const { row, cursor } of 'phase' in which ? rowsIn(store, which) : rowsWith(store, which)) {
-    // A dashboard polls the first page.
-    if (row !== undefined && 'phase' in which && which.after === null) await store.keepAtHand(row)
     const status = await store.statusAt(row && store.table.get(row.id))
     if (status !== undefined && (!('phase' in which) || status.list === row!.list)) {
       const job = await listedOf(store, status, valueBytes, cursor)

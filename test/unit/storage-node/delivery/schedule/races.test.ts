@@ -36,7 +36,8 @@ async function start(t: TestContext) {
   brokers.createTopic('target')
   brokers.createTopic('t', 1, scheduleTopicConfig('target'))
   for (const id of [1, 2]) await brokers.start(id)
-  const schedule = new ScheduleLeader(brokers.broker(1), brokers.held(1), new BatchCache(nodeClock, 2 ** 20))
+  const cache = new BatchCache(nodeClock, 2 ** 20)
+  const schedule = new ScheduleLeader(brokers.broker(1), brokers.held(1), { bytes: cache, slices: cache })
   await schedule.loading
   const store = new Store(schedule, {
     broker: brokers.broker(1),
