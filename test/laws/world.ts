@@ -96,7 +96,7 @@ export function drawWorld(chance: Chance): World {
   const isByKey = settings.order !== undefined || settings.maxRunningPerKey !== undefined
   has.flows = room !== null || (has.flows && isDirect)
   has.priorities &&= settings.order === undefined && (isDirect || !isByKey)
-  has.switches &&= !has.flows && !isByKey && !needsDirect(settings)
+  has.switches &&= !isDirect && !isByKey
   has.noHistory &&= kind !== 'plain'
   has.permissions &&= room === null
 
@@ -113,7 +113,7 @@ export function drawWorld(chance: Chance): World {
   workers.push({ library: chance.pick(libraries), queues: ['side'], concurrency: 4, prefetch: 0 })
   const weight = settings.fair && chance.happens(0.5) ? chance.pick([5, 10]) : 1
   const brokers = room === null && chance.happens(0.08) ? 3 : 1
-  has.teams = chance.happens(0.35) && isDirect && !has.switches && room === null
+  has.teams = chance.happens(0.35) && isDirect && room === null
   return { kind, owner, senders: libraries, workers, brokers, settings, keys, weight, room, has }
 }
 
@@ -154,8 +154,8 @@ export function needsDirect({ fair, ratePerKey, maxJobsPerKey }: Settings): bool
 }
 
 /** True if the queue `main` is direct from the start to the end. */
-export function staysDirect({ kind, has }: World): boolean {
-  return kind === 'direct' && !has.switches
+export function staysDirect({ kind }: World): boolean {
+  return kind === 'direct'
 }
 
 /** True if the seed begins with a contest of keys: one has a weight, and no limit decides among them. */

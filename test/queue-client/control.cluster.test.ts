@@ -165,7 +165,7 @@ describe('one job', () => {
   })
 
   test('an id with several jobs is refused with their places', async () => {
-    const queue = await newQueue({ isSwitched: true })
+    const queue = await newQueue({ kind: 'plain' })
     for (const value of ['1', '2'])
       await cluster.produce(queue.name, { value, headers: { 'dmq-job-id': 'twice' } })
     const { code, message } = await failureOf(queue.remove('twice'))

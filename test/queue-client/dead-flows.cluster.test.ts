@@ -101,14 +101,14 @@ for (const [kind, what, isKept] of [
   ['tracked', 'all its headers', undefined],
 ] as const)
   test(`a dead letter that is written back to a ${kind} queue with ${what} becomes a job`, async () => {
-    const [, queue] = await newQueues({ kind, isSwitched: true })
+    const [, queue] = await newQueues({ kind })
     const runIds: string[] = []
     queue.work(({ runId }) => runIds.push(runId) === 1 && Promise.reject(new Reject('a bug')), QUIETLY)
-    const id = await queue.send(1)
+    await queue.send(1)
     await untilDead(queue, 1)
     await writeBack(queue, isKept)
-    await untilPhase(queue, id, 'completed')
-    assert.deepEqual(runIds, [runIds[0], runIds[0]])
+    await until('it has run again', async () => runIds.length === 2)
+    assert.equal(runIds[1], kind === 'direct' ? '0-0' : runIds[0])
   })
 
 test('a dead letter that is written back to a queue with a cursor is a new event, and its job stays dead', async () => {
@@ -159,44 +159,6 @@ test("a direct queue's dead letter that is written to a plain queue and dies the
   const haveRuns = async ({ name }: Queue<any>) =>
     (await shared.scene.cluster.records(`dlq.${name}`)).map(({ headers }) => RUN_HEADER in headers)
   assert.deepEqual([await haveRuns(direct), await haveRuns(plain)], [[true], [false]])
-})
-
-test('in a switched queue, the dead letter of a parent that is written back retries its flow, and is dead again if that is gone', async () => {
-  const [lower, upper] = await newQueues({ isSwitched: true })
-  await deadFlow(upper, lower)
-  let runs = 0
-  upper.work(() => ++runs)
-  await writeBack(upper)
-  await untilPhase(lower, 'c', 'available')
-  await untilDead(upper, 0)
-  await upper.remove('p')
-  await writeBack(upper)
-  await untilDead(upper, 1)
-  assert.match((await upper.jobs({ state: 'dead' }))[0]!.reason!, /job in a flow/)
-  assert.equal(runs, 0)
-})
-
-test('the dead letter of a parent that is written back revives neither a cancelled flow nor a later one with its id', async () => {
-  const [lower, upper] = await newQueues({ isSwitched: true })
-  const sendAgain = await deadFlow(upper, lower)
-  const { cluster } = shared.scene
-  const { key, value, headers } = (await cluster.records(`dlq.${upper.name}`))[0]!
-  const seen: unknown[] = []
-  upper.work(job => void seen.push(job.value))
-  const phaseAfterLetter = async (mark: number) => {
-    await cluster.produce(upper.name, { key, value, headers, partition: 0 })
-    await cluster.produce(upper.name, { value: `${mark}`, partition: 0 })
-    await until('the dead letter is taken in', async () => seen.includes(mark))
-    return (await upper.job('p'))!.phase
-  }
-  await upper.cancelFlow('p')
-  assert.equal(await phaseAfterLetter(1), 'dead')
-
-  await sendAgain()
-  await untilPhase(lower, 'c', 'available')
-  await lower.remove('c')
-  await untilPhase(upper, 'p', 'dead')
-  assert.equal(await phaseAfterLetter(2), 'dead')
 })
 
 test('the children of a deleted queue are no finding, and what they had to tell it goes after a day', async () => {

@@ -110,7 +110,7 @@ test('the command warns of other readers, dmq explain names them, and share cons
   const joining = { groupId: name, memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames: [name] }
   assert.match(
     (await client.ask(shareGroupHeartbeat, 1, joining)).errorMessage!,
-    /is a direct queue.*--no-direct/,
+    /is a direct queue.*Choose another group id/,
   )
 })
 

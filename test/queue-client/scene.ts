@@ -27,8 +27,7 @@ const stream = process.env.DMQ_TEST_STREAM !== 'off'
 /** `other-node.cluster.test.ts` runs them with a client that knows only a node which does not lead its queues. */
 const isFarAway = process.env.DMQ_TEST_NODE === 'other'
 
-/** `isSwitched`: it is created as a plain queue first, and so reads its topic without a cursor. */
-export type NewQueue = QueueOptions & { readonly kind?: Kind; readonly isSwitched?: boolean }
+export type NewQueue = QueueOptions & { readonly kind?: Kind }
 
 /** A cluster with the connections and relays of its tests. */
 export class Scene {
@@ -57,8 +56,7 @@ export class Scene {
   }
 
   /** Creates a queue of the run's kind, unless `kind` names another. No lock ends there by itself, and a failed job comes again at once. */
-  async createQueue(name: string, { kind = KIND, isSwitched, ...options }: NewQueue = {}): Promise<void> {
-    if (isSwitched) await this.cluster.createQueue(name, { partitions: options.partitions ?? 1 })
+  async createQueue(name: string, { kind = KIND, ...options }: NewQueue = {}): Promise<void> {
     if (kind === 'tracked') this.#tracked.add(name)
     await this.cluster.createQueue(name, {
       lockMs: HOUR_MS,

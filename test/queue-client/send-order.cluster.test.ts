@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import type { Queue } from '../../src/clients/queue-library/index.ts'
-import { storedStatus } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, Scene } from './scene.ts'
 
@@ -43,18 +42,6 @@ test('send order: it holds when the queue has become direct since the last send'
   await scene.connect().createQueue(name, { direct: true, order: 'key' })
   await Promise.all(MIXED.map(({ value, ...options }) => queue.send(value, options)))
   assert.deepEqual(await run(queue, MIXED.length), IN_ORDER)
-})
-
-test('send order: a response tells that the queue is no longer direct, and later jobs are plain', async () => {
-  const name = await scene.newQueue({ direct: true, isSwitched: true })
-  const queue = scene.connect().queue<number>(name)
-  await queue.send(1)
-  await scene.connect().createQueue(name, { direct: false })
-  const ids = [await queue.send(2), await queue.send(3)]
-  assert.deepEqual(await Promise.all(ids.map(async id => (await storedStatus(queue, id)) !== null)), [
-    true,
-    false,
-  ])
 })
 
 for (const direct of [true, false])

@@ -249,9 +249,8 @@ describe('changes of many jobs', () => {
   })
 
   test('a request that fails halfway tells what it has done, and the next one fails', async t => {
-    await shared.scene.createPlain('halfway')
-    const queue = await queueIn(shared.scene, 'halfway', 'direct')
-    await queue.send(named('gone', 3), 'gone')
+    const queue = await queueIn(shared.scene, 'halfway', 'tracked')
+    await queue.add(named('gone', 3), { key: 'gone', delayMs: HOUR_MS })
     t.mock.method(TopicSource.prototype, 'walk', () =>
       Promise.reject(new DmqError('INVALID_REQUEST', 'halfway')),
     )

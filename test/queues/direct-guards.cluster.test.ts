@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { kindOfChange } from '../../src/shared/protocol/rest/tracked-change-kind.ts'
 import type { Broker } from '../../src/storage-node/broker/broker.ts'
@@ -47,14 +46,6 @@ describe('the guards of a direct queue', () => {
     t.mock.getter(store.schedule, 'isOurs', () => false)
     await routine.run()
     assert.equal(work.mock.callCount(), 1)
-  })
-
-  test('a removal waits for no round of the intake at a deposed leader', async t => {
-    const { store, direct } = (await newQueue('deposed')).tracked()
-    t.mock.getter(store.schedule, 'isOurs', () => false)
-    void direct.intake.want()
-    const ended = direct.intake.roundEnded().then(() => 'ended')
-    assert.equal(await Promise.race([ended, setImmediate('waits')]), 'ended')
   })
 
   test('a receipt without the part that names its job is refused', async () => {

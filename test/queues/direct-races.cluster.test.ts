@@ -8,7 +8,7 @@ import { LETTERS_AT_ONCE } from '../../src/storage-node/delivery/shares/dead-let
 import { LetterSource } from '../../src/storage-node/jobs/sources/letter-source.ts'
 import { NewestFirst } from '../../src/storage-node/topics/newest-first.ts'
 import { until } from '../harness/until.ts'
-import { sharedScene, valuesOf } from './delivery-scene.ts'
+import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
@@ -92,97 +92,21 @@ describe('races in a direct queue', () => {
     assert.ok(writes < 50, `${writes} transactions`)
   })
 
-  test('records that the intake cannot store are given back at once', async t => {
+  test('a purge of available jobs on a topic spares one that is added after it has begun', async t => {
     const { scene } = shared
-    await scene.createPlain('deposed')
-    const queue = await directQueueIn(scene, 'deposed')
-    assert.deepEqual(await scene.receive('deposed'), [])
-    const { intake } = queue.tracked().direct
-    const takenIn = t.mock.method(intake, 'takenIn', async () => {
-      intake.routine.stop()
-      throw new NotLeaderOrNotReady()
-    })
-    await scene.send('deposed', ['a'])
-    await until('the intake has failed', async () => {
-      assert.deepEqual(await scene.receive('deposed'), [])
-      return takenIn.mock.callCount() > 0
-    })
-    await until(
-      'the record is available',
-      async () => (await scene.jobs('deposed'))[0]?.state === 'available',
-    )
-  })
-
-  for (const [method, path, isRunningIn] of [
-    ['describeTopics', '', ({ running }: any) => running === 1],
-    ['unfinished', '/job?id=0-0', ({ jobs }: any) => jobs[0].state === 'running'],
-  ] as const)
-    test(`a job that is taken in during ${path === '' ? 'a count' : 'a lookup'} is not missed`, async t => {
-      const { scene } = shared
-      const name = `moving-${method}`
-      await scene.createPlain(name)
-      const queue = await directQueueIn(scene, name)
-      await scene.send(name, ['a'])
-      await queue.read({})
-      const { queues } = scene.cluster.nodes.running[0]!.jobs
-      const describeTopics = queues.describeTopics.bind(queues)
-      const original: (...args: any[]) => Promise<any> = queues[method].bind(queues)
-      let moving: Promise<unknown> | undefined
-      const move = async () => {
-        await scene.take(name, 1)
-        await until(
-          'its record is accepted',
-          async () => (await describeTopics(name)).partitions[0]!.lag === 0,
-        )
-      }
-      t.mock.method(queues, method, async (...args: any[]) => {
-        if (args[0] === name) moving ??= move()
-        await moving
-        return original(...args)
-      })
-      assert.ok(isRunningIn(await scene.atStorage('GET', `/queues/${name}${path}`)))
-    })
-
-  for (const direct of [true, false])
-    test(`a purge of available jobs spares one that is added after it has begun; direct: ${direct}`, async t => {
-      const { scene } = shared
-      const name = `spared-${direct}`
-      await scene.createPlain(name)
-      const queue = await directQueueIn(scene, name, { direct, track: true })
-      const { peerClient } = scene.cluster.nodes.running[0]!.broker
-      const askLeaders = peerClient.askLeaders.bind(peerClient)
-      const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
-        const results = await askLeaders(items, call)
-        if (call.message.name !== 'jobs-drop') return results
-        asking.mock.restore()
-        await scene.advance(1_000)
-        await queue.add('new')
-        return results
-      })
-      await scene.write('POST', `/queues/${name}/purge`, { state: 'available' })
-      assert.deepEqual(await queue.states('new'), ['waiting'])
-    })
-
-  test('a purge takes a record that becomes a job between its look at the statuses and at the topic', async t => {
-    const { scene } = shared
-    await scene.createPlain('slipping')
-    const queue = await directQueueIn(scene, 'slipping')
-    await scene.send('slipping', ['a'])
-    await scene.advance(1_000)
+    const queue = await directQueueIn(scene, 'spared', { direct: false, track: true })
     const { peerClient } = scene.cluster.nodes.running[0]!.broker
     const askLeaders = peerClient.askLeaders.bind(peerClient)
     const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
-      if (call.message.name !== 'jobs-drop') return askLeaders(items, call)
+      const results = await askLeaders(items, call)
+      if (call.message.name !== 'jobs-drop') return results
       asking.mock.restore()
-      assert.deepEqual(await queue.states('0-0'), [undefined])
-      await scene.acknowledge('slipping', {
-        release: (await scene.take('slipping', 1)).map(({ receipt }) => ({ receipt, delayMs: 0 })),
-      })
-      assert.deepEqual(await queue.states('0-0'), ['waiting'])
-      return askLeaders(items, call)
+      await scene.advance(1_000)
+      await queue.add('new')
+      return results
     })
-    await scene.write('POST', '/queues/slipping/purge', { state: 'available' })
-    assert.deepEqual(await queue.states('0-0'), [undefined])
+    await scene.write('POST', '/queues/spared/purge', { state: 'available' })
+    assert.deepEqual(await queue.states('new'), ['waiting'])
   })
 
   test('jobs are counted as dead once, however many batches of dead letters are written during the count', async t => {
@@ -226,15 +150,5 @@ describe('races in a direct queue', () => {
     const steps = t.mock.method(NewestFirst.prototype, 'stepBack')
     assert.equal((await scene.describe('backed-up')).phases!.dead, 2 * LETTERS_AT_ONCE)
     assert.equal(steps.mock.callCount(), 1)
-  })
-
-  test('the leader hears of a change of the queue, and on the way back sends its jobs to the topic', async () => {
-    const { scene } = shared
-    await scene.createPlain('back')
-    const queue = await directQueueIn(scene, 'back')
-    await queue.add('a')
-    assert.equal(queue.tracked().onTopic, null)
-    await scene.configure('back', { 'dmq.share.direct': 'false' })
-    assert.deepEqual(valuesOf(await scene.arrived('back', 1)), ['a'])
   })
 })

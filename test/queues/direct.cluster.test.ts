@@ -245,23 +245,18 @@ describe('a direct queue', () => {
     return first
   }
 
-  for (const [name, now, kept] of [
-    ['now-ordered', { order: 'key' }, 99],
-    ['now-ordered-topic', { direct: false, order: 'key' }, undefined],
-    ['now-limited-topic', { direct: false, maxRunningPerKey: 2 }, undefined],
-  ] as const)
-    test(`a job is added again from its dead letter without the settings that its queue now refuses: ${name}`, async () => {
-      const { scene } = shared
-      await scene.createPlain(name)
-      const queue = await newQueue(name, { historyMax: 0 })
-      await leaveOnlyLetter(name, queue, { id: 'a', priority: 7, attempts: 99 })
-      await scene.known(scene.create({ name, ...now }))
-      const { reopened, unusable } = await scene.write('POST', `/queues/${name}/redrive`, {})
-      assert.deepEqual([reopened, unusable], [1, 0])
-      const { store } = queue.tracked()
-      const status = (await store.statusAt(store.rowOf('status', 'a')))!
-      assert.deepEqual([status.priority, status.attemptsMax], [0, kept])
-    })
+  test('a job is added again from its dead letter without the settings that its queue now refuses', async () => {
+    const { scene } = shared
+    const name = 'now-ordered'
+    const queue = await newQueue(name, { historyMax: 0 })
+    await leaveOnlyLetter(name, queue, { id: 'a', priority: 7, attempts: 99 })
+    await scene.known(scene.create({ name, order: 'key' }))
+    const { reopened, unusable } = await scene.write('POST', `/queues/${name}/redrive`, {})
+    assert.deepEqual([reopened, unusable], [1, 0])
+    const { store } = queue.tracked()
+    const status = (await store.statusAt(store.rowOf('status', 'a')))!
+    assert.deepEqual([status.priority, status.attemptsMax], [0, 99])
+  })
 
   test('a job that is added again from its dead letter has its runId and its own settings', async () => {
     const { scene } = shared
@@ -280,16 +275,6 @@ describe('a direct queue', () => {
     assert.deepEqual([status.priority, status.attemptsMax, status.backoff], [7, 9, backoff])
     for (const forged of ['{"attempts":0}', '{"id":"b"}', '{', 'null'])
       assert.deepEqual(settingsIn(`run 1 0 settings=${forged}`, store), {})
-  })
-
-  test('the runId that a record brings is cut at its own limit, not at that of an id', async () => {
-    const { scene } = shared
-    await scene.createPlain('long-run')
-    await newQueue('long-run')
-    const long = `${'😀'.repeat(TRACKED_LIMITS.runIdLength)}r`
-    await scene.send('long-run', [{ value: 'a', headers: [{ name: 'dmq-run-id', value: long }] }])
-    const [taken] = await scene.take('long-run', 1)
-    assert.equal(headersOf(taken!)['dmq-run-id'], long.slice(0, -1))
   })
 
   test('a job is added again from a dead letter that a producer has given too long a runId', async () => {
@@ -347,48 +332,6 @@ describe('a direct queue', () => {
     )
     jobs.push(...(await scene.take('fed', values.length - 1)))
     assert.deepEqual(valuesOf(jobs).sort(), values.sort())
-  })
-
-  test('a record whose acceptance was lost does not run again when its job is gone', async t => {
-    const { scene } = shared
-    await scene.createPlain('once')
-    const queue = await newQueue('once')
-    const { leaders } = scene.cluster.nodes.running[0]!.jobs
-    const acknowledge = t.mock.method(leaders, 'acknowledge', () => new Promise(() => {}))
-    await scene.send('once', ['a'])
-    const [{ status }] = (await scene.take('once', 1)) as any
-    await queue.change([
-      { end: { id: status.id, lock: status.lock, outcome: 'completed', keep: { count: 0 } } },
-    ])
-    assert.deepEqual(await queue.states(status.id), [undefined])
-    acknowledge.mock.restore()
-
-    await scene.bounce(1, ['once', 'once.scheduled'])
-    await scene.send('once', ['b'])
-    assert.deepEqual(valuesOf(await scene.take('once', 1)), ['b'])
-    await until('only that is left', async () => (await scene.describe('once')).lag === 1)
-    assert.deepEqual(await scene.receive('once'), [])
-  })
-
-  test('a running queue becomes direct and goes back, and each job runs once', async () => {
-    const { scene } = shared
-    const queue = await newQueue('switched', { direct: false })
-    await queue.add('running', 'waiting')
-    const [running] = await scene.take('switched', 1)
-    await scene.send('switched', ['plain'])
-    await scene.known(scene.create({ name: 'switched', direct: true }))
-    await queue.add('direct')
-    const jobs = await scene.take('switched', 3)
-    assert.deepEqual(valuesOf(jobs).sort(), ['direct', 'plain', 'waiting'])
-    await scene.accept('switched', [running!])
-
-    await queue.add('back')
-    await scene.known(scene.create({ name: 'switched', direct: false }))
-    const [back] = await scene.take('switched', 1)
-    assert.deepEqual([back!.value, back!.partition], ['back', 0])
-    await scene.accept('switched', [...jobs, back!])
-    await scene.drained('switched')
-    assert.equal((await queue.read({})).counts.completed, 5)
   })
 
   test('a worker of several queues gets the jobs of the first that has any', async () => {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
+import { Subscription } from '../../src/storage-node/delivery/subscription/subscription.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
 import { DeliveryScene, valuesOf } from './delivery-scene.ts'
@@ -134,12 +135,15 @@ test('a flow goes on at a node that is far beyond its limit, a thousand children
 
 test('sends that have filled the node do not keep out the records for which they wait', async t => {
   const { scene } = await start(t)
-  await scene.createPlain('ordered')
   const queue = await queueIn(scene, 'ordered', 'direct', { order: 'key' })
+  await queue.read({})
+  const silent = t.mock.method(Subscription.prototype, 'look', async () => {})
   await queue.write(['before'], 'k')
   await queue.send(['sent', ...named('more', 50)], 'k')
   await queue.write(['after'], 'k')
   scene.leaveRoom(t, 'ordered.scheduled', -30)
+  silent.mock.restore()
+  await queue.tracked().direct.subscription.look()
   for (const value of ['before', 'sent']) {
     const jobs = await scene.take('ordered', 1)
     assert.deepEqual(valuesOf(jobs), [value])

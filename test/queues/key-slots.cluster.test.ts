@@ -2,11 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
 import { isAtLimit } from '../../src/shared/protocol/rest/queue-counts.ts'
 import { droppedRowsIn } from '../../src/storage-node/delivery/job-store/changes/dropped-locks.ts'
-import { WaitingLine } from '../../src/storage-node/delivery/workers/waiting-line.ts'
-import { until, within } from '../harness/until.ts'
+import { until } from '../harness/until.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -63,27 +61,6 @@ describe('the slots of a direct queue', () => {
     assert.equal((await queue.phases()).available, 0)
     await queue.change([{ end: { id: 'a1', outcome: 'completed', lock } }])
     assert.equal((await queue.phases()).available, 1)
-  })
-
-  test('the intake does not use up the wake of a worker that waits at its node', async t => {
-    const { scene } = shared
-    await scene.createPlain('first')
-    await queueIn(scene, 'first', 'direct')
-    const { receiver } = scene.cluster.nodes.running[0]!.jobs
-    const source = { group: 'first', topicId: scene.cluster.nodes.image.topic('first')!.id }
-    const { wait } = WaitingLine
-    const waits = t.mock.method(WaitingLine, 'wait', (lines: any, _ms: number, _pollMs: number, left: any) =>
-      wait(lines, HOUR_MS, HOUR_MS, left),
-    )
-    await scene.receive('first')
-    await until('the intake waits', async () => waits.mock.callCount() > 0)
-    let looks = 0
-    const looking = receiver.lookUntil([source], { waitMs: HOUR_MS, left: t.signal }, async () =>
-      ++looks === 2 ? 'woken' : null,
-    )
-    await setImmediate()
-    receiver.wake(source.group, source.topicId)
-    assert.equal(await within('the wake', looking), 'woken')
   })
 
   for (const [hold, fair] of [

@@ -1,4 +1,4 @@
-// The keys of a direct queue at its leader: limits, the intake, and what a new leader knows.
+// The keys of a direct queue at its leader: limits, events, and what a new leader knows.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -319,14 +319,13 @@ describe('the keys of a direct queue', () => {
     const { scene } = shared
     const name = 'switched'
     await scene.createPlain(name)
-    await newQueue(name, { order: 'key' })
-    for (const direct of [false, true]) {
-      const steps = `${name} --order none && dmq queue create ${name} --${direct ? '' : 'no-'}direct --order key`
-      await assert.rejects(scene.create({ name, direct }), new RegExp(`has order by key.*${steps}`))
-      await scene.known(scene.create({ name, order: 'none' }))
-      await scene.known(scene.create({ name, direct, order: 'key' }))
-      assert.partialDeepStrictEqual((await scene.describe(name)).settings, { direct, order: 'key' })
-    }
+    await scene.known(scene.create({ name, order: 'key' }))
+    const direct = true
+    const steps = `${name} --order none && dmq queue create ${name} --direct --order key`
+    await assert.rejects(scene.create({ name, direct }), new RegExp(`has order by key.*${steps}`))
+    await scene.known(scene.create({ name, order: 'none' }))
+    await scene.known(scene.create({ name, direct, order: 'key' }))
+    assert.partialDeepStrictEqual((await scene.describe(name)).settings, { direct, order: 'key' })
   })
 
   test('a suspect that one worker has no room for goes to the next, and no later job of its key passes it', async () => {

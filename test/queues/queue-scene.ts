@@ -39,7 +39,7 @@ export class QueueScene {
     return this.write('POST', '/queues', { lockMs: HOUR_MS, ...body })
   }
 
-  /** A queue that is made direct after this has no cursor: its intake reads the topic, and it can be switched back. */
+  /** A queue that is made direct after this takes over from its share group. */
   async createPlain(
     name: string,
     { partitions = 1, replicationFactor }: Partial<CreateQueueBody> = {},

@@ -4,12 +4,9 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { inspectLogs } from '../../src/shared/protocol/peers/queue-messages.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
-import { IntakeRow } from '../../src/storage-node/delivery/subscription/intake-row.ts'
 import { BARRIER_ROWS } from '../../src/storage-node/queues/tracked/barriers.ts'
-import { until } from '../harness/until.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
-import { named, queueIn } from './many-jobs-scene.ts'
+import { queueIn } from './many-jobs-scene.ts'
 
 describe('sends and records of one key', () => {
   const shared = sharedScene(2)
@@ -42,24 +39,6 @@ describe('sends and records of one key', () => {
     )
   })
 
-  test('the intake takes many records of one key in a round, also after it has given them back', async t => {
-    await shared.scene.createPlain('many', { replicationFactor: 2 })
-    const queue = await ordered('many')
-    const ids = named('record', 300)
-    await queue.write(ids, 'k')
-    for (const { jobs } of shared.scene.cluster.nodes.running)
-      t.mock.method(jobs.schedules, 'freeCapacity', () => Promise.reject(new NotLeaderOrNotReady()), {
-        times: 1,
-      })
-    assert.deepEqual(await run('many', 3), ids.slice(0, 3))
-    await until('all are taken in', async () => (await queue.read({})).counts.waiting === 297)
-    assert.equal((await IntakeRow.load(queue.tracked().store)).round, 2)
-    assert.deepEqual(
-      (await queue.read({ page: { state: 'waiting', limit: 1_000 } })).jobs.map(job => job!.id),
-      ids.slice(3),
-    )
-  })
-
   test('a send is taken while the topic has no leader, and waits for the records there', async t => {
     const queue = await ordered('away')
     await queue.write(['1'], 'k')
@@ -72,7 +51,7 @@ describe('sends and records of one key', () => {
     )
     await queue.send(['4'], 'k')
     await queue.send(['5'], 'k')
-    await queue.tracked().direct.intake.want()
+    await queue.tracked().direct.subscription.look()
     away.mock.restore()
     assert.deepEqual(await run('away', 5), [...'12345'])
   })

@@ -27,18 +27,17 @@ test("the last release's library passes its own tests of sends and workers at th
     )
     writeFileSync(file, text.replace(/(true|false) waiting /g, '$1 retrying '))
   }
-  // Those of the schedule look for the runs of repeating jobs in the topic, where only a queue without a cursor has them.
+  // Those of the schedule look for the runs of repeating jobs in the topic, where only a plain queue has them.
   const scene = readFileSync(join(folder, 'test/queue-client/scene.ts'), 'utf8')
-  const creation = 'await this.cluster.createQueue(name, {'
-  assert.ok(scene.includes(creation))
+  assert.ok(scene.includes('{ kind = KIND,'))
   writeFileSync(
-    join(folder, 'test/queue-client/switched-scene.ts'),
-    scene.replace(creation, `${creation} partitions: options.partitions ?? 1 })\n${creation}`),
+    join(folder, 'test/queue-client/plain-scene.ts'),
+    scene.replace('{ kind = KIND,', "{ kind = 'plain',"),
   )
   const ofSchedule = join(folder, files.at(-1)!)
-  const switched = readFileSync(ofSchedule, 'utf8').replace("'./scene.ts'", "'./switched-scene.ts'")
+  const plain = readFileSync(ofSchedule, 'utf8').replace("'./scene.ts'", "'./plain-scene.ts'")
   // The upgrade step for a further queue that this library creates.
-  writeFileSync(ofSchedule, switched.replace('{ topic: first.name }', '{ topic: first.name, direct: false }'))
+  writeFileSync(ofSchedule, plain.replace('{ topic: first.name }', '{ topic: first.name, direct: false }'))
   // With that variable the runner would take itself for a part of this one.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   const { status, stdout } = spawnSync(process.execPath, ['--test', '--test-timeout=600000', ...files], {

@@ -86,15 +86,8 @@ export function limitedTopicFault(image: Image, { name, config }: Topic, partiti
  */
 export function rulesOfPartition(rules: ShareRules, partitions: number, partition: number): ShareRules {
   const { rate, runningMax } = rules
-  // Its only worker is the schedule, which has the limits. A record must still not pass one that a worker holds from before.
-  if (rules.isDirect)
-    return {
-      ...rules,
-      rate: null,
-      runningMax: 0,
-      runningPerKey: Number(rules.isOrdered),
-      isolatesSuspects: false,
-    }
+  // Its records wait for the cursor, which must find each as it was.
+  if (rules.isDirect) return { ...rules, rate: null, runningMax: 0, deliveriesMax: Number.POSITIVE_INFINITY }
   if (partitions <= 1 || (rate === null && runningMax === 0)) return rules
   const partOf = (whole: number): number =>
     Math.max(1, Math.floor(whole / partitions) + (partition < whole % partitions ? 1 : 0))

@@ -8,8 +8,13 @@ import { COPY_ENDS, LINEAGE, QUEUE_TOPIC } from './topic-config.ts'
 
 type Config = Readonly<Record<string, string>>
 
-/** The first event of a subscription. `time`: epoch milliseconds. */
-export type Start = 'earliest' | 'latest' | { readonly time: number } | { readonly group: string }
+/** The first event of a subscription. `shareGroup`: the first that the queue has not finished as one. `time`: epoch milliseconds. */
+export type Start =
+  | 'earliest'
+  | 'latest'
+  | 'shareGroup'
+  | { readonly time: number }
+  | { readonly group: string }
 
 /** Returns the config {@link FROM}. Its time tells the queue from an earlier one with its name, whose log may have been kept. */
 export function fromText(start: Start, now: number): string {
@@ -17,9 +22,10 @@ export function fromText(start: Start, now: number): string {
   return `${Math.floor(now)} ${'time' in start ? `time ${Math.floor(start.time)}` : `group ${start.group}`}`
 }
 
+/** A direct queue of release 0.7 or 0.8 has no such config. */
 export function startIn(from: string): Start {
-  const [, kind, rest = ''] = /^\d+ (\w+) ?(.*)$/s.exec(from)!
-  if (kind === 'earliest' || kind === 'latest') return kind
+  const [, kind = 'shareGroup', rest = ''] = /^\d+ (\w+) ?(.*)$/s.exec(from) ?? []
+  if (kind === 'earliest' || kind === 'latest' || kind === 'shareGroup') return kind
   return kind === 'time' ? { time: Number(rest) } : { group: rest }
 }
 
@@ -46,7 +52,9 @@ const BY_TOPIC = new WeakMap<Image, { readonly version: number; readonly queues:
 
 export function subscriptionsTo(image: Image, topic: string): readonly string[] {
   if (BY_TOPIC.get(image)?.version !== image.version) {
-    const all = (image.cluster.ownConfigs ?? []).flatMap(({ name, config }) => (config[FROM] ? name : []))
+    const all = (image.cluster.ownConfigs ?? []).flatMap(({ name, config }) =>
+      config[DIRECT] === 'true' ? name : [],
+    )
     BY_TOPIC.set(image, {
       version: image.version,
       queues: Map.groupBy(all, name => topicOfQueue(image, name)),
@@ -58,11 +66,14 @@ export function subscriptionsTo(image: Image, topic: string): readonly string[] 
 /** Returns why the configs of a group cannot change like this. A subscription begins with its queue, and ends with it. */
 export function subscriptionFault(group: string, before: Config, after: Config): string | null {
   if (Object.keys(after).length === 0) return null
-  if (Object.keys(before).length > 0 && (before[FROM] ?? '') !== (after[FROM] ?? ''))
+  const [wasDirect, isDirect] = [before, after].map(config => config[DIRECT] === 'true')
+  if (wasDirect && !isDirect)
+    return `${group} is a direct queue, and stays one. To write what the consumers of its topic see, use publish`
+  const mayBegin =
+    Object.keys(before).length === 0 || (!wasDirect && startIn(after[FROM] ?? '') === 'shareGroup')
+  if (!mayBegin && (before[FROM] ?? '') !== (after[FROM] ?? ''))
     return `${FROM} of ${group} is set when the queue is created, and cannot be changed. To read events again: dmq queue replay`
-  if (after[FROM] && after[DIRECT] !== 'true')
-    return `${group} was created as a direct queue, and stays one. To write what the consumers of its topic see, use publish`
-  if (!after[FROM] && (after[WHERE] || after[KEY_BY]))
-    return `where and keyBy need a queue that was created as a direct one, and ${group} is none. Create another queue on its topic`
+  if (!isDirect && (after[FROM] || after[WHERE] || after[KEY_BY]))
+    return `from, where and keyBy need a direct queue, and ${group} is none. Make it one, or create another queue on its topic`
   return null
 }

@@ -10,7 +10,7 @@ import type { Tally } from '../../shared/protocol/peers/bulk-messages.ts'
 import type { RequestIn } from '../../shared/protocol/peers/message.ts'
 import type * as messages from '../../shared/protocol/peers/messages.ts'
 import type { LeftLetter } from '../../shared/protocol/peers/tracked-messages.ts'
-import { INTAKE_WORKER, NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
+import { NO_PARTITION } from '../../shared/protocol/rest/job-limits.ts'
 import type { Phase } from '../../shared/protocol/rest/job-phases.ts'
 import type { CoordinatedRedriveBody, JobList, Redriven } from '../../shared/protocol/rest/letter-schemas.ts'
 import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
@@ -88,11 +88,8 @@ export class QueueJobs {
   /** It counts in the order in which jobs move, so one that moves meanwhile may be counted in two states, and never in none. */
   async count(): Promise<QueueView> {
     const { queue } = this.topics
-    // An intake moves jobs from the topic to their statuses. A cursor is told with those.
-    const { isDirect, subscription } = shareRulesOf(this.#access.node.image.cluster, queue)
-    const before = isDirect && subscription === null ? null : await this.#sources.statuses.count()
-    const topic = await this.#sources.topic.count(before?.cursor)
-    const schedule = before ?? (await this.#sources.statuses.count())
+    const schedule = await this.#sources.statuses.count()
+    const topic = await this.#sources.topic.count(schedule.cursor)
     const letters = await this.#sources.letters.count([
       ...(topic.dyingJobs ?? []),
       ...(schedule.direct?.dyingJobs ?? []),
@@ -219,8 +216,6 @@ export class QueueJobs {
       if (result.all.length > 1 && result.all.some(isDue)) return UNKNOWN
       const found = onlyJobOf(result, which, queue)
       allow(found)
-      // It has a status in a moment, and then runs whatever becomes of its record.
-      if (found.job.worker === INTAKE_WORKER) return UNKNOWN
       const whole = found.owner === topic ? await letters.addedTo(found) : found
       let acted = await found.owner.act(whole, action, found.job.status?.children && reachOf?.())
       if (action === 'remove' && found.owner === topic) acted = await statuses.removeIfAdopted(found, acted)

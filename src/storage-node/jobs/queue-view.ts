@@ -2,7 +2,6 @@ import { displayNameOf, isQueueOfBullmq } from '../../shared/base/bullmq-names.t
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { DyingJobs } from '../../shared/protocol/peers/queue-messages.ts'
 import type { DirectFacts } from '../../shared/protocol/peers/tracked-messages.ts'
-import { INTAKE_WORKER } from '../../shared/protocol/rest/job-limits.ts'
 import { olderCountsOf } from '../../shared/protocol/rest/older-words.ts'
 import { figuresOf, sumOfCounts } from '../../shared/protocol/rest/queue-counts.ts'
 import type { PhaseCounts, QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
@@ -101,9 +100,8 @@ function dyingWithoutLeaderIn(partitions: QueueView['partitions'], dead: readonl
 
 /** A worker may run jobs of both kinds, just after its queue has become direct. */
 function workersOf(ofTopic: QueueView['workers'], direct: DirectFacts['workers']): QueueView['workers'] {
-  const others = ofTopic.filter(({ name }) => name !== INTAKE_WORKER)
-  if (direct.length === 0) return others
-  const all = new Map(others.map(one => [`${one.protocol} ${one.name}`, one]))
+  if (direct.length === 0) return ofTopic
+  const all = new Map(ofTopic.map(one => [`${one.protocol} ${one.name}`, one]))
   for (const [name, running] of direct)
     all.set(`http ${name}`, {
       name,

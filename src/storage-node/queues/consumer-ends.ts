@@ -2,8 +2,8 @@ import { type OffsetRange, OffsetRanges } from './offset-ranges.ts'
 
 /** `dead`: it was rejected, or released in its last attempt. */
 export type ConsumerEnd = 'accepted' | 'dead'
-/** The topic id of a schedule, and the round in which its intake has stored the job of a record. */
-export type TakenInBy = { readonly schedule: string; readonly round: number }
+/** The topic id of a schedule, and the round in which the intake of releases 0.7 and 0.8 has stored the job of a record. */
+type TakenInBy = { readonly schedule: string; readonly round: number }
 /** `isWhole`: all others are forgotten. */
 export type EndsChange = Readonly<Record<ConsumerEnd, readonly OffsetRange[]>> & {
   readonly isWhole: boolean
@@ -26,7 +26,7 @@ export class ConsumerEnds {
   }
 
   /** The jobs of an earlier schedule were deleted with it, and are forgotten. */
-  addTakenIn({ schedule, round }: TakenInBy, range: OffsetRange): void {
+  #addTakenIn({ schedule, round }: TakenInBy, range: OffsetRange): void {
     const isNew = schedule !== this.#by.schedule
     if (isNew) this.#takenIn.cut(0)
     if (isNew || round > this.#by.round) this.#by = { schedule, round }
@@ -54,7 +54,7 @@ export class ConsumerEnds {
     if (isWhole) this.cut(0)
     for (const range of accepted) this.accepted.add(range)
     for (const range of dead) this.dead.add(range)
-    for (const range of takenIn?.ranges ?? []) this.addTakenIn(takenIn!, range)
+    for (const range of takenIn?.ranges ?? []) this.#addTakenIn(takenIn!, range)
   }
 
   asChange(isWhole: boolean): EndsChange {

@@ -1,7 +1,7 @@
 import { assert } from '../../shared/base/assert.ts'
 import { Heap } from '../../shared/base/heap.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
-import { type ConsumerEnd, ConsumerEnds, type EndsChange, type TakenInBy } from './consumer-ends.ts'
+import { type ConsumerEnd, ConsumerEnds, type EndsChange } from './consumer-ends.ts'
 import type { AcquiredJob, AvailableJob } from './job.ts'
 import { type Consumer, isHeldBy, type Job, type LockOwner } from './job.ts'
 import { KeyLines } from './key-lines.ts'
@@ -127,13 +127,6 @@ export class JobTable {
     if (this.#newEnds !== 'all') this.#newEnds.add(end, offset)
   }
 
-  rememberTakenIn(by: TakenInBy, offset: number): void {
-    const range = { first: offset, end: offset + 1 }
-    this.state.ends.addTakenIn(by, range)
-    this.#newEnds ??= new ConsumerEnds()
-    if (this.#newEnds !== 'all') this.#newEnds.addTakenIn(by, range)
-  }
-
   /** Forgets the ends from an offset on, where the log has other records now. */
   cutEnds(offset: number): void {
     if (this.rules.storesConsumerEnds && this.state.ends.size > 0) this.#newEnds = 'all'
@@ -213,19 +206,6 @@ export class JobTable {
 
   isKeyBusy(key: number): boolean {
     return this.#lines.isFull(key)
-  }
-
-  lastWithKey(key: number): Job | undefined {
-    return this.job(this.#lines.last(key) ?? -1)
-  }
-
-  /** Returns the next job with the key of this one, if it waits for nothing else. */
-  following(offset: number): number | undefined {
-    const next = this.#lines.following(this.state.keyOf(offset), offset) ?? -1
-    const job = this.job(next)
-    return job?.state === 'available' && job.dueAt <= this.#now && !this.#passedOver.has(next)
-      ? next
-      : undefined
   }
 
   suspectsHeldBy(consumer: Consumer): HeldSuspects {

@@ -67,16 +67,6 @@ export class KeyLines {
     return false
   }
 
-  following(key: number, offset: number): number | undefined {
-    const line = this.#lines.get(key)
-    const at = line?.offsets.indexOf(offset, line.head) ?? -1
-    return at === -1 ? undefined : line!.offsets[at + 1]
-  }
-
-  last(key: number): number | undefined {
-    return this.#lines.get(key)?.offsets.at(-1)
-  }
-
   /** Returns the offset that is admitted by this; null: none is. */
   leave(key: number, offset: number): number | null {
     const line = this.#lines.get(key)

@@ -2,7 +2,7 @@ import { assert } from '../../shared/base/assert.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { AcceptedEnd, Outcome } from './acknowledgements.ts'
 import { backoffMs } from './backoff.ts'
-import type { ConsumerEnd, TakenInBy } from './consumer-ends.ts'
+import type { ConsumerEnd } from './consumer-ends.ts'
 import {
   type AcquiredJob,
   acquiredJob,
@@ -79,16 +79,9 @@ export class Grant {
   /** The last job that it has made, and the job before that. Neighbours with one history share the new job too. */
   made: { readonly from: Job; readonly job: AcquiredJob } | null = null
 
-  /** In a direct queue: the records that it has got, and behind which another with their key may wait. */
-  readonly heads: number[] = []
-
   constructor(owner: LockOwner, suspects: HeldSuspects) {
     this.owner = owner
     this.suspects = suspects
-  }
-
-  holds(job: Job | undefined): boolean {
-    return job?.state === 'acquired' && job.owner === this.owner
   }
 }
 
@@ -225,16 +218,6 @@ export class SharePartition {
     return this.#room > 0 ? Math.min(ready, this.state.progress.nextOffset) : ready
   }
 
-  /** The same within one acquisition. A direct queue stores the records of one in their order, so it may get many of one key. */
-  nextIn(grant: Grant): number {
-    for (const { heads } = grant; heads.length > 0 && this.freeLocks > 0; heads.pop()) {
-      const head = heads.at(-1)!
-      const next = grant.holds(this.#table.job(head)) ? this.#table.following(head) : undefined
-      if (next !== undefined) return next
-    }
-    return this.nextFor(grant.suspects)
-  }
-
   get freeLocks(): number {
     const { isPaused, locksMax, runningMax } = this.rules
     return isPaused ? 0 : Math.min(this.#allowance, (runningMax || locksMax) - this.#table.acquired.size)
@@ -277,10 +260,8 @@ export class SharePartition {
     if (freeLocks <= 0) return NO_OFFER
     const fresh = Math.min(this.#room, Math.max(0, end - this.state.progress.nextOffset))
     const { count = 0, limit = 0 } = this.#table.readySuspects(end) ?? {}
-    const ready = this.#table.readyCount(end)
-    const met = ready > 0 && this.rules.isDirect ? this.state.jobs.size - this.#table.acquired.size : ready
     return {
-      ordinary: Math.min(freeLocks, met + fresh),
+      ordinary: Math.min(freeLocks, this.#table.readyCount(end) + fresh),
       suspects: Math.min(freeLocks, count),
       suspectLimit: limit,
     }
@@ -315,8 +296,7 @@ export class SharePartition {
         'new records are met in their order, and no finished one again',
       )
       this.#advance({ nextOffset: offset + 1 })
-      const isBusy = key !== 0 && this.#table.isKeyBusy(key)
-      if (isBusy && !(this.rules.isDirect && grant.holds(this.#table.lastWithKey(key)))) {
+      if (key !== 0 && this.#table.isKeyBusy(key)) {
         this.#table.set(offset, NEW_JOB, key)
         return 'blocked'
       }
@@ -324,11 +304,8 @@ export class SharePartition {
 
     const job = this.#locked(from ?? NEW_JOB, grant, now)
     this.#table.set(offset, job, from === undefined ? key : undefined)
-    if (from !== undefined && this.rules.isDirect) grant.heads.push(offset)
-    // In a direct queue a record is only taken in. The leader of the schedule counts its attempts.
-    this.#counters.delivered += Number(!this.rules.isDirect)
-    if (sentAt > 0 && !this.rules.isDirect)
-      this.#times.countWait(from === undefined || from.lock === 0 ? sentAt : timeOf(from), now)
+    this.#counters.delivered += 1
+    if (sentAt > 0) this.#times.countWait(from === undefined || from.lock === 0 ? sentAt : timeOf(from), now)
     const { rate } = this.rules
     if (rate !== null) {
       this.#advance({ allowedAtUs: afterDelivery(rate, this.state.progress.allowedAtUs, now) })
@@ -416,11 +393,7 @@ export class SharePartition {
     const job = this.#table.job(offset)
     assert(job !== undefined && job.state !== 'dead', 'a job that is done or dead takes no acknowledgement')
     if (isFinal(job.cause) && type !== 'renew') return this.#table.set(offset, null)
-    if (
-      job.state === 'acquired' &&
-      !this.rules.isDirect &&
-      (type === 'accept' || type === 'release' || type === 'reject')
-    )
+    if (job.state === 'acquired' && (type === 'accept' || type === 'release' || type === 'reject'))
       this.#times.countRun(job.owner.since ?? 0, now)
     switch (type) {
       case 'gap':
@@ -469,11 +442,6 @@ export class SharePartition {
   /** Notes that a share consumer has finished a record, for the status that its job may have. */
   noteEnd(end: ConsumerEnd, offset: number): void {
     this.#table.rememberEnd(end, offset)
-  }
-
-  /** Notes that a record has become a job in a schedule, which a restore may set back to a time before that. */
-  noteTakenIn(by: TakenInBy, offset: number): void {
-    this.#table.rememberTakenIn(by, offset)
   }
 
   #endWithAttempt(offset: number, job: AcquiredJob, cause: FinalCause): void {

@@ -454,12 +454,11 @@ const SETTINGS: Steps = {
       ),
   ),
   'dmq queue create': {
-    weight: ({ has }) => (has.switches ? 4 : 0.4),
+    weight: ({ has }) => (has.switches ? 1.5 : 0.4),
     run(stage, chance, call) {
-      const { has, owner, kind } = stage.scene.world
-      const switches = chance.pick([['--direct'], ['--no-direct', ...(kind === 'plain' ? [] : ['--track'])]])
+      const { has, owner } = stage.scene.world
       // A queue of BullMQ has these only as its limit of crashes.
-      const flags = has.switches ? switches : owner === 'bullmq' ? ['--attempts', '50'] : ['--lock', '1h']
+      const flags = has.switches ? ['--direct'] : owner === 'bullmq' ? ['--attempts', '50'] : ['--lock', '1h']
       return stage.act(chance, () => [
         { call, queue: 'main', effect: 'none', scope: {} },
         () => stage.scene.dmq('queue', 'create', 'main', ...flags).then(() => ({})),

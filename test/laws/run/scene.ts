@@ -173,9 +173,6 @@ export class Scene {
     }
     for (const name of QUEUES) {
       if (owner === 'bullmq') await this.bullQueue(name).waitUntilReady()
-      // A queue that is created as a direct one stays so.
-      else if (this.world.has.switches)
-        await this.#configure(name, { partitions: name === 'main' ? settings.partitions : 1 })
       const own = name === 'main' ? settings : { attempts, partitions: 1 }
       // An operator gives a queue of BullMQ its limits later, and leaves its attempts alone.
       await this.#configure(name, { ...usual, ...own, ...(owner === 'bullmq' && { attempts: undefined }) })

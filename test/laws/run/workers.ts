@@ -199,7 +199,7 @@ export class Workers {
           return { outcome: 'rejected', end: throwing(new Reject('it is rejected by its script')) }
         if (deed !== 'postpones' && deed !== 'holdsKey' && deed !== 'holdsQueue')
           return this.#endingOf(deed, signal)
-        const holdsKey = deed === 'holdsKey' && key !== null && kind === 'direct' && !has.switches
+        const holdsKey = deed === 'holdsKey' && key !== null && kind === 'direct'
         const delayMs = deed === 'postpones' || name.length % 2 === 0 ? HOUR_MS : SHORT_HOLD_MS
         const options = {
           counts: false,
@@ -248,7 +248,7 @@ export class Workers {
       () => false,
       async job => {
         const deed = this.#nextDeed(job)
-        const { kind, has } = this.#scene.world
+        const { kind } = this.#scene.world
         if (deed === 'reports')
           await Promise.all([own.updateProgress(50), own.log('half'), own.updateData(value)])
         if (deed === 'rejects')
@@ -265,13 +265,7 @@ export class Workers {
             end: () =>
               own.moveToDelayed(Date.now() + HOUR_MS, own.token).then(throwing(new bullmq.DelayedError())),
           }
-        if (
-          deed !== 'holdsKey' ||
-          job.way !== 'bullmq' ||
-          job.key === null ||
-          kind !== 'direct' ||
-          has.switches
-        )
+        if (deed !== 'holdsKey' || job.way !== 'bullmq' || job.key === null || kind !== 'direct')
           return this.#endingOf(deed)
         rateLimitGroup(own, SHORT_HOLD_MS)
         return { outcome: 'postponed', end: throwing(bullmq.Worker.RateLimitError()) }

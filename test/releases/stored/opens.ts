@@ -48,7 +48,8 @@ export function testDataOf(name: string): void {
           await scene.dmq('features', 'upgrade', '--timeout', '2m')
           await scene.cluster.ready()
         }
-        assertSame(await contentsOf(scene, subjectsAt(level, { withBackups: signal === 'SIGTERM' })))
+        const early = subjectsAt(level, { withBackups: signal === 'SIGTERM' }).filter(one => !one.needsCursor)
+        assertSame(await contentsOf(scene, early))
 
         await scene.dmq('features', 'upgrade', '--timeout', '2m')
         for (const node of [scene.storage, scene.metadata]) assert.equal(await node.end('SIGTERM'), 0)

@@ -67,6 +67,8 @@ function ofQueues(
           `no job of ${name} runs`,
           async () => (await queue.jobs({ state: 'running' })).length === 0,
         )
+      if (name === 'switched')
+        await until('it has all its jobs', async () => (await queue.counts()).isComplete)
       const repeating = (await queue.repeats()).map(({ name, cron, isPaused }) => ({ name, cron, isPaused }))
       queues[name] = { jobs: await linesOf(queue), repeating }
     }
@@ -326,8 +328,10 @@ const backlogs: Subject = {
     const counts: Record<string, unknown> = {}
     for (const name of Object.keys(BACKLOGS))
       counts[name] = await until(`the counts of ${name}`, async () => {
-        const { available, dead, isComplete } = await connection.queue(name).counts()
-        return isComplete && dead !== null && available <= BACKLOG && { available, dead }
+        // Release 0.8 has counted the unread events as available.
+        const { unread = 0, dead, isComplete, ...counts } = await connection.queue(name).counts()
+        const available = counts.available + unread
+        return isComplete && dead !== null && available <= BACKLOG - 11 && { available, dead }
       })
     return counts
   },
@@ -350,6 +354,6 @@ export const QUEUE_STATES = [
   lastAttempts,
   deadLetters,
   plainJobs,
-  switched,
-  backlogs,
+  { ...switched, needsCursor: true as const },
+  { ...backlogs, needsCursor: true as const },
 ]

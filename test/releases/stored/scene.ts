@@ -17,6 +17,8 @@ export type Subject = {
   readonly name: string
   /** The level of the first release that stores it. */
   readonly since: number
+  /** True: it has jobs in the topic of a direct queue, which are seen only when the level is raised. */
+  readonly needsCursor?: true
   write(scene: Scene): Promise<void>
   /** Changes nothing. Later releases may add fields to what it returns. */
   read(scene: Scene): Promise<unknown>

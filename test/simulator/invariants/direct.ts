@@ -25,7 +25,7 @@ type Plain = {
 
 const DIRECT_CLAIM = `"claim":{"partition":${NO_PARTITION},`
 
-/** Judges the locks, the intake and the dead letters of a queue that is direct, always or at times. */
+/** Judges the locks, the events and the dead letters of a queue that is direct, or becomes so. */
 export class DirectInvariants {
   readonly #parts: DirectParts
   /** By their values. */

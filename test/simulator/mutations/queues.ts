@@ -38,18 +38,18 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'clusterView.lacksController',
   ),
   mutation(
-    'the intake does not know the job that a record has become before the switch',
-    'storage-node/delivery/direct/intake.ts',
-    'jobIdOf(headers, job)',
-    'jobIdOf(headers, { ...job, partition: -1 - job.partition })',
+    'a queue that takes over from its share group passes over the records that the group has not finished',
+    'storage-node/delivery/migration/share-side.ts',
+    'listedEnd: offsets[request.max] ?? Math.max(next, from),\n    records',
+    'listedEnd: Math.max(next, from),\n    records',
   ),
   foundByTest(
-    'test/queues/direct.cluster.test.ts',
+    'test/queues/take-over.cluster.test.ts',
     mutation(
-      'the intake forgets a record whose job is gone',
-      'storage-node/delivery/job-store/changes/adoption.ts',
-      "if (context.wasTakenIn(job)) return 'accept'",
-      '',
+      'a queue that takes over from its share group forgets a record whose job is gone',
+      'storage-node/delivery/direct/assigner.ts',
+      'noteSpent(transaction, status)',
+      'void status',
     ),
   ),
   mutation(

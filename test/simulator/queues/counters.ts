@@ -38,7 +38,7 @@ export const QUEUE_COUNTERS = {
   trackedQueuesReset: 'may',
   trackedRunsRetried: 'may',
   queuesMadeDirect: 'may',
-  queuesSwitchedBack: 'may',
+  queuesTakenOver: 'may',
   directLocks: 'may',
   directDeaths: 'may',
   recordsTakenIn: 'may',

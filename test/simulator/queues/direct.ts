@@ -7,16 +7,18 @@ import { TRACKED, TRACKED_LETTERS } from './plan.ts'
 import type { QueuesRun } from './run.ts'
 import { write } from './senders.ts'
 
-const SWITCH_EVERY_MS = 2_500
+const SWITCH_AFTER_MS = 2_500
 
-/** Makes the queue of tracked jobs direct, or switches it both ways, writes plain records to its topic, and holds up its dead letters. */
+/** Makes the queue of tracked jobs direct, at once or when it has jobs, writes plain records to its topic, and holds up its dead letters. */
 export class Direct {
   readonly judge: DirectInvariants
   readonly #run: QueuesRun
   readonly #chance: Chance
   readonly #client: ReturnType<QueuesRun['clients']['newClient']>
-  /** As the last confirmed switch has left it. Null: there was none. */
-  #isDirect: boolean | null = null
+  /** True once its switch is confirmed. */
+  isDirect = false
+  /** True once all its jobs have statuses, by which records are judged. */
+  #isTracked = false
   #switchAt = 0
 
   constructor(run: QueuesRun, chance: Chance, lockMs: number) {
@@ -32,27 +34,23 @@ export class Direct {
     })
   }
 
-  /** True: it has become direct, and stays so. */
-  get isForGood(): boolean {
-    return this.#isDirect === true && this.#run.queuePlan.direct === 'always'
-  }
-
   /** It is refused until an upgrade has raised the level. */
   async switchIfDue(): Promise<void> {
     const run = this.#run
-    if (this.isForGood || run.timeline.now < this.#switchAt) return
-    const isDirect = this.#isDirect !== true
-    const body = { group: TRACKED, config: { [DIRECT]: `${isDirect}`, 'dmq.share.tracked': 'true' } }
-    if ((await run.operator.ask('PATCH', '/configs', body))?.status !== 200) return
+    if (this.isDirect || run.timeline.now < this.#switchAt) return
+    const isDirect = this.#isTracked || run.queuePlan.direct === 'always'
+    const config = { 'dmq.share.tracked': 'true', ...(isDirect && { [DIRECT]: 'true' }) }
+    if ((await run.operator.ask('PATCH', '/configs', { group: TRACKED, config }))?.status !== 200) return
     run.trace.note(0, 'direct', () => `${isDirect}`)
-    run.coverage.add(isDirect ? 'queuesMadeDirect' : 'queuesSwitchedBack')
-    this.#isDirect = isDirect
-    this.#switchAt = run.timeline.now + this.#chance.exponential(SWITCH_EVERY_MS)
+    if (isDirect) run.coverage.add(this.#isTracked ? 'queuesTakenOver' : 'queuesMadeDirect')
+    this.isDirect = isDirect
+    this.#isTracked = true
+    this.#switchAt = run.timeline.now + this.#chance.exponential(SWITCH_AFTER_MS)
   }
 
-  /** While their topic refuses them, dead letters stay due through switches and changes of the leader. */
+  /** While their topic refuses them, dead letters stay due through the switch and changes of the leader. */
   async holdUpLetters(): Promise<void> {
-    if (this.#isDirect !== null) await this.admitLetters(this.#chance.happens(0.7))
+    if (this.#isTracked) await this.admitLetters(this.#chance.happens(0.7))
   }
 
   async admitLetters(admits: boolean): Promise<void> {
@@ -62,7 +60,7 @@ export class Direct {
 
   /** Asks once, so that no two records have one value. */
   async writeRecords(): Promise<void> {
-    if (this.#isDirect === null) return
+    if (!this.#isTracked) return
     const values = Array.from({ length: this.#chance.between(1, 3) }, () => this.judge.writing())
     const partition = this.#chance.between(0, this.#run.queuePlan.trackedPartitions - 1)
     const records = values.map(value => ({ key: null, value: Buffer.from(value) }))

@@ -34,7 +34,7 @@ export type QueuePlan = {
   /** Whether the operator also purges and resets the queue of tracked jobs. */
   readonly purgesTracked: boolean
   /** When the queue of tracked jobs is direct. */
-  readonly direct: 'never' | 'always' | 'atTimes'
+  readonly direct: 'never' | 'always' | 'later'
 }
 
 const WAITING = { 'retention.ms': '1', [RETENTION_WAITS_FOR]: JOBS }
@@ -62,7 +62,7 @@ export function drawQueuePlan(chance: Chance): QueuePlan {
     lettersAfterMs: chance.pick([0, 0, 8_000]),
     trackedPartitions: chance.pick([1, 2, 6]),
     purgesTracked: chance.happens(0.5),
-    direct: chance.pick(['never', chance.pick(['atTimes', 'atTimes', 'always'] as const)]),
+    direct: chance.pick(['never', chance.pick(['later', 'later', 'always'] as const)]),
   }
 }
 

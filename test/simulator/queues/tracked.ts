@@ -219,7 +219,7 @@ export class Tracked {
     this.#run.coverage.add(lost.length === 0 ? 'resultsStored' : 'lateResultsRefused')
   }
 
-  /** Most jobs of a direct lock are not kept, so that only the intake knows that their records have run. */
+  /** Most jobs of a direct lock are not kept, so that only the cursor knows that their records have run. */
   async #completeRecord(value: string, receipt: string, { id, lock, position }: JobStatus): Promise<void> {
     const isDirect = position?.partition === NO_PARTITION
     const end = { id, lock: lock!, outcome: 'completed', keep: { count: 0 } } as const
@@ -257,7 +257,7 @@ export class Tracked {
     await this.#working
     // Partitions are served side by side, so a queue keeps an order only if it has one.
     const isOrdered = this.#run.queuePlan.trackedPartitions === 1
-    if (isOrdered || direct?.isForGood) await this.#runByPriority()
+    if (isOrdered || direct?.isDirect) await this.#runByPriority()
     while ((await this.#follow()) > 0);
     for (const ids = [...this.#judge.jobs.keys()]; ids.length > 0; ) {
       const page = ids.splice(0, 500)

@@ -13,7 +13,7 @@ for (const { seed, isDirect } of [
   test(`queues: in seed ${seed}, no job is lost, locked twice, or delivered early`, async () => {
     const { counts } = await assertSound({ seed, brokers: 4, features: ['queues'] })
     assert.ok(counts.jobsAccepted! > 0 && counts.jobsScheduled! > 0)
-    assert.equal(counts.directLocks! > 0 && counts.queuesSwitchedBack! > 0, isDirect)
+    assert.equal(counts.directLocks! > 0 && counts.queuesTakenOver! > 0, isDirect)
   })
 
 const UPGRADES = {

@@ -1,6 +1,7 @@
 import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
+import { QUEUES_SUBSCRIBE, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { hasSubscription, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
@@ -53,6 +54,7 @@ export function explainQueue(
     ...limits(queue),
     ...stoppedSubscription(queue),
     ...deletedTopic(known),
+    ...levelNotRaised(known),
   ]
   const findings = [
     ...queue.partitions
@@ -299,6 +301,16 @@ export function stoppedSubscription(queue: QueueRow): Finding[] {
   return [finding('SUBSCRIPTION_STOPPED', what, { remedy: remedies[subscription!.stoppedBy!] })]
 }
 
+function levelNotRaised({ queue, image }: KnownQueue): Finding[] {
+  if (!hasSubscription(image, queue.name) || supports(image.cluster, QUEUES_SUBSCRIBE)) return []
+  const what = `the queue ${shownName(queue)} makes no jobs of its events until metadata.version is ${QUEUES_SUBSCRIBE}`
+  return [
+    finding('SUBSCRIPTION_STOPPED', what, {
+      remedy: 'start all nodes with this release, then run: dmq features upgrade',
+    }),
+  ]
+}
+
 function deletedTopic({ queue, image }: KnownQueue): Finding[] {
   const topic = topicOfQueue(image, queue.name)
   if (!hasSubscription(image, queue.name) || image.topic(topic) !== undefined) return []
@@ -530,7 +542,7 @@ export function withOtherReaders(
   return [
     ...findings,
     finding('READERS_MISS_JOBS', what, {
-      remedy: advice`nothing, if they need only the events. If they need the sent jobs too: ${command('queue create', queue, [], { '--no-direct': true })}`,
+      remedy: advice`nothing, if they need only the events. If they need the sent jobs too, write those with publish`,
     }),
   ]
 }

@@ -76,7 +76,7 @@ async function create(
   const { metadata } = context
   const topicsBefore = await topicsOf(context, name)
   const plan = planWith(topicsBefore)
-  if (typeof from === 'object' && FROM in plan.groupConfig)
+  if (typeof from === 'object' && FROM in plan.groupConfig && topicsBefore.length === 0)
     await requireOffsets(context, caller, from.group, plan.topic)
   await carryOut(context, name, plan, null)
   if (plan.groupConfig[DIRECT] === 'true' && topicsBefore.length > 0) await requireNoConsumers(context, name)

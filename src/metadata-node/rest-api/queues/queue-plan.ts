@@ -95,7 +95,8 @@ export function planQueue(
     Object.keys(before).length === 0 &&
     supports(image.cluster, DELETIONS_ARE_RECORDED)
   const isFresh = topics.length === 0 && Object.keys(before).length === 0
-  const maySubscribe = isFresh && supports(image.cluster, QUEUES_SUBSCRIBE)
+  const hasCursors = supports(image.cluster, QUEUES_SUBSCRIBE)
+  const maySubscribe = isFresh && hasCursors
   const selects = Boolean(body.where || body.keyBy) || (isFresh && needsCursor(body.from))
   if (selects) requireSupport(image.cluster, QUEUES_SUBSCRIBE, 'where, keyBy and this from need')
   const isDirectByDefault = maySubscribe && (selects || topic !== name) && body.config?.[DIRECT] === undefined
@@ -110,8 +111,9 @@ export function planQueue(
     ...before,
     ...Object.fromEntries(changes),
   }
-  if (maySubscribe && after[DIRECT] === 'true') after[FROM] = fromText(startOf(body, now), now)
-  const subscribes = FROM in after
+  const subscribes = after[DIRECT] === 'true' && (topic === name || maySubscribe || FROM in before)
+  if (subscribes && hasCursors && before[DIRECT] !== 'true')
+    after[FROM] = fromText(isFresh ? startOf(body, now) : 'shareGroup', now)
   checkSelection(after)
   if (isFresh && !subscribes && needsCursor(body.from))
     throw new DmqError('INVALID_REQUEST', 'from is neither earliest nor latest, which needs a direct queue')
@@ -159,7 +161,7 @@ export function planQueue(
   const isFurther = subscribes && topic !== name
   add(topic, partitions, {
     // Retention waits for one share group. A second queue on the topic does not take that from the first.
-    ...(!subscribes && { [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name }),
+    ...(!(subscribes && hasCursors) && { [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name }),
     ...(isFurther ? ofTopic : given),
   })
   const owner = subscribes ? name : topic

@@ -6,7 +6,7 @@ import {
   textOfOwnConfig,
 } from '../config-owners.ts'
 import { type Decision, reject } from '../decision.ts'
-import { LIMITS_ARE_SHARED_OUT, levelOf, supports, TOPICS_ARE_QUEUES } from '../features.ts'
+import { LIMITS_ARE_SHARED_OUT, levelOf, QUEUES_SUBSCRIBE, supports, TOPICS_ARE_QUEUES } from '../features.ts'
 import { heartbeatFault } from '../group-timing.ts'
 import type { Image } from '../image.ts'
 import { checkOwnConfig } from '../own-config.ts'
@@ -53,7 +53,7 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
     ? queueLimitFault(image, { name, config: after }, name, image.topic(name)?.rows.length ?? 0)
     : null
   const fault =
-    subscriptionFault(name, before, after) ??
+    (supports(cluster, QUEUES_SUBSCRIBE) ? subscriptionFault(name, before, after) : null) ??
     unfit ??
     directFault(name, after) ??
     switchFault(name, before, after)

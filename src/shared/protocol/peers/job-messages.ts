@@ -118,9 +118,6 @@ export const acknowledgeJobs = binaryMessage({
         delayMs: i32,
         reason: text,
         countsAs: oneOf(ACCEPTED_ENDS).tagged(0, 0).omissible(),
-        takenInBy: optional(struct({ schedule: uuid, round: i64 }))
-          .tagged(1, 0)
-          .omissible(),
       }),
     ),
   },
@@ -166,28 +163,6 @@ export const checkFinished = binaryMessage({
   isIdempotent: true,
   request: { group: text, jobs: positions },
   response: { results: list(oneOf(FINISHED_RESULTS)) },
-})
-
-/** Asks for the offset behind the last record that has become a job in a schedule, and for the last round of its intake. 0: none has; -1: that is not known now. */
-export const findTakenInEnds = binaryMessage({
-  name: 'jobs-taken-in',
-  version: 0,
-  isIdempotent: true,
-  request: { group: text, schedule: uuid, partitions: list(struct({ topicId: uuid, partition: i32 })) },
-  response: { ends: list(struct({ end: i64, round: i64 })) },
-})
-
-/** Makes records available again that have become jobs in a schedule. The response says up to which offsets that is done; -1: not known. */
-export const reopenTakenIn = binaryMessage({
-  name: 'jobs-take-in-again',
-  version: 0,
-  isIdempotent: true,
-  request: {
-    group: text,
-    schedule: uuid,
-    ranges: list(struct({ topicId: uuid, partition: i32, first: i64, end: i64 })),
-  },
-  response: { ends: list(i64) },
 })
 
 /** Drops the jobs of one state that lie before these offsets. */

@@ -25,8 +25,6 @@ export const RUNNING_MAX = 10_000
 export const NO_PARTITION = -1
 /** With this, a plain write to a direct queue is refused, so that its sender can add the jobs there. */
 export const PREFER_DIRECT = 'direct'
-/** The worker that takes the records of a direct queue's topic into its schedule. */
-export const INTAKE_WORKER = '(the intake of the direct queue)'
 
 /** `dmq explain` names a key with so many jobs behind its first. */
 export const BLOCKED_MIN = 100

@@ -27,11 +27,11 @@ import { promote } from '../job-store/promotion.ts'
 import { viewOf } from '../job-store/reads/views.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
+import { noteSpent } from '../migration/old-job.ts'
 import { hashOf } from '../schedule/tracked-keys.ts'
 import type { Subscription } from '../subscription/subscription.ts'
 import { receiptText, trackedReceipt } from '../workers/receipt.ts'
 import type { HeldLocks } from './held-locks.ts'
-import type { Intake } from './intake.ts'
 import { KeyAssignment } from './key-assignment.ts'
 import { countRunnable, nextJobs } from './next-jobs.ts'
 
@@ -56,7 +56,6 @@ export type TakeRequest = {
 export type AssignerParts = {
   readonly store: Store
   readonly locks: HeldLocks
-  readonly intake: Intake
   readonly subscription: Subscription
   readonly times: () => JobTimes
   /** Returns how many jobs each worker wants that waits at another node. */
@@ -257,8 +256,7 @@ export class Assigner {
         this.#parts.again(0)
         continue
       }
-      if (isInQueue(status) && status.run === status.origin)
-        await this.#parts.intake.passOver(transaction, status)
+      if (isInQueue(status) && status.run === status.origin) noteSpent(transaction, status)
       assignment?.began(status)
       if (limit !== null) suspects = together(suspects, { count: 1, limit })
       bytes += offered.value?.length ?? 0

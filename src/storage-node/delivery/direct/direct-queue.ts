@@ -19,31 +19,30 @@ import { IdleWorkers } from '../shares/idle-workers.ts'
 import { Subscription, type SubscriptionParts } from '../subscription/subscription.ts'
 import { TopicBarriers } from '../subscription/topic-barriers.ts'
 import { Departures } from '../workers/departures.ts'
+import type { Receiver } from '../workers/receiver.ts'
 import { Assigner, type TakeRequest } from './assigner.ts'
 import { DirectLetters } from './direct-letters.ts'
 import { type HeldLock, HeldLocks } from './held-locks.ts'
-import { Intake, type IntakeParts } from './intake.ts'
 import { countRunnable } from './next-jobs.ts'
 import { RemoteWorkers } from './remote-workers.ts'
 import { countOutcomes } from './statistics.ts'
 
 /** So long a worker that does not wait lets the queue look at its topic. */
-const INTAKE_MS = 2_000
+const TOPIC_MS = 2_000
 
 type Asked = Pick<TakeRequest, 'take' | 'call' | 'omitsHeaders'>
 
-export type DirectParts = Pick<IntakeParts, 'leaders' | 'receiver'> &
-  SubscriptionParts & {
-    readonly letters: DeadLetters
-    readonly times: () => JobTimes
-  }
+export type DirectParts = SubscriptionParts & {
+  readonly receiver: () => Receiver
+  readonly letters: DeadLetters
+  readonly times: () => JobTimes
+}
 
 /** `wakes`: the node at which the worker waits; -1: none. `left`: only a worker at this node has it, and waits here for a second at most. */
 export type Taking = Omit<RequestIn<typeof takeJobs>, 'topicId'> & { readonly left?: EndSignal }
 
-/** What the leader of a schedule does for a direct queue. It also ends the locks and writes the letters of one that is no longer direct. */
+/** What the leader of a schedule does for a direct queue. It also ends the locks and writes the letters of one that an older release has switched back. */
 export class DirectQueue {
-  readonly intake: Intake
   readonly subscription: Subscription
   readonly barriers: TopicBarriers
   readonly letters: DirectLetters
@@ -74,16 +73,15 @@ export class DirectQueue {
       await hashOldKeys(store)
       void this.#assigning.run()
     })
-    const barriers = new TopicBarriers(store, async () =>
-      store.rules.subscription === null ? null : ((await this.subscription.cursor.known())?.next ?? []),
+    const barriers = new TopicBarriers(
+      store,
+      async () => (await this.subscription.cursor.known())?.next ?? null,
     )
     this.barriers = barriers
     this.subscription = new Subscription(store, barriers, parts)
-    this.intake = new Intake({ ...parts, store, barriers, hasWorkers: () => this.#assigner.hasRequests })
     this.#assigner = new Assigner({
       store,
       locks: this.locks,
-      intake: this.intake,
       subscription: this.subscription,
       times: parts.times,
       hashOldKeys: () => void this.#hashing.run(),
@@ -93,7 +91,6 @@ export class DirectQueue {
   }
 
   stop(): void {
-    this.intake.stop()
     this.#assigner.dismissAll(() => true, false)
     this.#remote.wake()
   }
@@ -122,20 +119,13 @@ export class DirectQueue {
     const { clock, timeouts } = store.broker
     const now = clock.monotonic()
     if (this.#departures.hasLeftSince('', take.worker, now - taking.ageMs)) return 'isOver'
-    const isSubscribed = store.rules.subscription !== null
-    const looking = isSubscribed ? null : this.intake.want()
     if (waitMs > 0) this.#idle.waits(take.worker, now + waitMs)
     this.#remote.forget(take.worker)
     if (wakes >= 0) this.#remote.wakeLater(wakes)
 
     let taken = await this.#takeOnce(taking, left !== undefined && waitMs > 0)
-    if (
-      taken !== 'isOver' &&
-      taken.jobs.length + taken.heldMs + waitMs === 0 &&
-      take.max > 0 &&
-      (isSubscribed || looking !== null)
-    ) {
-      await within(looking ?? this.subscription.look(), timeoutOf(clock, INTAKE_MS), timeouts, undefined)
+    if (taken !== 'isOver' && taken.jobs.length + taken.heldMs + waitMs === 0 && take.max > 0) {
+      await within(this.subscription.look(), timeoutOf(clock, TOPIC_MS), timeouts, undefined)
       taken = await this.#takeOnce(taking, false)
     }
     if (taken === 'isOver') return taken
@@ -164,7 +154,6 @@ export class DirectQueue {
   /** Has this transaction lock jobs, or the next one if it is full. The caller waits for their commit. */
   takeWith(transaction: OpenTransaction, asked: Asked): Promise<Taken> {
     const { asker, served } = this.#newRequest(asked, false)
-    if (this.#store.rules.subscription === null) void this.intake.want()
     this.#add(transaction, asker)
     return served
   }
@@ -251,7 +240,6 @@ export class DirectQueue {
       )
     if (this.locks.size + this.locks.droppedCount > 0) this.#expiry.runWithin(LOOK_MS)
     this.letters.written()
-    this.intake.written()
     this.subscription.written()
     this.#wakeIfRunnable(counters.direct ?? NO_DIRECT_STATE, now)
   }

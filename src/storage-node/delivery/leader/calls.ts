@@ -81,9 +81,8 @@ export const LEADER_CALLS = {
   listUnfinished: call(messages.listUnfinishedStatuses, ({ lists }, asked) => lists.page(asked)),
   compareListed: call(messages.compareListed, async ({ lists }, asked) => lists.compare(asked)),
   /** Its caller sees to the follow-ups and the dead letters. */
-  changeMany: call(messages.changeMany, async ({ store, bulkChanges, direct, onTopic }, step) => {
-    const { boundary, wanted } = step
-    if (boundary === undefined && wanted.adoptedSince !== undefined) await direct.intake.roundEnded()
+  changeMany: call(messages.changeMany, async ({ store, bulkChanges, onTopic }, step) => {
+    const { wanted } = step
     const work = (): Promise<Stepped> => bulkChanges.step(step)
     if (onTopic === null) return work()
     const stepped = await (wanted.dropsRecords ? onTopic.reconciler.duringPurge(step, work) : work())
@@ -99,9 +98,8 @@ export const LEADER_CALLS = {
     if (ends.length > 0) await store.caughtUp()
     return { ...stepped, followUps: [...stepped.followUps, ...ends] }
   }),
-  noteRemovedRecord: call(messages.noteRemovedRecord, async ({ store, direct }, position) => {
+  noteRemovedRecord: call(messages.noteRemovedRecord, async ({ store }, position) => {
     store.removedRecords.addOne(position)
-    await direct.intake.roundEnded()
     // A transaction that is under way may have given it a status.
     return store.committed(() => store.write(() => true))
   }),
@@ -139,7 +137,7 @@ export const LEADER_CALLS = {
   }),
   holdKeyCapacity: call(messages.holdKeyCapacity, ({ store }, asked) => holdCapacity(store, asked), ONCE),
 
-  // Workers that have locked records of the topic. In a direct queue they give those back, and the intake gets them.
+  // Workers that have locked records of the topic. In a direct queue they give those back, and the cursor gets them.
   begin: call(messages.beginAttempts, ({ store, onTopic }, request) =>
     store.committed(() => onTopic?.begin(request) ?? request.jobs.map((): Begun => 'unknown')),
   ),

@@ -113,7 +113,6 @@ export class JobLeader {
       this.#onTopic = new OnTopic(this.store, {
         writer: this.#parts.writer,
         times: this.#times,
-        takenIn: () => this.direct.intake.takenIn(),
       })
     return this.#onTopic
   }

@@ -8,9 +8,9 @@ import type { JobTimes } from '../../queues/job-times.ts'
 import type { StatusTable } from '../../queues/table/status-table.ts'
 import { MARKS } from '../../queues/table/turn.ts'
 import { capacityCheck } from '../job-store/capacity.ts'
-import type { AdoptionContext } from '../job-store/changes/adoption.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Written } from '../job-store/transaction.ts'
+import { intakeRowOf, takenInBy } from '../migration/intake-row.ts'
 import type { Routine } from '../schedule/routine.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { beginAttempt } from './begin-attempt.ts'
@@ -25,8 +25,6 @@ const RECONCILE_MS = { min: 20, max: 2_000 }
 export type OnTopicParts = {
   readonly writer: TargetWriter
   readonly times: () => JobTimes
-  /** Resolves with a test for the records that have had their statuses while the queue was direct. */
-  readonly takenIn: () => Promise<AdoptionContext['wasTakenIn']>
 }
 
 /** Carries the tracked jobs of one queue through its topic. */
@@ -81,16 +79,18 @@ export class OnTopic {
 
   async begin({ worker, jobs, window, wanted }: RequestIn<typeof messages.beginAttempts>): Promise<Begun[]> {
     const store = this.#store
-    const { times, takenIn } = this.#parts
+    const { times } = this.#parts
+    // The queue may have been direct under release 0.8.
+    const wasTakenIn = takenInBy(await intakeRowOf(store))
     const removed = this.#store.removedRecords
-    const beginner = { worker, window, times: times(), removed, wasTakenIn: await takenIn() }
+    const beginner = { worker, window, times: times(), removed, wasTakenIn }
     // A record that does not fit into a write has no status yet, and goes without.
     const results = jobs.map((): Begun => 'untracked')
     this.#noteDemand(Math.min(wanted, window?.max ?? wanted))
     await store.writeEach(
       [...jobs.keys()],
       (transaction, i): Begun => {
-        // The asking node has not heard yet that the queue is direct. It gives the record back, and the intake gets it.
+        // The asking node has not heard yet that the queue is direct. It gives the record back, and the cursor gets it.
         if (store.rules.isDirect) return 'unknown'
         return beginAttempt(transaction, jobs[i]!, {
           ...beginner,

@@ -73,9 +73,12 @@ export class Reconciler {
   async #check(rows: readonly Row[]): Promise<Reconciled> {
     const all = await this.#inspect(rows, false)
     const isPurging = this.#store.broker.clock.monotonic() < this.#repairsAt
+    // The cursor of a direct queue has passed its record, or reads another topic.
+    const isOrphan = ({ fate }: Inspected): boolean =>
+      fate === 'waiting' && this.#store.rules.isDirect && this.#store.schedule.oldRecordsFrom === 'none'
     const found = all.flatMap(job => {
       // A record that a purge has dropped was waiting.
-      const fate = isPurging && job.fate === 'finished' ? 'waiting' : job.fate
+      const fate = isPurging && job.fate === 'finished' ? 'waiting' : isOrphan(job) ? 'lost' : job.fate
       const finding = findingOf(job.status, fate)
       return finding === null ? [] : [{ ...job, finding }]
     })

@@ -134,7 +134,7 @@ export class RecordSender {
           for (const one of all)
             if (isToSend(await transaction.run(reading => reading.status(one.status.id)), one.status.run))
               runs.push(one)
-          if (runs.length === 0) return null
+          if (runs.length === 0 || store.rules.isDirect) return null
           const named: Batch = { partition, state, runs: runs.map(({ status }) => [status.id, status.run]) }
           transaction.setRow('batch', partition, named, { list: 'batches', sortKey: partition })
           this.#pending.add(named)

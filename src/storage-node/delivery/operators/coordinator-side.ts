@@ -21,7 +21,6 @@ import { JobTally, type Moment } from '../../queues/job-tally.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { JOB_BYTES, NO_PROGRESS, ShareState } from '../../queues/share-state.ts'
 import { WORKERS_MAX } from '../shares/idle-workers.ts'
-import { isLockOfJob } from '../workers/change-job.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 
 /** A leader that takes longer is left out. */
@@ -327,7 +326,7 @@ export class CoordinatorSide {
       { ...log, unmet: Math.max(0, log.unmet - metSince) },
       false,
     )
-    const others = census.running.filter(job => !isLockOfJob(job)).length
+    const others = census.running.filter(job => isFinal(job.cause)).length
     return { ...partition, running: partition.running - others, lag: partition.lag - others }
   }
 }

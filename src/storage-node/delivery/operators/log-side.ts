@@ -9,7 +9,7 @@ import type { GroupPosition } from '../../../shared/protocol/peers/queue-message
 import type { ShownRecord } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { ageOf, lagFrom, nextRecord } from '../../broker/positions.ts'
-import { JOB_BYTES, type ShareState } from '../../queues/share-state.ts'
+import { JOB_BYTES } from '../../queues/share-state.ts'
 import { BatchCache } from '../shares/batch-cache.ts'
 import type { Delivery } from '../shares/delivery.ts'
 import { RecordReader } from '../shares/record-reader.ts'
@@ -68,7 +68,7 @@ async function factsOf(
   const { isDirect, isOrdered } = shareRulesOf(delivery.broker.clusterView.image.cluster, key.group)
   return {
     start: held.start,
-    ...(isDirect && isOrdered && { backlog: backlogOf(held, delivery.loaded(key)?.partition.state) }),
+    ...(isDirect && isOrdered && { backlog: { first: held.start, end: held.end } }),
     end,
     leaderEpoch: held.leaderEpoch,
     next,
@@ -80,15 +80,6 @@ async function factsOf(
     letterFault: delivery.loaded(key)?.letterFault ?? null,
     idleWorkers: delivery.loaded(key)?.idleWorkers.namesAt(delivery.broker.clock.monotonic()) ?? [],
   }
-}
-
-function backlogOf(
-  { start, end }: LocalPartition,
-  state: ShareState | undefined,
-): { first: number; end: number } {
-  let first = state?.progress.nextOffset ?? start
-  for (const [offset, job] of state?.jobs ?? []) if (job.state !== 'dead') first = Math.min(first, offset)
-  return { first: Math.min(Math.max(first, start), end), end }
 }
 
 type Peeked = [offset: number, record: ShownRecord | null][]

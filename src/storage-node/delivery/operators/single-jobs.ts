@@ -134,9 +134,7 @@ async function reopen(
   leaderEpoch: number,
 ): Promise<ReopenResult> {
   const { log } = share
-  return offset >= log.end || log.epochAt(offset) !== leaderEpoch
-    ? 'deleted'
-    : reopenRecord(share, offset, true)
+  return offset >= log.end || log.epochAt(offset) !== leaderEpoch ? 'deleted' : reopenRecord(share, offset)
 }
 
 /** A job whose record is gone will never run: retention has deleted it, or its topic was created again. */

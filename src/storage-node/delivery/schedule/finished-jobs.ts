@@ -17,15 +17,16 @@ type Holder = { readonly id: Buffer; readonly queue?: string | undefined }
  */
 export async function checkFinished<Item extends Holder>(
   broker: Broker,
-  { targetName, tracked }: Pick<ScheduleLeader, 'targetName' | 'tracked'>,
+  schedule: Pick<ScheduleLeader, 'targetName' | 'tracked' | 'oldRecordsFrom'>,
   items: readonly Item[],
   positionsOf: (item: Item) => readonly Delivered[],
 ): Promise<Map<Item, FinishedResult>> {
+  const { targetName, tracked } = schedule
   const jobs = items.flatMap(item =>
     positionsOf(item).map(position => ({ ...position, id: item.id, queue: item.queue, item })),
   )
   const worst = new Map<Item, FinishedResult>(items.map(item => [item, 'finished']))
-  for (const [job, ofRecord] of await checkEach(broker, targetName, jobs)) {
+  for (const [job, ofRecord] of await checkEach(broker, schedule, jobs)) {
     // The status hears of a retry before the queue does, so it is asked second.
     const goesOn = (job.queue ?? targetName) === targetName && hasUnfinishedStatus(tracked.table, job)
     const result = goesOn ? 'unfinished' : ofRecord
@@ -42,14 +43,17 @@ function hasUnfinishedStatus(table: StatusTable, job: Delivered & Holder): boole
 
 async function checkEach<Job extends Delivered & Holder>(
   { clusterView, peerClient }: Broker,
-  targetName: string,
+  { targetName, oldRecordsFrom }: Pick<ScheduleLeader, 'targetName' | 'oldRecordsFrom'>,
   jobs: readonly Job[],
 ): Promise<Map<Job, FinishedResult>> {
   const results = new Map<Job, FinishedResult>(jobs.map(job => [job, UNKNOWN]))
   const target = clusterView.image.topic(targetName)
-  // A subscription finishes no records, so there only the status tells.
+  // A subscription finishes no records, so there only the status tells. Before its cursor has come, its share group still does.
+  const isUnread = ({ partition, offset }: Job): boolean =>
+    oldRecordsFrom !== 'none' && partition >= 0 && offset >= (oldRecordsFrom?.[partition] ?? 0)
   for (const job of jobs)
-    if (hasSubscription(clusterView.image, job.queue ?? targetName)) results.set(job, 'finished')
+    if (hasSubscription(clusterView.image, job.queue ?? targetName) && !isUnread(job))
+      results.set(job, 'finished')
   if (target === undefined) return results
   // The target may have been created again, with fewer partitions. A job of a direct queue has only its status.
   for (const job of jobs) if (target.rows[job.partition] === undefined) results.set(job, 'finished')

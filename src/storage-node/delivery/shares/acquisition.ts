@@ -100,7 +100,7 @@ class Acquirer {
     const { partition } = this.#share
     // Others go on during each wait, so the next offset is asked for again after it.
     for (;;) {
-      const offset = partition.nextIn(this.#grant)
+      const offset = partition.nextFor(this.#grant.suspects)
       const step = this.#stepAt(offset)
       let waiting: Soon<void> | undefined
       if (step === 'finish') return this.#finish()

@@ -4,11 +4,10 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { keyHash, recordOf } from './acquisition.ts'
 import type { SharePartitionLeader } from './share-partition-leader.ts'
 
-/** Makes a finished record available again. `isRedriven`: the status of its job, if it can have one, is to know that. */
+/** Makes a finished record available again. The status of its job, if it can have one, is to know that it was redriven. */
 export async function reopenRecord(
   share: SharePartitionLeader,
   offset: number,
-  isRedriven: boolean,
 ): Promise<(typeof REOPEN_RESULTS)[number]> {
   const { log, partition } = share
   const record = await recordOf(share, offset)
@@ -16,5 +15,5 @@ export async function reopenRecord(
   if (typeof record === 'string' || offset < log.start) return 'deleted'
   const key = partition.rules.runningPerKey > 0 ? keyHash(record.key) : 0
   const isTracked = record.headers.some(({ name }) => name === RUN_HEADER) || partition.rules.tracksAll
-  return partition.reopen(offset, key, isRedriven && isTracked) === 'reopened' ? 'reopened' : UNKNOWN
+  return partition.reopen(offset, key, isTracked) === 'reopened' ? 'reopened' : UNKNOWN
 }

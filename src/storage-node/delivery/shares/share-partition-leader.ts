@@ -146,9 +146,9 @@ export class SharePartitionLeader implements Writable {
     return this.isOurs && (oldest === null || this.#monotonic - oldest.since < STALLED_MS)
   }
 
-  /** A topic that is being copied delivers nothing: its jobs are still run at the source. */
+  /** A topic that is being copied delivers nothing: its jobs are still run at the source. Nor does that of a direct queue, which has a cursor. */
   get isDelivering(): boolean {
-    return !this.#isCopy && this.#restsUntil === 0 && this.isReady
+    return !this.#isCopy && !this.#groupRules.isDirect && this.#restsUntil === 0 && this.isReady
   }
 
   get #monotonic(): number {

@@ -8,20 +8,26 @@ import { carryOut } from '../job-store/changes/steps.ts'
 import { type JobTest, searchedIn } from '../job-store/job-filter.ts'
 import { headerText } from '../job-store/job-id.ts'
 import type { Transaction } from '../job-store/transaction.ts'
+import type { Past } from '../migration/old-job.ts'
 import type { EventJob } from './event-job.ts'
 import type { Event } from './topics.ts'
 
 /** `turn`: the sequence number that a barrier has kept for it. */
-type Placing = { readonly runId: string; readonly turn: number | undefined; readonly isReplay: boolean }
+type Placing = {
+  readonly runId: string
+  readonly turn: number | undefined
+  readonly isReplay: boolean
+  readonly past?: Past | undefined
+}
 
 export function addEvent(
   transaction: Transaction,
   event: Event,
   job: EventJob,
-  { runId, turn = 0, isReplay }: Placing,
+  { runId, turn = 0, isReplay, past }: Placing,
 ): void {
   const { now } = transaction
-  const id = freeIdOf(transaction, job, runId)
+  const id = past?.facts.id ?? freeIdOf(transaction, job, runId)
   const addedAt = event.timestamp < 0 ? now : event.timestamp
   const origin = `@${event.partition}-${event.offset}`
   const status: Status = {
@@ -33,9 +39,13 @@ export function addEvent(
     run: origin,
     origin,
     undecoded: job.undecoded,
+    ...past?.facts,
   }
-  if (job.fault === undefined) carryOut(transaction, status, { type: 'takeIn' })
-  else fail(transaction, status, job.fault)
+  const { attempts, attemptsMax = transaction.store.rules.deliveriesMax, failures } = status
+  if (job.fault !== undefined) fail(transaction, status, job.fault)
+  else if (attempts < attemptsMax) carryOut(transaction, status, { type: 'takeIn', dueAt: past?.dueAt })
+  else
+    fail(transaction, { ...status, failures: undefined }, failures?.[0]?.reason ?? 'it has no attempt left')
 }
 
 /** The id of a delayed record names its job, unless another has it. Any producer may have copied that header. */

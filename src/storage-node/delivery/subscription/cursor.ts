@@ -2,6 +2,7 @@
 
 import { assert } from '../../../shared/base/assert.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { TakeOver } from '../migration/old-records.ts'
 
 /** By partition. */
 type Offsets = readonly number[]
@@ -32,6 +33,8 @@ export type Cursor = {
   readonly replays: readonly Replay[]
   /** The last requests for replays, with their responses. */
   readonly requests: readonly { readonly id: string; readonly events: number }[]
+  /** Only while it takes over from the share group of its queue. */
+  readonly takeOver?: TakeOver | undefined
 }
 
 /** One reader in one partition. `replay`: the generation of that; null: it is the cursor itself. */
@@ -108,6 +111,7 @@ export function grown(cursor: Cursor, partitions: number, ends: Offsets | null):
 
 /** The records from this offset on are gone, and others may take their place. */
 export function cut(cursor: Cursor, partition: number, offset: number, epoch: number, now: number): Cursor {
+  const { takeOver } = cursor
   const before = cursor.next[partition]!
   const limited = (all: Offsets): Offsets =>
     all.map((one, i) => (i === partition ? Math.min(one, offset) : one))
@@ -126,6 +130,7 @@ export function cut(cursor: Cursor, partition: number, offset: number, epoch: nu
     gates: cursor.gates.map(limited),
     purges: cursor.purges.map(one => ({ ...one, ends: limited(one.ends) })),
     replays: cursor.replays.map(one => ({ ...one, ends: limited(one.ends) })),
+    takeOver: takeOver && { ...takeOver, met: limited(takeOver.met), ends: limited(takeOver.ends) },
   })
 }
 
@@ -241,12 +246,16 @@ export function runIdAt(cursor: Cursor, { partition, replay }: Lane, offset: num
   return `${partition}-${offset}${generation === null ? '' : `@${generation.toString(36)}`}`
 }
 
+/** True if the cursor has yet to reach some of these offsets. */
+export function isBefore({ next }: Pick<Cursor, 'next'>, ends: Offsets = []): boolean {
+  return ends.some((end, i) => (next[i] ?? 0) < end)
+}
+
 /** Drops what the cursor has passed. */
 function tidied(cursor: Cursor): Cursor {
-  const isAhead = (ends: Offsets, next = cursor.next): boolean => ends.some((end, i) => (next[i] ?? 0) < end)
-  const replays = cursor.replays.filter(({ next, ends }) => isAhead(ends, next))
+  const replays = cursor.replays.filter(one => isBefore(one, one.ends))
   const purges = cursor.purges.filter(
-    ({ ends, generation }) => isAhead(ends) || replays.some(one => one.generation <= generation),
+    ({ ends, generation }) => isBefore(cursor, ends) || replays.some(one => one.generation <= generation),
   )
-  return { ...cursor, replays, purges, gates: cursor.gates.filter(gate => isAhead(gate)) }
+  return { ...cursor, replays, purges, gates: cursor.gates.filter(gate => isBefore(cursor, gate)) }
 }

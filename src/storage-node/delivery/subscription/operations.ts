@@ -2,13 +2,14 @@
 
 import { DmqError } from '../../../shared/base/errors.ts'
 import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
+import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { inspectLogs } from '../../../shared/protocol/peers/queue-messages.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { ReplayBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Store } from '../job-store/store.ts'
-import { type Cursor, leftOf, purged, replayOf, sumOf, withReplay } from './cursor.ts'
+import { type Cursor, isBefore, leftOf, purged, replayOf, sumOf, withReplay } from './cursor.ts'
 import type { Subscription } from './subscription.ts'
 
 const REPLAYS_MAX = 10
@@ -21,8 +22,14 @@ export async function skipUnread(
   filter: DeadFilter | undefined,
 ): Promise<number> {
   const { store, cursor, topics, barriers } = subscription
+  requireSupport(store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE, 'to purge unread events needs')
   const topic = await cursor.follow(barriers)
   if (topic === null) return 0
+  if (isBefore(cursor.latest, cursor.latest.takeOver?.met))
+    throw new DmqError(
+      'LEADER_NOT_AVAILABLE',
+      `${store.queue} is still taking over the jobs that were in its topic, and waits for those that run there. Try again`,
+    )
   const ends = await topics.offsetsAt(topic, 'end')
   const before = await change(subscription, topic, latest => {
     const next = purged(latest, ends, filter)

@@ -6,6 +6,8 @@ import type { Position } from '../../queues/tracked/attempt.ts'
 import { withoutLimit } from '../job-store/capacity.ts'
 import { type JobTest, jobTestOf } from '../job-store/job-filter.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
+import { takeOverRecord } from '../migration/old-job.ts'
+import type { OldRecords } from '../migration/old-records.ts'
 import { addEvent, isMatchOf } from './add-event.ts'
 import { type Cursor, moved, purgesOf, rangeOf, runIdAt } from './cursor.ts'
 import type { EventJob } from './event-job.ts'
@@ -22,6 +24,8 @@ type Round = {
   readonly jobs: ReadonlyMap<Event, EventJob | null>
   /** The events for whose jobs the node has room. */
   readonly allowed: ReadonlySet<Event>
+  /** Only while the queue takes over from its share group. */
+  readonly old: OldRecords | null
   /** Returns the sequence number that a barrier keeps for an event. Null: that cannot be told yet. */
   readonly turnOf: (position: Position) => number | null | undefined
 }
@@ -79,19 +83,23 @@ function takeEvent(
   { lane }: FetchedEvents,
   event: Event,
 ): Soon<Result> {
+  const isReplay = lane.replay !== null
+  const standing = isReplay ? undefined : round.old?.standingOf(event)
+  if (standing === 'wait') return 'heldUp'
   const job = round.jobs.get(event)!
-  if (job === null) return 'taken'
+  if (job === null || standing === 'finished') return 'taken'
   const runId = runIdAt(cursor, lane, event.offset)
   const purges = cursor.purges.length === 0 ? [] : purgesOf(cursor, lane, event.offset)
   if (purges.some(filter => isMatchOf(testOf(filter), event, job, runId))) return 'taken'
-  const isReplay = lane.replay !== null
   const turn = isReplay ? undefined : round.turnOf(event)
   if (turn === null || !round.allowed.has(event)) return 'heldUp'
-  if (transaction.newRows > 0 && transaction.isHalfFull) return 'noRoomInBatch'
+  if (!transaction.isEmpty && transaction.isHalfFull) return 'noRoomInBatch'
 
   const savepoint = transaction.savepoint()
   const adding = transaction.run(own => {
-    addEvent(own, event, job, { runId, turn, isReplay })
+    const past = standing && takeOverRecord(own, event, standing === 'unmet' ? undefined : standing)
+    if (past === null) return
+    addEvent(own, event, job, { runId, turn, isReplay, past })
     withoutLimit(own)(1)
   })
   // What the topic has accepted must run, so an event that is alone may pass the usual size of a batch.

@@ -1,10 +1,12 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { QUEUES_SUBSCRIBE, requireSupport, supports } from '../../../shared/metadata/features.ts'
 import { lineageOf, restoredEndsOf, type Start, startIn } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
-import { type Cursor, grown, inOtherTopic, started } from './cursor.ts'
+import { beginTakeOver, endTakeOver } from '../migration/old-records.ts'
+import { type Cursor, grown, inOtherTopic, isBefore, started } from './cursor.ts'
 import type { TopicBarriers } from './topic-barriers.ts'
 import type { Topics } from './topics.ts'
 
@@ -39,24 +41,32 @@ export class StoredCursor {
   async #load(): Promise<void> {
     if (this.#isLoaded) return
     const stored = await this.#store.valueAt<Cursor>(this.#store.rowOf('cursor'), 'cursor')
-    this.#cursor ??= stored
+    if (this.#cursor === undefined && stored !== undefined) this.#note(stored)
     this.#isLoaded = true
+  }
+
+  #note(cursor: Cursor): void {
+    const { schedule, rules } = this.#store
+    this.#cursor = cursor
+    if (cursor.from === rules.subscription?.from)
+      schedule.oldRecordsFrom = cursor.takeOver ? cursor.next : 'none'
   }
 
   put(transaction: OpenTransaction, cursor: Cursor): void {
     transaction.setRow('cursor', '', cursor, ROW)
     transaction.whenEnded(isStored => {
-      if (isStored) this.#cursor = cursor
+      if (isStored) this.#note(cursor)
     })
   }
 
-  /** Makes the cursor fit the topic as it is now, and resolves with that. Null: there is nothing to read, or it is still being copied. */
+  /** Makes the cursor fit the topic as it is now, and resolves with that. Null: there is nothing to read, it is still being copied, or the level is not raised. */
   async follow(barriers: TopicBarriers): Promise<Topic | null> {
     await this.#load()
     const store = this.#store
     for (;;) {
       const { target: topic, rules } = store
       if (rules.subscription === null || topic === undefined || topic.config[COPY_OF]) return null
+      if (!supports(store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE)) return null
       const before = this.#cursor
       const after = await this.#fitted(before, topic, rules.subscription.from, barriers)
       if (after === before) return topic
@@ -73,8 +83,13 @@ export class StoredCursor {
     const { rules, schedule } = this.#store
     const source = { topicId: topic.id, lineage: lineageOf(topic) }
     const partitions = topic.rows.length
-    if (cursor?.from !== from)
-      return started(cursor, from, source, await this.#offsetsOf(startIn(from), topic), schedule.now)
+    if (cursor?.from !== from) {
+      const start = startIn(from)
+      if (start !== 'shareGroup')
+        return started(cursor, from, source, await this.#offsetsOf(start, topic), schedule.now)
+      const { next, takeOver } = await beginTakeOver(this.#store, topic)
+      return { ...started(cursor, from, source, next, schedule.now), takeOver }
+    }
     if (cursor.topicId !== topic.id)
       return inOtherTopic(cursor, source, partitions, restoredEndsOf(topic), schedule.now)
     if (partitions <= cursor.next.length) return cursor
@@ -85,7 +100,7 @@ export class StoredCursor {
     return grown(cursor, partitions, await this.#topics.offsetsAt(old, 'end'))
   }
 
-  async #offsetsOf(start: Start, topic: Topic): Promise<number[]> {
+  async #offsetsOf(start: Exclude<Start, 'shareGroup'>, topic: Topic): Promise<number[]> {
     const topics = this.#topics
     if (start === 'latest') return topics.offsetsAt(topic, 'committed')
     if (start !== 'earliest' && 'time' in start) return topics.offsetsAt(topic, start.time)
@@ -96,10 +111,26 @@ export class StoredCursor {
     )
   }
 
-  /** The same for a request, which is refused if there is nothing to read. */
+  /** Ends the take-over from the share group, if the cursor is behind all old records. */
+  async endTakeOver(topic: Topic): Promise<void> {
+    const store = this.#store
+    const isDone = ({ takeOver, ...cursor }: Cursor): boolean =>
+      takeOver !== undefined && !isBefore(cursor, takeOver.ends)
+    if (!isDone(this.latest)) return
+    await store.proveLeadership()
+    await endTakeOver(store, topic)
+    await store.writeMany(transaction => {
+      if (!isDone(this.latest)) return
+      transaction.deleteRow('intake', '')
+      this.put(transaction, { ...this.latest, takeOver: undefined })
+    })
+  }
+
+  /** {@link follow} for a request, which is refused if there is nothing to read. */
   async require(barriers: TopicBarriers): Promise<Topic> {
     const topic = await this.follow(barriers)
     if (topic !== null) return topic
+    requireSupport(this.#store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE, 'events as jobs need')
     throw new DmqError(
       'INVALID_TOPIC',
       `the topic of ${this.#store.queue} is deleted, or is still being copied`,

@@ -1,4 +1,5 @@
 import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
+import { levelOf } from '../../../shared/metadata/features.ts'
 import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -10,12 +11,15 @@ import type { Status } from '../../queues/tracked/status.ts'
 import { carryOut, jobIn } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
+import { wasSent } from '../migration/old-job.ts'
+import { type OldRecords, oldRecordsAt } from '../migration/old-records.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { LOOK_MS, type Routine } from '../schedule/routine.ts'
 import { storeRetried } from './add-event.ts'
 import {
   type Cursor,
   cut,
+  isBefore,
   type Lane,
   lanesOf,
   leftOf,
@@ -89,7 +93,8 @@ export class Subscription {
     const { rules, target, broker } = this.store
     if (rules.subscription === null) return
     const epochs = Array.from(target?.rows ?? [], row => broker.clusterView.image.partition(row).leaderEpoch)
-    const layout = JSON.stringify([rules.subscription, target?.id, target?.modifiedAt, epochs])
+    const level = levelOf(broker.clusterView.image.cluster)
+    const layout = JSON.stringify([rules.subscription, target?.id, target?.modifiedAt, epochs, level])
     if (layout !== this.#layout) void this.look()
     this.#layout = layout
   }
@@ -101,10 +106,11 @@ export class Subscription {
     void this.#routine.run()
   }
 
-  /** Undefined: it has not begun yet. */
+  /** Undefined: it cannot count its unread events yet. */
   async facts(): Promise<CursorFacts | undefined> {
     const cursor = await this.cursor.known()
-    if (cursor === null) return undefined
+    // Among the records that its share group has met, most may be finished.
+    if (cursor === null || isBefore(cursor, cursor.takeOver?.met)) return undefined
     const { next, lost, replays } = cursor
     const stop = (this.#stop !== 'ready' && this.#stop) || { stoppedBy: null, fault: null }
     return { next, lost, replaying: leftOf(replays, next.length), ...stop }
@@ -140,6 +146,9 @@ export class Subscription {
   }
 
   get #room(): number {
+    const { latest } = this.cursor
+    // Until the jobs of its share group have their statuses, no list has them.
+    if (isBefore(latest, latest.takeOver?.met)) return ROUND.events
     return (
       READY_MAX + Math.min(PASSED_MAX, this.#passed) - this.store.table.countMarked('ready', MARKS.takenIn)
     )
@@ -170,6 +179,7 @@ export class Subscription {
       store.isBehind = false
       return DONE
     }
+    await this.cursor.endTakeOver(topic).catch(nullIfRefused)
     const wasFull = this.#stop !== 'ready' && this.#stop?.stoppedBy === 'full'
     this.#stop = await this.#stopNow(wasFull)
     if (this.#stop !== null) {
@@ -179,9 +189,10 @@ export class Subscription {
       return LOOK_MS
     }
 
+    const old = await this.#oldRecords(topic)
     if (this.#fetched.length === 0) await this.#fetch(topic, wasFull || this.#passed > PASSED_MAX / 2)
     store.isBehind = this.#fetched.length > 0 || this.#hasMore
-    const { added, isHeldUp, isFull } = await this.#take(topic)
+    const { added, isHeldUp, isFull } = await this.#take(topic, old)
     this.#fetched = isHeldUp ? [] : this.#fetched.filter(({ isUsedUp }) => !isUsedUp)
     if (isFull) this.#stop = { stoppedBy: 'full', fault: null }
     store.isBehind = this.#fetched.length > 0 || this.#hasMore || isHeldUp
@@ -190,7 +201,7 @@ export class Subscription {
     if (isHeldUp) return RETRY_MS
     if (store.isBehind) return 'again'
     await store.tellIfDrained()
-    return this.#hasUnwatchedLanes ? RETRY_MS : POLL_MS
+    return this.#hasUnwatchedLanes || this.cursor.latest.takeOver ? RETRY_MS : POLL_MS
   }
 
   async #stopNow(wasFull: boolean): Promise<Pick<CursorFacts, 'stoppedBy' | 'fault'> | 'ready' | null> {
@@ -202,6 +213,27 @@ export class Subscription {
     if (!wasFull || barriers.awaited.length > 0) return null
     await this.#freeCapacity(1)
     return store.capacity() > 0 ? null : { stoppedBy: 'full', fault: null }
+  }
+
+  /** Moves the cursor past the records that the share group has finished, before it fetches them. Null: it takes over from none. */
+  async #oldRecords(topic: Topic): Promise<OldRecords | null> {
+    const asked = this.cursor.latest
+    const { next, takeOver } = asked
+    if (takeOver === undefined) return null
+    const old = await oldRecordsAt(this.store, topic, { next, takeOver }, ROUND.events)
+    const moves = next
+      .map((own, partition) => ({
+        partition,
+        replay: null,
+        next: old.firstOpen(partition, own),
+        epoch: NO_EPOCH,
+      }))
+      .filter(move => move.next > next[move.partition]!)
+    if (moves.length > 0 && this.#fetched.length === 0)
+      await this.store.writeMany(transaction => {
+        if (this.cursor.latest === asked) this.cursor.put(transaction, moved(asked, moves))
+      })
+    return old
   }
 
   /** `isCrowded`: the jobs that wait behind a barrier must leave room for the events that lift it. */
@@ -286,6 +318,7 @@ export class Subscription {
 
   async #take(
     topic: Topic,
+    old: OldRecords | null,
   ): Promise<{ readonly added: number; readonly isHeldUp: boolean; readonly isFull: boolean }> {
     const { store, barriers } = this
     if (this.#fetched.length === 0) return { added: 0, isHeldUp: false, isFull: false }
@@ -297,7 +330,11 @@ export class Subscription {
     }
     const events = offered.flatMap(one => one.events)
     const made = await this.#jobsOf(topic, events)
-    const jobs = new Map(events.map((event, i) => [event, made[i]!]))
+    // An old record may be a job that was sent, to which no `where` applies.
+    const isOld = (event: Event): boolean => old?.standingOf(event) !== undefined
+    const jobs = new Map(
+      events.map((event, i) => [event, made[i] ?? (isOld(event) && wasSent(event) ? event : null)]),
+    )
     const wanted = events.filter(event => jobs.get(event) !== null)
     if (store.capacity() < wanted.length) await this.#freeCapacity(wanted.length)
     const capacity = Math.max(0, store.capacity())
@@ -306,7 +343,7 @@ export class Subscription {
     const needed = isFull && isOfCursor ? await barriers.neededAmong(wanted) : []
     const allowed = new Set(needed.length > 0 ? needed : wanted.slice(0, capacity))
 
-    const round = { offered, jobs, allowed, turnOf: await barriers.turns(), topicId: topic.id }
+    const round = { offered, jobs, allowed, old, turnOf: await barriers.turns(), topicId: topic.id }
     const taken = await store.committed(() =>
       store.writeMany(transaction => takeEvents(transaction, this.cursor, round)),
     )

@@ -21,11 +21,10 @@ import { spareRowsOf } from '../job-store/capacity.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
 import type { Routine } from '../schedule/routine.ts'
-import { IntakeRow } from './intake-row.ts'
 
 /** A send waits no longer for the leaders of the topic. */
 const ASK_MS = 1_000
-/** A purge, retention or the marker of a transaction can end a backlog without a round of the intake. */
+/** A purge, retention or the marker of a transaction can end a backlog without a round of the cursor. */
 const LOOK_MS = 500
 const EMPTY: Backlog = { first: 0, end: 0 }
 
@@ -41,7 +40,7 @@ export class TopicBarriers {
   #hasRecords = false
   #completing: Promise<void> | null = null
 
-  /** `readUpTo`: resolves with the cursor of the queue's subscription; null: its share group knows how far it is. */
+  /** `readUpTo`: resolves with the cursor of the queue's subscription; null: it has not begun. */
   constructor(store: Store, readUpTo: () => Promise<readonly number[] | null>) {
     this.#store = store
     this.#readUpTo = readUpTo
@@ -93,7 +92,7 @@ export class TopicBarriers {
 
   async #hasRead(): Promise<boolean> {
     const cursor = await this.#readUpTo()
-    return cursor === null ? (await IntakeRow.load(this.#store)).round > 0 : cursor.some(offset => offset > 0)
+    return cursor?.some(offset => offset > 0) ?? this.#store.rowOf('intake') !== undefined
   }
 
   async loaded(): Promise<void> {
@@ -130,7 +129,7 @@ export class TopicBarriers {
       .slice(0, Math.max(0, capacity))
   }
 
-  /** Called after each round of the intake. */
+  /** Called after each round of the cursor. */
   async tookIn(): Promise<void> {
     if (this.#all?.length !== 0) await this.routine.run()
   }
@@ -157,8 +156,7 @@ export class TopicBarriers {
         facts.map((one, i) => {
           if (one?.backlog === undefined) return one === null ? UNKNOWN : EMPTY
           const { end } = one.backlog
-          const first = cursor && Math.min(end, Math.max(one.start, cursor[own[i]!.partition] ?? 0))
-          return first === null ? one.backlog : { first, end }
+          return { first: Math.min(end, Math.max(one.start, cursor?.[own[i]!.partition] ?? 0)), end }
         }),
       ifDeleted: EMPTY,
       timeoutMs: 0,

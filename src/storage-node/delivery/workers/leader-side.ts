@@ -205,12 +205,7 @@ export class LeaderSide {
     return inShares<Acknowledgement, AcknowledgeResult>(
       this.#delivery,
       { group, items, ifGone: 'lockLost' },
-      (share, own) =>
-        own.map(one => {
-          const result = acknowledgeClaim(share.partition, one, one, share.now)
-          if (one.takenInBy && result === 'applied') share.partition.noteTakenIn(one.takenInBy, one.offset)
-          return result
-        }),
+      (share, own) => own.map(one => acknowledgeClaim(share.partition, one, one, share.now)),
     )
   }
 

@@ -12,7 +12,6 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { PeerClient, Unknown } from '../../broker/peer-client.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import type { Outcome } from '../../queues/acknowledgements.ts'
-import type { TakenInBy } from '../../queues/consumer-ends.ts'
 import type { Receipt } from './receipt.ts'
 
 export type Acknowledgement = Receipt &
@@ -20,7 +19,6 @@ export type Acknowledgement = Receipt &
     readonly type: (typeof OUTCOMES)[number]
     readonly holdsQueue?: true
     /** Where the accepted record has become a job. */
-    readonly takenInBy?: TakenInBy | null | undefined
   }
 export type AcknowledgeResult = (typeof ACKNOWLEDGE_RESULTS)[number]
 export type ReopenResult = (typeof REOPEN_RESULTS)[number]
@@ -148,7 +146,6 @@ function wireFormOf({
   delayMs = -1,
   reason = '',
   countsAs,
-  takenInBy,
 }: Acknowledgement) {
-  return { topicId, partition, offset, stateEpoch, lock, type, delayMs, reason, countsAs, takenInBy }
+  return { topicId, partition, offset, stateEpoch, lock, type, delayMs, reason, countsAs }
 }

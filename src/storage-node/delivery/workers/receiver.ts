@@ -7,7 +7,6 @@ import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import { INTAKE_WORKER } from '../../../shared/protocol/rest/job-limits.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { handOutMs } from '../../queues/job.ts'
@@ -24,8 +23,6 @@ const POLL_TIMEOUT_MS = 1_000
 /** A wake may be lost, and a leader that is missing sends none. */
 const POLL_MS = 1_000
 const LEADERS_POLL_MS = 50
-/** The intake of a direct queue waits in a line of its own. Among the workers it would use up the wakes that are meant for them. */
-const OF_INTAKE = 'intake '
 /** How often a request checks whether its client has read the earlier responses. */
 const UNREAD_POLL_MS = 100
 
@@ -111,7 +108,6 @@ export class Receiver {
   /** Called when a leader has work. */
   wake(group: string, topicId: string): void {
     this.#lines.get(`${topicId} ${group}`)?.wake()
-    this.#lines.get(`${OF_INTAKE}${topicId} ${group}`)?.wake()
   }
 
   wakeAt(brokerId: number, group: string, topicId: string): void {
@@ -142,11 +138,7 @@ export class Receiver {
   /** Resolves with the jobs of each queue. A later one gets only the slots that those before it leave. */
   receiveInOrder(sources: readonly Source[], asked: Receiving): Promise<DeliveredJob[][]> {
     const began = this.#broker.clock.monotonic()
-    return this.#inLines(
-      sources,
-      lines => this.#receive({ asked, queues: sources, lines, began }),
-      asked.worker === INTAKE_WORKER ? OF_INTAKE : '',
-    )
+    return this.#inLines(sources, lines => this.#receive({ asked, queues: sources, lines, began }))
   }
 
   /** Looks for jobs until `look` resolves with some, and waits in the lines of the queues between two looks. Null: the time is over. */
@@ -174,9 +166,8 @@ export class Receiver {
   async #inLines<T>(
     sources: readonly Source[],
     work: (lines: readonly WaitingLine[]) => Promise<T>,
-    prefix = '',
   ): Promise<T> {
-    const names = sources.map(({ topicId, group }) => `${prefix}${topicId} ${group}`)
+    const names = sources.map(({ topicId, group }) => `${topicId} ${group}`)
     const lines = names.map(name => {
       const line = this.#lines.get(name) ?? new WaitingLine(this.#waitClock)
       this.#lines.set(name, line)

@@ -23,9 +23,9 @@ import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
 import type { JobAccess } from '../record-access.ts'
 import type { QueueTopics } from '../source.ts'
-import { addAgain } from './add-again.ts'
+import { addAgain, isAddedAgain, type WholeLetter, wholeLetter } from './add-again.ts'
 import { DeadIds } from './dead-ids.ts'
-import { isOfFlow, type Letter, type LetterTest, letterIn, letterTestOf } from './letter.ts'
+import { type Letter, type LetterTest, letterIn, letterTestOf } from './letter.ts'
 import { isSetAside, LetterStatuses } from './letter-statuses.ts'
 import { repeatedIn } from './repeated-letters.ts'
 
@@ -209,8 +209,11 @@ export class Redrive {
     const tracked = withIds.filter(job => failed.has(job) && !stays(job))
     this.#done.reopened += tracked.length
     const held = await this.#stillHeld(withIds.filter(job => !failed.has(job)))
-    const { revived, undecided } = await this.#bringBack(held.filter(({ letter }) => !isDirect(letter)))
-    const added = await this.#addAgain(held.filter(({ letter }) => isDirect(letter)))
+    const { anew = [], inPlace = [] } = Object.groupBy(held, job =>
+      isAddedAgain(this.#records, this.#queue, job) ? 'anew' : 'inPlace',
+    )
+    const { revived, undecided } = await this.#bringBack(inPlace)
+    const added = await this.#addAgain(anew)
     const decided = withIds.filter(job => !undecided.has(job))
     await ids.confirm(decided, job => revived.get(job) ?? job.letter)
     return [...tracked, ...revived.keys(), ...added]
@@ -231,10 +234,14 @@ export class Redrive {
 
   /** Resolves with those that are added. */
   async #addAgain(all: readonly Taken[]): Promise<Taken[]> {
-    const whole = all.filter(job => job.letter.omitted === null || isOfFlow(job))
-    this.#done.unusable += all.length - whole.length
-    const results = await addAgain(this.#records, this.#queue, whole)
-    return whole.filter((_, i) => {
+    const whole = new Map<Taken, WholeLetter>()
+    for (const job of all) {
+      const letter = await wholeLetter(this.#records, job)
+      if (letter !== null) whole.set(job, letter)
+    }
+    this.#done.unusable += all.length - whole.size
+    const results = await addAgain(this.#records, this.#queue, [...whole.values()])
+    return [...whole.keys()].filter((_, i) => {
       const { error, duplicateOf } = results[i]!
       if (duplicateOf !== undefined) this.#done.idTaken = (this.#done.idTaken ?? 0) + 1
       else if (error === undefined) this.#done.reopened += 1

@@ -19,7 +19,7 @@ import type { LetterCount } from '../../delivery/operators/queues.ts'
 import type { JobAction, ReopenResult } from '../../delivery/workers/leaders.ts'
 import { isDirect } from '../../queues/tracked/attempt.ts'
 import type { TopicRecord } from '../../topics/topic-record.ts'
-import { addAgain } from '../dead/add-again.ts'
+import { addAgain, isAddedAgain, wholeLetter } from '../dead/add-again.ts'
 import { DeadIds } from '../dead/dead-ids.ts'
 import { deathsIn, SKEW_MS, searchDead } from '../dead/dead-jobs.ts'
 import { deathTimeOf, isOfFlow, type Letter, letterIn, letterTestOf } from '../dead/letter.ts'
@@ -209,7 +209,9 @@ export class LetterSource implements JobSource {
   async act(found: Found, action: JobAction): Promise<Acted> {
     // The job comes first, so a crash leaves it in both places and not in none.
     if (action === 'retry')
-      await (isDirect(found.letters[0]!.letter) ? this.#addAgain(found) : this.#reopen(found))
+      await (isAddedAgain(this.#records, this.#topics.queue, found.letters[0]!)
+        ? this.#addAgain(found)
+        : this.#reopen(found))
     await this.drop(found)
     if (action === 'remove' && isOfFlow(found.letters[0]!)) await this.#removeAside(found)
     return 'changed'
@@ -237,13 +239,13 @@ export class LetterSource implements JobSource {
   }
 
   async #addAgain({ letters: [dead] }: Found): Promise<void> {
-    const { omitted } = dead!.letter
-    if (omitted !== null && !isOfFlow(dead!))
+    const whole = await wholeLetter(this.#records, dead!)
+    if (whole === null)
       throw new DmqError(
         'UNKNOWN_JOB',
-        `this job is no longer kept, and its dead letter lacks it: ${omitted}`,
+        `this job is no longer kept, and its dead letter lacks it: ${dead!.letter.omitted}`,
       )
-    const [{ error, duplicateOf }] = (await addAgain(this.#records, this.#topics.queue, [dead!])) as [
+    const [{ error, duplicateOf }] = (await addAgain(this.#records, this.#topics.queue, [whole])) as [
       ChangeResult,
     ]
     if (error !== undefined)

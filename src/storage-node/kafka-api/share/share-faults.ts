@@ -1,4 +1,3 @@
-import { commandLine } from '../../../shared/base/command-line.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
@@ -19,11 +18,9 @@ export function idsFault(groupId: string | null, memberId: string | null): ApiEr
 
 /** Null: share consumers may have the jobs of this group. */
 export function directFault({ cluster }: Image, groupId: string): ApiError | null {
-  const { isDirect, subscription } = shareRulesOf(cluster, groupId)
-  if (!isDirect) return null
-  const orSwitch = `, or end direct delivery with: ${commandLine('queue create', [groupId], { '--no-direct': true })}`
+  if (!shareRulesOf(cluster, groupId).isDirect) return null
   return refusal(
     'INVALID_REQUEST',
-    `${groupId} is a direct queue, whose jobs only workers over HTTP can get. Choose another group id${subscription === null ? orSwitch : ''}`,
+    `${groupId} is a direct queue, whose jobs only workers over HTTP can get. Choose another group id`,
   )
 }

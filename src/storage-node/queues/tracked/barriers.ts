@@ -1,13 +1,13 @@
 // Order by key between the jobs that are sent to a direct queue and the records of its topic.
 //
-// A send is stored at once, and a record only when the intake comes to it. So a send first stores a *barrier*, which keeps a sequence
+// A send is stored at once, and a record only when the cursor comes to it. So a send first stores a *barrier*, which keeps a sequence
 // number free for each record that the topic has by then. Those records get these numbers, and so go before the job in the lane of their
 // key. Nobody knows their keys before they are read, so no job with a key passes a barrier until all its records are taken in.
 
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import type { Position } from './attempt.ts'
 
-/** The offsets of a partition that the intake may not have taken in. Null: the partition has no leader that answers. */
+/** The offsets of a partition that the cursor has not passed. Null: the partition has no leader that answers. */
 export type Backlog = { readonly first: number; readonly end: number } | null
 /** `turn`: that of its first record. The backlog is null until the partition has a leader again. */
 export type Span = { readonly turn: number; readonly backlog: Backlog }

@@ -2,7 +2,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
+import { startIn } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
@@ -29,8 +29,9 @@ export const handleOpenQueue = storageEndpoint(routes.openQueue, async (context,
   const { image } = context.node
   const topic = image.topic(call.body.topic ?? '')
   const schedule = directScheduleOf(image, queue)
+  const from = startIn(shareRulesOf(image.cluster, queue).subscription?.from ?? '')
   // An event that is written after the response must lie behind `latest`.
-  if (topic !== undefined && !topic.config[COPY_OF] && schedule !== null && hasSubscription(image, queue))
+  if (topic !== undefined && !topic.config[COPY_OF] && schedule !== null && from !== 'shareGroup')
     await served(schedule, context.jobs.tracked.ask('cursor', schedule, {}))
   return { isNew, version: context.node.image.version }
 })

@@ -9,6 +9,7 @@ import {
   RUN_HEADER,
   TRACKED_LIMITS,
 } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import type { Position } from '../../../queues/tracked/attempt.ts'
 import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
 import type { BeginRule } from '../../../queues/tracked/status.ts'
 import {
@@ -36,10 +37,8 @@ export type AdoptionContext = {
   /** Takes the row for a new status, if one is free. */
   readonly takeRow: () => boolean
   readonly removed?: RemovedRecords
-  /** Returns the sequence number that is kept for a record, if one is. */
-  readonly turnOf?: (job: Beginning) => number | null | undefined
   /** True if the record has had its status, whose job may be finished and gone by now. */
-  readonly wasTakenIn: (job: Beginning) => boolean
+  readonly wasTakenIn: (job: Position, timestamp?: number) => boolean
 }
 
 /** The job of a record that still counts. Its caller stores the status. `revision`: of the data that the record has. */
@@ -54,7 +53,7 @@ export type Owner = {
 export type NoOwner = Extract<Begun, string>
 
 export function ownerOf(transaction: Transaction, job: Beginning, context: AdoptionContext): Owner | NoOwner {
-  if (context.wasTakenIn(job)) return 'accept'
+  if (context.wasTakenIn(job, job.record?.timestamp)) return 'accept'
   if (job.run === null && job.record?.headers.some(({ name }) => name === FLOW_HEADER))
     return retryInFlow(transaction, job)
   const header = job.run === null ? null : runHeaderIn(job.run)
@@ -148,7 +147,7 @@ function adopt(
     ),
     firstDueAt: Number.isFinite(dueAt) ? dueAt : undefined,
     list: 'ready',
-    turn: context.turnOf?.(job) ?? 0,
+    turn: 0,
     priority: own.priority ?? 0,
     attemptsMax: own.attempts,
     backoff: own.backoff,
