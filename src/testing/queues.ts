@@ -40,10 +40,10 @@ export class Queues {
   }
 
   async create(name: string, { partitions = 1, ...settings }: QueueOptions): Promise<void> {
-    const topic = await this.#ask(routes.describeTopic, { params: { name: settings.topic ?? name } }).catch(
+    const topic = await this.#ask(routes.describeTopic, { params: { name: settings.topic || name } }).catch(
       unlessUnknownTopic,
     )
-    const size = topic === null ? { partitions } : {}
+    const size = topic === null && settings.topic !== false ? { partitions } : {}
     await this.#ask(routes.createQueue, { body: { name, ...size, ...settings } })
   }
 

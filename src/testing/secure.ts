@@ -1,4 +1,5 @@
 import { clusterClient } from '../clients/cli/cluster-client.ts'
+import { scheduleNameOf } from '../shared/base/schedule-name.ts'
 import type { ClusterKey } from '../shared/io/cluster-key.ts'
 import { HttpClient } from '../shared/io/http-client.ts'
 import * as routes from '../shared/protocol/rest/routes.ts'
@@ -32,7 +33,9 @@ export async function secure(
   security: SecurityOptions,
   queues: ClusterOptions['queues'] = {},
 ): Promise<number> {
-  const topicsOfQueues = new Map(Object.entries(queues).map(([name, { topic = name }]) => [name, topic]))
+  const topicsOfQueues = new Map(
+    Object.entries(queues).map(([name, { topic = name }]) => [name, topic || scheduleNameOf(name)]),
+  )
   const http = new HttpClient({ identify: claimsFor(key) })
   const client = clusterClient(urls, PATIENCE_MS, http)
   try {

@@ -91,7 +91,7 @@ const SHAPES = {
   } satisfies Shape<AclOptions>,
   topic: { partitions: WHOLE, replicas: WHOLE, config: TEXTS } satisfies Shape<TopicOptions>,
   queue: {
-    topic: TEXT,
+    topic: { expected: 'a text, or false', fits: value => isText(value) || value === false },
     from: {
       expected: "a text such as 'latest', or { group }",
       fits: value => isText(value) || isObject(value),

@@ -76,8 +76,8 @@ export type TopicOptions = {
 
 /** The settings of `dmq queue create`, with its defaults. */
 export type QueueOptions = {
-  /** The topic whose events become its jobs. Default: its name. */
-  readonly topic?: string
+  /** The topic whose events become its jobs. False: none. Default: its name. */
+  readonly topic?: string | false
   /** `earliest`, `latest`, a time ago such as `7d`, a time in ISO 8601, or a consumer group. Default: `earliest`. */
   readonly from?: string | { readonly group: string }
   /** Only the events that match become jobs, such as `type = "uploaded"`. */

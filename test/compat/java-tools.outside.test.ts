@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import { runKafka, spawnKafka } from '../harness/apache-kafka/kafka.ts'
 import type { Cluster } from '../harness/cluster.ts'
 import { APACHE_KAFKA, unlessInstalled } from '../harness/installed.ts'
@@ -65,6 +66,20 @@ describe("Apache Kafka's own command line tools", unlessInstalled(APACHE_KAFKA),
     assert.match(await tool('TopicCommand', '--list'), /^orders$/m)
     await tool('TopicCommand', '--delete', ...topic)
     await until('it is gone', async () => !(await tool('TopicCommand', '--list')).includes('orders'))
+  })
+
+  test('kafka-consumer-groups: a queue is listed with its unread events as lag, and cannot be reset', async () => {
+    await cluster.dmq('queue', 'create', 'scans', '--topic', 'uploads', '--partitions', '1')
+    await produce('uploads', ...Array.from({ length: READY_MAX + 25 }, (_, i) => `${i}`))
+    const groups = (...args: string[]) => tool('consumer.group.ConsumerGroupCommand', ...args)
+    assert.match(await groups('--list'), /^scans$/m)
+    const lag = new RegExp(`scans +uploads +0 +${READY_MAX} +${READY_MAX + 25} +25 `)
+    await until('it has paused', async () => lag.test(await groups('--describe', '--group', 'scans')))
+    await groups('--reset-offsets', '--group', 'scans', '--all-topics', '--to-earliest', '--execute').catch(
+      () => {},
+    )
+    assert.match(await groups('--describe', '--all-groups'), lag)
+    await cluster.dmq('queue', 'delete', 'scans', '--yes')
   })
 
   test('kafka-configs: configs are changed for all brokers', async () => {

@@ -326,6 +326,78 @@ test("Kafka's clients cannot delete a queue as a group, which would leave its cu
   )
 })
 
+test('a queue without a topic has only what is sent to it, also beside a topic with its name', async () => {
+  await scene.cluster.createTopic('alone', { partitions: 1 })
+  await write('alone', 'event')
+  const queue = await create('alone', { topic: false, order: 'key' })
+  await queue.send(1, { key: 'j' })
+  await scene.connect().queue('alone').send(2, { key: 'k', delayMs: 1 })
+  await queue.repeat('leap', 3, { cron: '30 2 29 2 *' })
+  await queue.runNow('leap')
+  await until('all are due', async () => (await queue.counts()).available === 3)
+  assert.partialDeepStrictEqual(await queue.counts(), { unread: 0, isComplete: true })
+  assert.deepEqual((await valuesOf(queue)).sort(), [1, 2, 3])
+  assert.equal((await scene.cluster.records('alone')).length, 1)
+  assert.match((await dmq('explain', 'queue', 'alone')).out, /nothing holds it up/)
+
+  for (const own of [queue, scene.connect().queue<any>('alone')])
+    assert.match((await failureOf(own.publish(1))).message, /has no topic/)
+  assert.match((await failureOf(queue.replay({ from: '1h' }))).message, /has no topic/)
+  assert.match((await failureOf(create('alone', { topic: 'alone' }))).message, /has no topic/)
+  assert.match((await failureOf(create('other', { topic: false, keyBy: 'a' }))).message, /^keyBy is/)
+  await create('alone', { attempts: 3 })
+  await queue.send(4)
+  assert.equal(await queue.purge(), 1)
+  assert.equal((await dmq('queue', 'delete', 'alone', '--yes')).code, 0)
+  assert.deepEqual((await dmq('topic', 'list')).out.match(/\S*alone\S*/g), ['alone'])
+})
+
+test('a queue without a topic is backed up by its name, and restored beside itself', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'dmq-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const { cluster } = scene
+  assert.equal((await dmq('queue', 'create', 'kept', '--no-topic', '--attempts', '7')).err, '')
+  await scene.connect().queue('kept').send(1)
+  for (const args of [
+    ['--from', `kafka://${cluster.brokers[0]}`, '--to', folder],
+    ['--from', folder, '--to', cluster.restUrl, '--rename', 'kept=again', '--finish'],
+  ]) {
+    const { code, out, err } = await dmq('copy', '--topic', 'kept', ...args)
+    assert.equal(code, 0, out + err)
+  }
+  for (const name of ['again', 'kept']) {
+    assert.deepEqual(await valuesOf(scene.connect().queue(name)), [1])
+    const { settings } = JSON.parse((await dmq('queue', 'describe', name, '--json')).out)
+    assert.partialDeepStrictEqual(settings, { topic: false, attempts: 7 })
+  }
+})
+
+test('the events of a key keep their order across partitions that were added before the queue, and in a replay', async () => {
+  await scene.cluster.createTopic('grown', { partitions: 1 })
+  const eventsAt = (timestamp: number, partition: number) =>
+    numbers(700).map(n => ({
+      key: `${n}`,
+      value: `${partition}`,
+      partition,
+      timestamp,
+      headers: { pad: 'p'.repeat(200) },
+    }))
+  const now = Date.now()
+  for (const n of numbers(7))
+    await scene.cluster.produce('grown', ...eventsAt(now - 2_000, 0).slice(100 * n, 100 * n + 100))
+  await dmq('topic', 'alter', 'grown', '--partitions', '2')
+  await scene.cluster.produce('grown', ...eventsAt(now - 1_000, 1).reverse())
+  const queue = await create('grown', { order: 'key' })
+  for (const isReplay of [false, true]) {
+    if (isReplay) await queue.replay({ from: 'earliest' })
+    const byKey = Map.groupBy(await drain(queue), ({ key }) => key)
+    assert.deepEqual(
+      new Set(byKey.values().map(jobs => jobs.map(({ value }) => value).join())),
+      new Set(['0,1']),
+    )
+  }
+})
+
 test('deleting one queue of a topic leaves the topic and the others', async () => {
   const [, second] = [await create('first'), await create('second', { topic: 'first' })]
   await write('first', 1)
@@ -336,10 +408,14 @@ test('deleting one queue of a topic leaves the topic and the others', async () =
 
 test('a worker of a queue needs no more than --work, and no queue or filter is put on a topic that its creator may not read', async () => {
   const users = {
-    worker: { work: ['mails'] },
+    worker: { work: ['mails', 'own'] },
+    sender: { send: ['own'] },
     operator: { roles: ['operator'] },
   }
-  await using own = await Scene.start({ security: { users }, queues: { mails: { topic: 'orders' } } })
+  await using own = await Scene.start({
+    security: { users },
+    queues: { mails: { topic: 'orders' }, own: { topic: false } },
+  })
   const as = (user: string) => own.connect(own.cluster.login(user))
   await own.cluster.produce('orders', { value: '1' })
   const seen: unknown[] = []
@@ -347,7 +423,13 @@ test('a worker of a queue needs no more than --work, and no queue or filter is p
     .queue('mails')
     .work(({ value }) => void seen.push(value))
   await own.cluster.drained('mails', PATIENTLY)
-  assert.deepEqual(seen, [1])
+  await as('sender').queue('own').send(2)
+  as('worker')
+    .queue('own')
+    .work(({ value }) => void seen.push(value))
+  await own.cluster.drained('own', PATIENTLY)
+  assert.deepEqual(seen, [1, 2])
+  await as('operator').createQueue('new', { topic: false })
   for (const [name, settings] of [
     ['spy', { topic: 'orders' }],
     ['mails', { where: 'pay > 1' }],

@@ -33,6 +33,19 @@ describe('the cost of jobs', () => {
     assert.ok(Math.min(...counts) <= 5, `${counts}`)
   })
 
+  test('a value is written once, through locks, progress, a retry and the end', async () => {
+    const queue = await directQueueIn(shared.scene, 'once', { backoff: 'off' })
+    await queue.change([{ add: { id: 'a', value: 'x'.repeat(200_000) } }])
+    for (const outcome of ['retry', 'completed'] as const) {
+      const { lock } = (await shared.scene.take('once', 1))[0]!.status!
+      await queue.change([{ update: { id: 'a', lock: lock!, progress: '1' } }])
+      await queue.change([{ end: { id: 'a', lock: lock!, outcome } }])
+    }
+    await queue.until({ a: 'completed' })
+    const { bytes } = queue.tracked().store.schedule.held
+    assert.ok(bytes > 200_000 && bytes < 215_000, `${bytes}`)
+  })
+
   test('a flow of ten in one queue, among six, takes at most 90 records', async () => {
     const queue = await directQueueIn(shared.scene, 'flows')
     await queue.read({})

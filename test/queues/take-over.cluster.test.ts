@@ -36,8 +36,12 @@ describe('a queue that takes over from its share group', () => {
     }
     /** Runs so many jobs, and checks that no other is left. */
     async function run(count: number): Promise<unknown[]> {
-      const jobs = await scene.take(name, count)
-      for (let i = 0; i < count; i += 500) await scene.accept(name, jobs.slice(i, i + 500))
+      const jobs = []
+      while (jobs.length < count) {
+        const some = await scene.take(name, Math.min(500, count - jobs.length))
+        await scene.accept(name, some)
+        jobs.push(...some)
+      }
       await ended()
       assert.deepEqual(await scene.receive(name), [])
       return valuesOf(jobs)

@@ -83,7 +83,11 @@ export class QueueParts {
   ): Promise<void> {
     const { renamed } = this.#options
     for (const [queue, topic] of await this.furtherQueuesIn(topics))
-      if (renamed.has(queue) && there.get(renamed.get(topic) ?? topic)?.origin === null)
+      if (
+        renamed.has(queue) &&
+        topic !== scheduleNameOf(queue) &&
+        there.get(renamed.get(topic) ?? topic)?.origin === null
+      )
         throw new FatalError(
           `--rename ${queue}=${renamed.get(queue)}: that queue would run the events of the live topic ${renamed.get(topic) ?? topic}. Rename ${topic} too`,
         )

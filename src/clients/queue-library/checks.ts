@@ -87,7 +87,10 @@ const PLACE: Rule = {
 const QUEUE = {
   parse: FUNCTION,
   format: oneOf('json', 'text', 'bytes'),
-  topic: NAME,
+  topic: {
+    expected: `${NAME.expected}, or false`,
+    fits: (value: unknown) => value === false || NAME.fits(value),
+  },
   lossyJson: BOOLEAN,
   track: BOOLEAN,
 } satisfies Shape<QueueOptions<unknown>>

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { isDate } from 'node:util/types'
+import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { TicketWriter } from '../../shared/protocol/rest/client/ticket-writer.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -35,6 +36,11 @@ export class Publisher {
     })
     this.#topic ??= this.#askForTopic()
     const topic = await this.#topic
+    if (topic === scheduleNameOf(this.#queue.name))
+      throw new QueueError(
+        'INVALID_REQUEST',
+        `the queue ${this.#queue.name} has no topic to publish to. Use send`,
+      )
     shared.requireOpen('send')
     const sender = shared.sender(
       `events of ${topic}`,

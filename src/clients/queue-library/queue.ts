@@ -83,7 +83,8 @@ export class JobQueue<Value> implements Queue<Value> {
     { parse, topic, format = 'json', lossyJson = false, track = false }: QueueOptions<Value>,
   ) {
     this.name = name
-    this.topic = topic === name ? undefined : topic
+    const named = topic === false ? scheduleNameOf(name) : topic
+    this.topic = named === name || named === scheduleNameOf(name) ? undefined : named
     this.shared = shared
     this.parse = parse
     this.codec = { format, isLossy: lossyJson }
@@ -111,7 +112,7 @@ export class JobQueue<Value> implements Queue<Value> {
         () => new Sender(nodes, schedule, noSchedule, new UniqueWriter(schedule, undefined, true)),
       ),
     }
-    this.#publisher = new Publisher(this, topic)
+    this.#publisher = new Publisher(this, named)
     this.#repeats = new Repeats(shared, name, this.topic, noSchedule)
     this.#lists = new JobLists(this)
   }

@@ -48,8 +48,8 @@ export interface Connection extends AsyncDisposable {
 }
 
 export type QueueOptions<Value> = {
-  /** The topic whose events become its jobs. Any number of queues can read one. Default: the one that the queue has, or else its name. */
-  readonly topic?: string | undefined
+  /** The topic whose events become its jobs. Any number of queues can read one. False: none. Default: the one that the queue has, or else its name. */
+  readonly topic?: string | false | undefined
   /** How its values are sent and read. A tombstone is null in each. Default: `json`. */
   readonly format?: ValueFormat | undefined
   /** Checks the value of each job before its handler runs. If it throws, the attempt has failed; `Reject` gives the job up. */

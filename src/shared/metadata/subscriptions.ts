@@ -33,9 +33,21 @@ export function hasSubscription({ cluster }: Pick<Image, 'cluster'>, queue: stri
   return shareRulesOf(cluster, queue).subscription !== null
 }
 
-/** Returns the topic that a subscription reads. For any other queue it is the name of that. */
+/** Returns the topic whose permissions guard the jobs of a queue: the one that it reads, or its own log if it has none. */
 export function topicOfQueue(image: Image, queue: string): string {
   return (hasSubscription(image, queue) && image.topic(scheduleNameOf(queue))?.config[QUEUE_TOPIC]) || queue
+}
+
+/** True if the queue was created with `topic: false`. */
+export function hasNoTopic(image: Image, queue: string): boolean {
+  return topicOfQueue(image, queue) === scheduleNameOf(queue)
+}
+
+/** Undefined: the queue is not direct, has no topic, or that is deleted. */
+export function subscribedTopicOf(image: Image, queue: string): Topic | undefined {
+  return hasSubscription(image, queue) && !hasNoTopic(image, queue)
+    ? image.topic(topicOfQueue(image, queue))
+    : undefined
 }
 
 /** Two topics with one lineage have the same records at the same offsets. */
@@ -53,7 +65,7 @@ const BY_TOPIC = new WeakMap<Image, { readonly version: number; readonly queues:
 export function subscriptionsTo(image: Image, topic: string): readonly string[] {
   if (BY_TOPIC.get(image)?.version !== image.version) {
     const all = (image.cluster.ownConfigs ?? []).flatMap(({ name, config }) =>
-      config[DIRECT] === 'true' ? name : [],
+      config[DIRECT] === 'true' && !hasNoTopic(image, name) ? name : [],
     )
     BY_TOPIC.set(image, {
       version: image.version,

@@ -1,4 +1,5 @@
 import { displayNameOf, isQueueOfBullmq } from '../../shared/base/bullmq-names.ts'
+import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { DyingJobs } from '../../shared/protocol/peers/queue-messages.ts'
 import type { DirectFacts } from '../../shared/protocol/peers/tracked-messages.ts'
@@ -24,6 +25,7 @@ export function queueViewOf(name: string, rules: ShareRules, sources: Sources): 
   const isBullmq = isQueueOfBullmq(name, rules)
   const phases = sumOfCounts(topic.phases, schedule.phases, sources.letters.phases)
   const figures = figuresOf(topic.partitions, schedule)
+  const hasNoTopic = figures.topics.includes(scheduleNameOf(name)) && rules.isDirect
   const readable = cursor?.stoppedBy === null ? (figures.unread ?? 0) : 0
   return {
     name,
@@ -69,6 +71,7 @@ export function queueViewOf(name: string, rules: ShareRules, sources: Sources): 
       areLimitsPinned: rules.areLimitsPinned,
       track: rules.tracksAll,
       direct: rules.isDirect,
+      ...(hasNoTopic && { topic: false as const }),
       ...(rules.subscription?.where && { where: rules.subscription.where }),
       ...(rules.subscription?.keyBy && { keyBy: rules.subscription.keyBy }),
       historyMax: rules.history.count,

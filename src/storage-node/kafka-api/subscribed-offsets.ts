@@ -1,4 +1,4 @@
-import { hasSubscription, topicOfQueue } from '../../shared/metadata/subscriptions.ts'
+import { subscribedTopicOf } from '../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import type { KafkaContext } from './handler.ts'
 
@@ -10,7 +10,6 @@ export async function subscribedOffsets(
   { broker, cursorOf }: KafkaContext,
   group: string,
 ): Promise<SubscribedOffsets | null> {
-  const { image } = broker.clusterView
-  const topic = hasSubscription(image, group) ? image.topic(topicOfQueue(image, group)) : undefined
+  const topic = subscribedTopicOf(broker.clusterView.image, group)
   return topic === undefined ? null : { topic, next: (await cursorOf(group, topic))?.next ?? null }
 }

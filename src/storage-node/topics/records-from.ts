@@ -100,13 +100,18 @@ function startOf(from: Exclude<From, { kind: 'offsets' }>, first: number, end: n
 const TOGETHER = 100
 
 /** Resolves with an offset for each partition: the first one at or after a time, or that of {@link EARLIEST} or {@link LATEST}. */
-export async function offsetsOf(
+export async function offsetsOf(...asked: Parameters<typeof recordsAt>): Promise<Map<number, number>> {
+  return new Map(Array.from(await recordsAt(...asked), ([partition, { offset }]) => [partition, offset]))
+}
+
+/** The same with the time of each record that a search by time has found. */
+export async function recordsAt(
   client: LeaderClient,
   topic: string,
   partitions: readonly number[],
   timestamp: number,
   isolationLevel: number = READ_COMMITTED,
-): Promise<Map<number, number>> {
+): Promise<Map<number, { readonly offset: number; readonly timestamp: number }>> {
   const leaderOf = (partition: number) => client.leaderOf(topic, partition)
   const groups = Map.groupBy(partitions, one => `${leaderOf(one)} ${Math.floor(one / TOGETHER)}`)
   const found = await Promise.all(
@@ -125,7 +130,7 @@ export async function offsetsOf(
   )
 
   const good = found.flat().filter(({ errorCode }) => errorCode === KAFKA_ERRORS.NONE)
-  const offsets = new Map(good.map(({ partitionIndex, offset }) => [partitionIndex, offset]))
+  const offsets = new Map(good.map(one => [one.partitionIndex, one]))
   const missing = partitions.filter(partition => !offsets.has(partition))
   if (missing.length === 0) return offsets
   throw new DmqError(

@@ -11,7 +11,7 @@ import type { DecodedValue, Topics } from '../delivery/subscription/topics.ts'
 import type { LeaderClient } from '../kafka-api/leader-client.ts'
 import type { Registry } from '../registry/registry.ts'
 import { decoderOf } from './record-decoder.ts'
-import { offsetsOf } from './records-from.ts'
+import { offsetsOf, recordsAt } from './records-from.ts'
 import { recordsToShow } from './topic-record.ts'
 
 /** A broker takes compressed batches that it does not open. A queue opens one at a time, so it can afford more than readers over REST. */
@@ -61,6 +61,11 @@ export function subscribedTopics(clientOf: () => LeaderClient, registry: Registr
       const ends = await offsetsAt(topic, LATEST, place === 'end' ? READ_UNCOMMITTED : READ_COMMITTED)
       if (typeof place === 'string') return ends
       return (await offsetsAt(topic, place)).map((offset, i) => (offset < 0 ? ends[i]! : offset))
+    },
+
+    async firstTimes({ name, rows }) {
+      const found = await recordsAt(clientOf(), name, [...rows.keys()], 0)
+      return Array.from(rows, (_, i) => (found.get(i)!.offset < 0 ? null : found.get(i)!.timestamp))
     },
 
     async committedBy(groupId, { name, rows }) {

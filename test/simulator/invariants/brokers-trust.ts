@@ -218,7 +218,8 @@ export class Trust {
         holders.includes(leader) || (holders.length > 0 && (!forced || this.#mustKeepAll.has(key)))
       if (this.#committing.has(key) && !mustHaveAll) {
         this.#lossyEpochs.set(key, leaderEpoch)
-        this.#lossy(`${leader} comes to lead ${nameOf(image, now)} in epoch ${leaderEpoch}`)
+        if (!excused('unclean-election-loses', uncleanElectionAllowed(config), key))
+          this.#lossy(`${leader} comes to lead ${nameOf(image, now)} in epoch ${leaderEpoch}`)
       }
       trusted = [leader]
     }

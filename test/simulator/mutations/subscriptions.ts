@@ -14,6 +14,12 @@ export const SUBSCRIPTIONS_BUGS: readonly Mutation[] = [
     "transaction.setRow('cursor', '', this.#cursor ?? cursor, ROW)",
   ),
   mutation(
+    'the cursor stays where it is when its topic is cut',
+    'topic-side.ts',
+    "if (cutAt < offset) return at('cut', cutAt)",
+    'if (held.end < offset) return UNKNOWN',
+  ),
+  mutation(
     'the events of a new topic get the run ids of the old one',
     'cursor.ts',
     'offset < (cursor.reusedBefore[partition] ?? 0)',

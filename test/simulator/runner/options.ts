@@ -47,7 +47,7 @@ Features of runs with storage nodes. Each seed draws some, and a flag gives one 
   --upgrades     metadata.version is raised amid the faults
   --flows        flows over two direct queues, which an operator retries, redrives, cancels and purges; memory runs short
   --keys         a fair queue, whose keys have limits and are paused and held; an ordered one with sends and records
-  --subscriptions  a queue with a cursor, whose topic is deleted and made again
+  --subscriptions  a queue with a cursor, whose topic is cut, or deleted and made again
 
 Examples:
   npm run simulate -- --seeds 300

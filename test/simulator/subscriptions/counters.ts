@@ -2,4 +2,5 @@
 export const SUBSCRIPTION_COUNTERS = {
   eventsRun: 'must',
   eventsOfNewTopics: 'must',
+  eventsBehindCuts: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

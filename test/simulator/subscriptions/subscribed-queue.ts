@@ -1,3 +1,4 @@
+import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
 import { QUEUES_SUBSCRIBE } from '../../../src/shared/metadata/features.ts'
 import { FROM } from '../../../src/shared/metadata/share-config.ts'
 import { fromText } from '../../../src/shared/metadata/subscriptions.ts'
@@ -13,13 +14,18 @@ import { write } from '../queues/senders.ts'
 const QUEUE = 'events'
 const PLACE = { topic: QUEUE, partition: 0 }
 const DRAIN_MS = 120_000
+const STEP_MS = 100
+/** A topic whose leader alone may have an event, and which another replica may lead without it. */
+const CARELESS = { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' }
 
-/** A queue with a cursor. Its topic is at times deleted, and made again. */
+/** A queue with a cursor. Its topic is at times deleted and made again, or cut by an unclean election. */
 export class SubscribedQueue extends DirectLayer {
   protected override readonly since = QUEUES_SUBSCRIBE
   /** By the value of each event that has begun, which no other has. */
   readonly #jobIds = new Map<string, string>()
   readonly #valuesByRunId = new Map<string, string>()
+  /** By position, the partition in which an event has last begun there. */
+  readonly #partitions = new Map<string, string>()
   #written = 0
   #truth!: Truth
 
@@ -40,7 +46,7 @@ export class SubscribedQueue extends DirectLayer {
         values.map(value => ({ key: null, value: Buffer.from(value) })),
       )
     })
-    this.loop('sending', 8_000, () => this.#recreate())
+    this.loop('sending', 2_000, () => (this.chance.happens(0.3) ? this.#recreate() : this.#cut()))
     this.loop('working', 10, client => this.#work(client))
   }
 
@@ -49,12 +55,47 @@ export class SubscribedQueue extends DirectLayer {
     await this.#createIfMissing()
   }
 
+  /** Its leader goes on alone until jobs have begun, and then gives way to a replica that lacks their events. */
+  async #cut(): Promise<void> {
+    const { operator, world } = this.run
+    const partition = () => {
+      const row = operator.image?.topic(QUEUE)?.rows[0]
+      return row === undefined ? undefined : operator.image!.partition(row)
+    }
+    const until = async (isDone: () => boolean): Promise<void> => {
+      for (let left = 100; left > 0 && !this.isAtPeace && !isDone(); left--) await this.sleep(STEP_MS)
+    }
+    const end = (ids: readonly number[]): void => {
+      for (const machine of ids.map(id => world.machine(id)))
+        if (machine.process !== null && !this.isAtPeace) world.kill(machine)
+    }
+    const start = (ids: readonly number[]): void => {
+      for (const machine of ids.map(id => world.machine(id)))
+        if (machine.process === null && !this.isAtPeace) world.start(machine)
+    }
+    if (this.isAtPeace) return
+    await operator.ask('PATCH', `/topics/${QUEUE}`, { config: CARELESS })
+    const { leader = null, replicas = [] } = partition() ?? {}
+    if (leader === null) return
+    const followers = replicas.filter(id => id !== leader)
+    const row = operator.image!.topic(scheduleNameOf(QUEUE))!.rows[0]!
+    // With fewer than two of its replicas the queue could store no job.
+    if (operator.image!.partition(row).replicas.filter(id => followers.includes(id)).length > 1) return
+    end(followers)
+    const unseen = this.#written
+    await until(() => this.#jobIds.has(`${QUEUE}${unseen}`) || this.#jobIds.has(`${QUEUE}${unseen + 10}`))
+    end([leader])
+    start(followers)
+    await until(() => followers.includes(partition()?.leader ?? -1))
+    start([leader])
+  }
+
   async #createIfMissing(): Promise<void> {
     const body = {
       topicName: QUEUE,
       numPartitions: 1,
-      replicationFactor: 3,
-      config: { 'min.insync.replicas': '2' },
+      replicationFactor: 2,
+      config: CARELESS,
     }
     await this.run.operator.ask('POST', '/topics', body)
   }
@@ -79,13 +120,21 @@ export class SubscribedQueue extends DirectLayer {
     const event = `${value}`
     const runId = `${headers.findLast(({ name }) => name === SCHEDULE_HEADERS.runId)!.value}`
     const { id } = status!
-    if ((this.#jobIds.get(event) ?? id) !== id)
+    const partition = this.#truth.keyOf(PLACE)
+    const isSecond = (this.#jobIds.get(event) ?? id) !== id
+    // A second unclean election may bring back what the first has cut.
+    if (isSecond && !this.run.recordInvariants.excusesLog('Q32', partition))
       violated('Q32', `${event} has become the jobs ${this.#jobIds.get(event)} and ${id}`)
     if ((this.#valuesByRunId.get(runId) ?? event) !== event)
       violated('Q32', `${this.#valuesByRunId.get(runId)} and ${event} have the run id ${runId}`)
     this.#jobIds.set(event, id)
     this.#valuesByRunId.set(runId, event)
-    this.run.coverage.add(runId.includes('@') ? 'eventsOfNewTopics' : 'eventsRun')
+    const [position, generation] = runId.split('@') as [string, string?]
+    const isCut = this.#partitions.get(position) === partition
+    this.#partitions.set(position, partition)
+    this.run.coverage.add(
+      generation === undefined ? 'eventsRun' : isCut ? 'eventsBehindCuts' : 'eventsOfNewTopics',
+    )
   }
 
   protected async drain(): Promise<void> {
@@ -93,7 +142,8 @@ export class SubscribedQueue extends DirectLayer {
     for (const end = timeline.now + DRAIN_MS; ; await this.sleep(200)) {
       await this.#createIfMissing()
       if (operator.image?.topic(QUEUE) === undefined) continue
-      const owed = this.#truth.committed(PLACE).find(({ record }) => !this.#jobIds.has(`${record.value}`))
+      const committed = this.run.recordInvariants.lastKnownOf(this.#truth.keyOf(PLACE))
+      const owed = committed.find(({ record }) => !this.#jobIds.has(`${record.value}`))
       if (owed === undefined) return
       if (timeline.now > end)
         violated('Q32', `not within ${DRAIN_MS} ms of peace: ${owed.record.value} has not begun`)

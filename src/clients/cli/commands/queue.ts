@@ -79,6 +79,7 @@ function create(group: Command): void {
       wholeNumber,
     )
     .option('--topic <topic>', "the topic whose records become its jobs (default: the queue's name)")
+    .option('--no-topic', 'read no topic: it gets only the jobs that are sent to it')
     .option(
       '--from <place>',
       'the first record of a new queue: earliest (the default) or latest; in a direct queue also a time ago such as 7d, or a time in ISO 8601',
@@ -123,7 +124,7 @@ function create(group: Command): void {
     )
     .option(
       '--no-direct',
-      'send jobs through the topic (the default, unless it has --topic, --where or --key-by)',
+      'send jobs through the topic (the default, unless it has --topic, --where or --key-by). A direct queue stays one',
     )
     .option('--fair', "in a direct queue: keys share the workers' slots")
     .option('--no-fair', 'jobs begin in their order, whatever their keys (the default)')
@@ -173,7 +174,7 @@ function create(group: Command): void {
           config,
           topicConfig,
         }
-        if (flags.yes !== true)
+        if (flags.yes !== true && topic !== false)
           await refuseShorterRetention(session, {
             topic: topic ?? name,
             config: configTexts(topicConfig ?? {}),

@@ -102,10 +102,10 @@ export function queueText(queue: QueueView): string {
   const holders = workers.map(({ name, protocol, running }) => [name, protocol, running])
   return [
     head,
-    queue.unread !== undefined
-      ? eventsText(partitions)
-      : queue.settings?.direct
-        ? `Records of its topic that are not jobs yet:\n${jobs}`
+    queue.settings?.topic === false
+      ? 'It has no topic.'
+      : queue.unread !== undefined
+        ? eventsText(partitions)
         : jobs,
     ...(holders.length === 0 ? [] : [table(['WORKER', 'PROTOCOL', 'RUNNING'], holders)]),
   ].join('\n\n')

@@ -167,6 +167,7 @@ function neighbourOf(
   plan: QueuePlan,
   topicName: string,
 ): TopicPartition | undefined {
+  if (plan.topic === plan.scheduleTopic) return undefined
   if (topicName === plan.scheduleTopic) return { topic: plan.topic, partition: 0 }
   const groups = image.topic(GROUPS_TOPIC)?.rows
   return topicName === plan.topic && groups
@@ -183,13 +184,13 @@ function needsOf(
     ...needsOfSelection(groupConfig, topic),
     ...(letterTopic === null ? [] : [onJobs(access, 'WRITE', letterTopic)]),
     ...newTopics
-      .filter(({ topicName }) => topicName === scheduleTopic)
+      .filter(({ topicName }) => topicName === scheduleTopic && topicName !== topic)
       .map(({ config = {} }) =>
         QUEUE_TOPIC in config ? onTopic('READ', topic) : onJobs(access, 'WRITE', topic),
       ),
     ...newTopics.map(({ topicName }) => onTopicOrCluster(access, 'CREATE', topicName)),
     ...[...newTopics, ...changedTopics]
-      .filter(({ topicName }) => topicName === topic)
+      .filter(({ topicName }) => topicName === topic && topicName !== scheduleTopic)
       .flatMap(({ config }) => needsOfTopicConfig(config)),
     ...changedTopics.map(({ topicName }) => onTopic('ALTER_CONFIGS', topicName)),
   ]

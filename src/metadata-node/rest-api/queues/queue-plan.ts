@@ -48,7 +48,7 @@ import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schema
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
 import { configOf } from '../topics/update-topic.ts'
-import { checkSelection, needsCursor, startOf } from './subscription-plan.ts'
+import { checkSelection, checkWithoutTopic, needsCursor, startOf } from './subscription-plan.ts'
 
 /** The topic's config `dmq.retention.wait.for` takes no longer name. */
 const NAME_LENGTH_MAX = 200
@@ -81,9 +81,13 @@ export function planQueue(
 ): QueuePlan {
   const { name } = body
   const ownLog = image.topic(scheduleNameOf(name))
-  const { topic = topics.includes(name) ? name : (topics[0] ?? (ownLog?.config[QUEUE_TOPIC] || name)) } = body
-  checkNames(name, topic)
-  checkTopic(image, name, topic, topics)
+  const stored = topics.includes(name) ? name : (topics[0] ?? (ownLog?.config[QUEUE_TOPIC] || name))
+  // The log of a queue without a topic stands in for that, so its permissions guard the jobs.
+  const topic = body.topic === false ? scheduleNameOf(name) : (body.topic ?? stored)
+  const hasNoTopic = body.topic === false || (body.topic === undefined && stored === scheduleNameOf(name))
+  checkNames(name, hasNoTopic ? name : topic)
+  if (hasNoTopic) checkWithoutTopic(image, body, topics)
+  else checkTopic(image, name, topic, topics)
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
   const prefix = letterPrefixOf(image)
   // Nobody can be reading a topic that does not exist.
@@ -122,6 +126,8 @@ export function planQueue(
       'INVALID_CONFIG',
       `the queue ${name} reads the topic ${topic}, and was not created as a direct queue. So it cannot be direct, or track its jobs. Create a new queue on that topic`,
     )
+  if (hasNoTopic && !subscribes)
+    throw new DmqError('INVALID_REQUEST', 'topic is false, which needs a new queue that is direct')
   if (subscribes && ownLog !== undefined && (ownLog.config[QUEUE_TOPIC] || name) !== topic)
     throw new DmqError(
       'TOPIC_ALREADY_EXISTS',
@@ -159,11 +165,14 @@ export function planQueue(
   if (letterTopic !== null)
     add(letterTopic, 1, { [TAKES_DEAD_LETTERS]: 'true', ...roomIn(letterTopic, LETTER_EXTRA_BYTES) })
   const isFurther = subscribes && topic !== name
-  add(topic, partitions, {
-    // Retention waits for one share group. A second queue on the topic does not take that from the first.
-    ...(!(subscribes && hasCursors) && { [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name }),
-    ...(isFurther ? ofTopic : given),
-  })
+  if (!hasNoTopic)
+    add(topic, partitions, {
+      // Retention waits for one share group. A second queue on the topic does not take that from the first.
+      ...(!(subscribes && hasCursors) && {
+        [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name,
+      }),
+      ...(isFurther ? ofTopic : given),
+    })
   const owner = subscribes ? name : topic
   const scheduleTopic = scheduleNameOf(owner)
   const schedule = image.topic(scheduleTopic)
@@ -252,6 +261,11 @@ function checkNames(name: string, topic: string): void {
 
 /** Senders and workers look for a queue in the topic of its name first, and a worker takes the jobs of only one topic. */
 function checkTopic(image: Image, name: string, topic: string, topics: readonly string[]): void {
+  if (topics.includes(scheduleNameOf(name)))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the queue ${name} has no topic, and cannot get ${topic}. Leave the topic out, or choose another name`,
+    )
   if (topics.includes(topic)) return
   const target = scheduleTargetOf(image.topic(topic) ?? { config: {} })
   if (target !== null)

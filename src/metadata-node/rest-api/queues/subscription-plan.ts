@@ -2,6 +2,9 @@
 
 import { DmqError } from '../../../shared/base/errors.ts'
 import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
 import { KEY_BY, WHERE } from '../../../shared/metadata/share-config.ts'
 import type { Start } from '../../../shared/metadata/subscriptions.ts'
 import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
@@ -21,6 +24,24 @@ export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): St
     'INVALID_REQUEST',
     `from is ${JSON.stringify(from)}${time === null ? '' : ', which lies ahead'}; expected earliest, latest, ${PAST_TIMES}`,
   )
+}
+
+/** `topics`: those that the queue has already. */
+export function checkWithoutTopic(image: Image, body: CreateQueueBody, topics: readonly string[]): void {
+  const { name } = body
+  requireSupport(image.cluster, QUEUES_SUBSCRIBE, 'a queue without a topic needs')
+  if (topics.length > 0 && !topics.includes(scheduleNameOf(name)))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `topic is false, but the queue ${name} takes its jobs from ${topics.join(', ')}. Leave the topic out, or choose another name`,
+    )
+  const ofTopic = { ...body, topicConfig: Object.keys(body.topicConfig ?? {}).length }
+  const field = (['from', 'where', 'keyBy', 'partitions', 'topicConfig'] as const).find(one => ofTopic[one])
+  if (field !== undefined)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `${field} is a setting of a topic, and the queue ${name} has none. Leave it out`,
+    )
 }
 
 export function checkSelection(config: Readonly<Record<string, string>>): void {

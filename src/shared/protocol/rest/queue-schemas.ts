@@ -23,10 +23,9 @@ export const CreateQueueBody = Type.Object(
   {
     name: Type.String({ ...Name, description: '1 to 200 of a-z A-Z 0-9 . _ -' }),
     topic: Type.Optional(
-      Type.String({
-        ...Name,
+      Type.Union([Name, Type.Literal(false)], {
         description:
-          'the topic whose records become its jobs. Left out: the one that the queue has, or else its name',
+          'the topic whose records become its jobs. false: none. Left out: the one that the queue has, or else its name',
       }),
     ),
     partitions: Type.Optional(
@@ -106,7 +105,7 @@ export type CreateQueueBody = Static<typeof CreateQueueBody>
 
 export const CreatedQueue = Type.Object({
   name: Type.String({ description: 'the name of the queue' }),
-  topic: Type.String({ description: 'the topic that holds its jobs' }),
+  topic: Type.String({ description: 'the topic that it reads, or its schedule if it has none' }),
   letterTopic: Nullable(
     Type.String({ description: 'the topic of its dead-letter queue; null: it has none' }),
   ),

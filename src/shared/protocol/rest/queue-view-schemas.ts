@@ -199,7 +199,9 @@ export const QueueRow = Type.Object({
   ofStatuses: Type.Optional(StatusCounts),
   subscription: Type.Optional(SubscriptionView),
   coordinator: Type.Integer({ description: 'the id of the broker that coordinates its share group' }),
-  topics: Type.Array(Type.String(), { description: 'the topics that hold its jobs' }),
+  topics: Type.Array(Type.String(), {
+    description: 'the topics that hold its jobs. For a queue without a topic it is its schedule',
+  }),
   isPaused: Type.Boolean({ description: 'true: workers get no jobs until the queue is resumed' }),
   isComplete: Type.Boolean({ description: 'false: a leader does not answer, so there may be more jobs' }),
   ...counts,
@@ -289,6 +291,7 @@ export const QueueView = Type.Object({
         areLimitsPinned: flag('true: creating the queue again changes none of its limits'),
         track: flag('true: every job is tracked, at the latest when a worker takes it'),
         direct: flag('true: the leader of its schedule hands out the jobs'),
+        topic: Type.Optional(Type.Literal(false, { description: 'it reads no topic' })),
         where: Type.Optional(Type.String({ description: 'only the events that match become jobs' })),
         keyBy: Type.Optional(
           Type.String({ description: 'the field of an event that is the key of its job' }),

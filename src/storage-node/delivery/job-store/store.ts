@@ -3,7 +3,7 @@ import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
+import { subscribedTopicOf, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -57,6 +57,7 @@ type Facts = {
   readonly version: number
   readonly queue: string
   readonly target: Topic | undefined
+  readonly source: Topic | undefined
   readonly rules: ShareRules
   readonly batchBytesMax: number
   readonly jobBytesMax: number
@@ -119,6 +120,7 @@ export class Store {
       version: image.version,
       queue,
       target: image.topic(topicOfQueue(image, queue)),
+      source: subscribedTopicOf(image, queue),
       rules: shareRulesOf(image.cluster, queue),
       batchBytesMax,
       jobBytesMax: jobBytesMaxOf(clusterView, queue),
@@ -134,6 +136,11 @@ export class Store {
 
   get target(): Topic | undefined {
     return this.#facts.target
+  }
+
+  /** The topic whose events become its jobs. */
+  get source(): Topic | undefined {
+    return this.#facts.source
   }
 
   get rules(): ShareRules {

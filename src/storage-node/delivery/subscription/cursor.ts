@@ -7,8 +7,13 @@ import type { TakeOver } from '../migration/old-records.ts'
 /** By partition. */
 type Offsets = readonly number[]
 
-/** It reads from `next` up to `ends`. */
-export type Replay = { readonly generation: number; readonly next: Offsets; readonly ends: Offsets }
+/** It reads from `next` up to `ends`. `gates`: as those of the cursor. */
+export type Replay = {
+  readonly generation: number
+  readonly next: Offsets
+  readonly ends: Offsets
+  readonly gates: readonly Offsets[]
+}
 /** It skips the matching events before `ends`, and those of the replays up to `generation`. */
 type Purge = { readonly filter: DeadFilter; readonly ends: Offsets; readonly generation: number }
 
@@ -95,6 +100,11 @@ export function inOtherTopic(
   return { ...after, next: known(after.next), epochs: known(after.epochs), lost: known(after.lost) }
 }
 
+/** For a cursor that begins. */
+export function withGates(cursor: Cursor, gates: readonly Offsets[]): Cursor {
+  return tidied({ ...cursor, gates })
+}
+
 /** `ends`: of the partitions that it knows. Null: no order has to be kept. */
 export function grown(cursor: Cursor, partitions: number, ends: Offsets | null): Cursor {
   assert(partitions > cursor.next.length, 'a topic only gets more partitions')
@@ -129,7 +139,7 @@ export function cut(cursor: Cursor, partition: number, offset: number, epoch: nu
     lastGeneration: Math.max(generation, cursor.lastGeneration),
     gates: cursor.gates.map(limited),
     purges: cursor.purges.map(one => ({ ...one, ends: limited(one.ends) })),
-    replays: cursor.replays.map(one => ({ ...one, ends: limited(one.ends) })),
+    replays: cursor.replays.map(one => ({ ...one, ends: limited(one.ends), gates: one.gates.map(limited) })),
     takeOver: takeOver && { ...takeOver, met: limited(takeOver.met), ends: limited(takeOver.ends) },
   })
 }
@@ -139,15 +149,13 @@ export function rangeOf(
   cursor: Cursor,
   { partition, replay }: Lane,
 ): { readonly next: number; readonly end: number } | null {
-  if (replay === null) {
-    const [gate] = cursor.gates
-    return {
-      next: cursor.next[partition]!,
-      end: gate === undefined ? Number.POSITIVE_INFINITY : (gate[partition] ?? 0),
-    }
+  const own = replay === null ? cursor : cursor.replays.find(({ generation }) => generation === replay)
+  if (own === undefined) return null
+  const ends = own.gates[0] ?? ('ends' in own ? own.ends : null)
+  return {
+    next: own.next[partition] ?? 0,
+    end: ends === null ? Number.POSITIVE_INFINITY : (ends[partition] ?? 0),
   }
-  const own = cursor.replays.find(({ generation }) => generation === replay)
-  return own === undefined ? null : { next: own.next[partition] ?? 0, end: own.ends[partition] ?? 0 }
 }
 
 /** Returns the lanes of the cursor, or of its first replay, that may have something to read. */
@@ -201,10 +209,21 @@ export function purgesOf(cursor: Cursor, { partition, replay }: Lane, offset: nu
 }
 
 /** A replay ends at the cursor: the later events get their first jobs anyway. */
-export function replayOf(cursor: Cursor, from: Offsets, to: Offsets, now: number): Replay {
+export function replayOf(
+  cursor: Cursor,
+  from: Offsets,
+  to: Offsets,
+  now: number,
+  gates: readonly Offsets[] = [],
+): Replay {
   const ends = cursor.next.map((next, i) => Math.min(next, to[i] ?? next))
   const next = ends.map((end, i) => Math.min(end, from[i] ?? end))
-  return { generation: nextGeneration(cursor, now), next, ends }
+  return {
+    generation: nextGeneration(cursor, now),
+    next,
+    ends,
+    gates: gates.map(gate => gate.map((one, i) => Math.min(one, ends[i] ?? 0))),
+  }
 }
 
 export function withReplay(cursor: Cursor, replay: Replay, id: string): Cursor {
@@ -253,7 +272,9 @@ export function isBefore({ next }: Pick<Cursor, 'next'>, ends: Offsets = []): bo
 
 /** Drops what the cursor has passed. */
 function tidied(cursor: Cursor): Cursor {
-  const replays = cursor.replays.filter(one => isBefore(one, one.ends))
+  const replays = cursor.replays
+    .filter(one => isBefore(one, one.ends))
+    .map(one => ({ ...one, gates: one.gates.filter(gate => isBefore(one, gate)) }))
   const purges = cursor.purges.filter(
     ({ ends, generation }) => isBefore(cursor, ends) || replays.some(one => one.generation <= generation),
   )

@@ -10,6 +10,7 @@ import type { ReplayBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Store } from '../job-store/store.ts'
 import { type Cursor, isBefore, leftOf, purged, replayOf, sumOf, withReplay } from './cursor.ts'
+import { pastGatesOf } from './past-gates.ts'
 import type { Subscription } from './subscription.ts'
 
 const REPLAYS_MAX = 10
@@ -87,9 +88,10 @@ export async function replay(subscription: Subscription, body: ReplayBody): Prom
   )
     throw new DmqError('INVALID_REQUEST', `from is ${body.from}, which is later than to, ${body.to}`)
 
+  const gates = store.rules.isOrdered ? await pastGatesOf(topics, topic) : []
   let events = 0
   await change(subscription, topic, latest => {
-    const wanted = replayOf(latest, from, to, now)
+    const wanted = replayOf(latest, from, to, now, gates)
     const known = latest.requests.find(({ id }) => id === body.requestId)
     events = known?.events ?? sumOf(leftOf([wanted], wanted.next.length))
     if (known !== undefined || body.dryRun || events === 0) return latest

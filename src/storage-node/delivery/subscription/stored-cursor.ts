@@ -6,7 +6,8 @@ import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
 import { beginTakeOver, endTakeOver } from '../migration/old-records.ts'
-import { type Cursor, grown, inOtherTopic, isBefore, started } from './cursor.ts'
+import { type Cursor, grown, inOtherTopic, isBefore, started, withGates } from './cursor.ts'
+import { pastGatesOf } from './past-gates.ts'
 import type { TopicBarriers } from './topic-barriers.ts'
 import type { Topics } from './topics.ts'
 
@@ -32,7 +33,7 @@ export class StoredCursor {
   /** Resolves with the cursor if it is that of this queue in this topic, or in its original. */
   async known(): Promise<Cursor | null> {
     await this.#load()
-    const { rules, target } = this.#store
+    const { rules, source: target } = this.#store
     const cursor = this.#cursor
     if (cursor === undefined || cursor.from !== rules.subscription?.from || target === undefined) return null
     return cursor.topicId === target.id || target.config[COPY_OF] ? cursor : null
@@ -64,7 +65,7 @@ export class StoredCursor {
     await this.#load()
     const store = this.#store
     for (;;) {
-      const { target: topic, rules } = store
+      const { source: topic, rules } = store
       if (rules.subscription === null || topic === undefined || topic.config[COPY_OF]) return null
       if (!supports(store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE)) return null
       const before = this.#cursor
@@ -85,8 +86,13 @@ export class StoredCursor {
     const partitions = topic.rows.length
     if (cursor?.from !== from) {
       const start = startIn(from)
-      if (start !== 'shareGroup')
-        return started(cursor, from, source, await this.#offsetsOf(start, topic), schedule.now)
+      if (start !== 'shareGroup') {
+        const begun = started(cursor, from, source, await this.#offsetsOf(start, topic), schedule.now)
+        return withGates(
+          begun,
+          rules.isOrdered && start !== 'latest' ? await pastGatesOf(this.#topics, topic) : [],
+        )
+      }
       const { next, takeOver } = await beginTakeOver(this.#store, topic)
       return { ...started(cursor, from, source, next, schedule.now), takeOver }
     }
@@ -133,7 +139,7 @@ export class StoredCursor {
     requireSupport(this.#store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE, 'events as jobs need')
     throw new DmqError(
       'INVALID_TOPIC',
-      `the topic of ${this.#store.queue} is deleted, or is still being copied`,
+      `${this.#store.queue} has no topic, or its topic is deleted or is still being copied`,
     )
   }
 }

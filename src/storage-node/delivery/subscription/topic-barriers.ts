@@ -50,8 +50,8 @@ export class TopicBarriers {
   }
 
   get #isOrdered(): boolean {
-    const { rules, target } = this.#store
-    return rules.isDirect && rules.isOrdered && target !== undefined
+    const { rules, source } = this.#store
+    return rules.isOrdered && source !== undefined
   }
 
   #rows(): Row[] {

@@ -19,6 +19,8 @@ export type Topics = {
   decode(topic: string, events: readonly Event[], paths: readonly Path[]): Promise<DecodedValue[]>
   /** `committed`: the end without open transactions. A number: the first record that reaches this time, or else that end. */
   offsetsAt(topic: Topic, place: 'start' | 'committed' | 'end' | number): Promise<number[]>
+  /** Resolves with the time of the first record of each partition. Null: it has none. */
+  firstTimes(topic: Topic): Promise<(number | null)[]>
   /** -1: the group has committed nothing there. */
   committedBy(group: string, topic: Topic): Promise<number[]>
 }

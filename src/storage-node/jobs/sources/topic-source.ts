@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
+import { hasNoTopic, hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -38,7 +38,7 @@ import {
 } from '../source.ts'
 import type { LetterSource } from './letter-source.ts'
 import { changeAt, positionOf } from './positions.ts'
-import { asUnread } from './unread-events.ts'
+import { asUnread, withoutEvents } from './unread-events.ts'
 
 /** The leader of a partition looks up no more records for one request. */
 const PAGE_MAX = 500
@@ -85,7 +85,10 @@ export class TopicSource implements JobSource {
     const { isSubscribed } = this
     const next = isSubscribed ? [...(cursor?.next ?? [])] : undefined
     const facts = await this.#records.jobs.queues.describeTopics(this.#topics.queue, next)
-    const partitions = isSubscribed ? facts.partitions.map(one => asUnread(one, cursor)) : facts.partitions
+    const hasNone = hasNoTopic(this.#records.broker.clusterView.image, this.#topics.queue)
+    const partitions = facts.partitions.map(one =>
+      hasNone ? withoutEvents(one) : isSubscribed ? asUnread(one, cursor) : one,
+    )
     return { ...facts, partitions, phases: phasesOfRecords(partitions) }
   }
 

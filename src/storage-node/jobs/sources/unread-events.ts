@@ -3,9 +3,12 @@ import type { QueuePartition } from '../../../shared/protocol/rest/queue-view-sc
 
 /** Returns a partition of a subscription, from what its leader has counted behind the cursor. Without a cursor nothing is known of it. */
 export function asUnread(counted: QueuePartition, cursor: CursorFacts | undefined): QueuePartition {
-  const none = { ...counted, available: 0, unread: 0, lag: 0 }
-  if (cursor === undefined) return { ...none, start: null, end: null, deleted: 0, oldestAvailableMs: 0 }
+  if (cursor === undefined) return { ...withoutEvents(counted), start: null, end: null }
   const { partition, available, deleted } = counted
   const unread = available + (cursor.replaying[partition] ?? 0)
-  return { ...none, unread, lag: unread, deleted: deleted + (cursor.lost[partition] ?? 0) }
+  return { ...counted, available: 0, unread, lag: unread, deleted: deleted + (cursor.lost[partition] ?? 0) }
+}
+
+export function withoutEvents(counted: QueuePartition): QueuePartition {
+  return { ...counted, available: 0, unread: 0, lag: 0, deleted: 0, oldestAvailableMs: 0 }
 }

@@ -1,3 +1,4 @@
+import { subscribedTopicOf } from '../../../shared/metadata/subscriptions.ts'
 import { listGroups } from '../../../shared/protocol/kafka/apis/list-groups.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { onCluster, onGroup } from '../../../shared/security/acl.ts'
@@ -17,11 +18,16 @@ const guard: Guard<typeof listGroups> = async (request, { access, handle }) => {
 export const handleListGroups = handler(
   listGroups,
   guard,
-  async ({ groups }, { statesFilter, typesFilter }) => {
+  async ({ groups, broker }, { statesFilter, typesFilter }) => {
     const shards = await groups.shards()
     if (shards === null)
       return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.COORDINATOR_LOAD_IN_PROGRESS, groups: [] }
 
+    const isWanted = (filter: readonly string[], value: string): boolean =>
+      filter.length === 0 || filter.some(each => each.trim().toLowerCase() === value.toLowerCase())
+    // Whoever asks only for consumer groups gets the queues with a cursor among them. A backup asks for all, and needs them as what they are.
+    const isAsConsumer = (groupId: string): boolean =>
+      !isWanted(typesFilter, 'share') && subscribedTopicOf(broker.clusterView.image, groupId) !== undefined
     const all = shards.flatMap(shard => [
       ...Array.from(shard.groups, kept => {
         const { type: groupType, state: groupState, protocolType } = groups.view(kept)
@@ -29,14 +35,13 @@ export const handleListGroups = handler(
       }),
       ...Array.from(shard.shares.groups, ({ id: groupId, state: groupState }) => ({
         groupId,
-        protocolType: 'share',
         groupState,
-        groupType: 'share',
+        ...(isAsConsumer(groupId)
+          ? { protocolType: 'consumer', groupType: 'classic' }
+          : { protocolType: 'share', groupType: 'share' }),
       })),
     ])
 
-    const isWanted = (filter: readonly string[], value: string): boolean =>
-      filter.length === 0 || filter.some(each => each.trim().toLowerCase() === value.toLowerCase())
     const wanted = all.filter(
       ({ groupState, groupType }) => isWanted(statesFilter, groupState) && isWanted(typesFilter, groupType),
     )

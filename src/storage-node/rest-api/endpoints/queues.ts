@@ -2,7 +2,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { startIn } from '../../../shared/metadata/subscriptions.ts'
+import { startIn, subscribedTopicOf } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
@@ -27,7 +27,7 @@ export const handleOpenQueue = storageEndpoint(routes.openQueue, async (context,
   const queue = groupIn(call)
   const { isNew } = await context.jobs.queues.open(queue, call.body)
   const { image } = context.node
-  const topic = image.topic(call.body.topic ?? '')
+  const topic = call.body.topic === undefined ? undefined : subscribedTopicOf(image, queue)
   const schedule = directScheduleOf(image, queue)
   const from = startIn(shareRulesOf(image.cluster, queue).subscription?.from ?? '')
   // An event that is written after the response must lie behind `latest`.

@@ -2,6 +2,7 @@
 
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { batchWith } from '../../../shared/protocol/kafka/records.ts'
 import { PREFER_DIRECT } from '../../../shared/protocol/rest/job-limits.ts'
@@ -22,7 +23,9 @@ export function refuseIfDirect(
   if (headers.prefer !== PREFER_DIRECT) return
   const queue = scheduleTargetOf(image.topic(topic) ?? { config: {} }) ?? topic
   const schedule = directScheduleOf(image, queue)
-  if (schedule !== null && security.accessOf(caller).sees(onTopic('WRITE', schedule.name)))
+  // A topic with the name of the queue may be that of somebody else.
+  const isOther = topicOfQueue(image, queue) !== queue
+  if (schedule !== null && (isOther || security.accessOf(caller).sees(onTopic('WRITE', schedule.name))))
     throw new DmqError(
       'QUEUE_IS_DIRECT',
       `${queue} is a direct queue. Nothing was written: add the jobs as tracked ones`,
@@ -36,7 +39,7 @@ export function schemaFaultsOf(
   changes: readonly Change[],
 ): Promise<Record<string, ChangeError>> | null {
   const { image } = context.node
-  const topic = image.topic(queue)
+  const topic = topicOfQueue(image, queue) === queue ? image.topic(queue) : undefined
   if (topic === undefined || !validatesSchemas(topic.config) || directScheduleOf(image, queue) === null)
     return null
   const records = changes.map(({ add, update }) => ({

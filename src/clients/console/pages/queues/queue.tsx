@@ -88,7 +88,9 @@ export function QueuePage({
             of={{
               State: <QueueMark queue={queue} />,
               Workers: <a href={href(['queues', name, 'workers'])}>{count(queue.workers.length)}</a>,
-              ...(queue.unread !== undefined && { 'Unread events': count(queue.unread) }),
+              ...(queue.settings?.topic === false
+                ? { Topic: 'none' }
+                : queue.unread !== undefined && { 'Unread events': count(queue.unread) }),
               ...(queue.settings?.where && { Where: printable(queue.settings.where) }),
               ...(queue.settings?.keyBy && { 'Key by': printable(queue.settings.keyBy) }),
               ...(queue.available > 0 && { 'Oldest available': span(queue.oldestAvailableMs) }),
@@ -151,7 +153,9 @@ function Tab({ queue, tab, rights }: OfQueue & { readonly tab: string; readonly 
   )
 }
 
-function Partitions({ queue: { partitions, settings, isBullmq } }: OfQueue): VNode {
+function Partitions({ queue }: OfQueue): VNode {
+  const { settings, isBullmq } = queue
+  const partitions = settings?.topic === false ? [] : queue.partitions
   const skip = useSkip()
   return (
     <>
