@@ -36,7 +36,7 @@ describe('the cost of jobs', () => {
   test('a value is written once, through locks, progress, a retry and the end', async () => {
     const queue = await directQueueIn(shared.scene, 'once', { backoff: 'off' })
     await queue.change([{ add: { id: 'a', value: 'x'.repeat(200_000) } }])
-    for (const outcome of ['retry', 'completed'] as const) {
+    for (const outcome of ['retried', 'completed'] as const) {
       const { lock } = (await shared.scene.take('once', 1))[0]!.status!
       await queue.change([{ update: { id: 'a', lock: lock!, progress: '1' } }])
       await queue.change([{ end: { id: 'a', lock: lock!, outcome } }])
