@@ -67,7 +67,7 @@ export const PARTS: readonly Part[] = [
     about:
       "foreign clients and serializers, Kafka's own tools, and the same requests to Apache Kafka and to DMQ",
     install: '.ci/clients debian python kaskade go javascript kafka schemas promtool',
-    steps: [suite('outside', ['compat', 'kafka', 'queues', 'schemas']), npm('referee', '--seed 1')],
+    steps: [suite('outside', ['compat', 'kafka', 'queues', 'schemas', 'soak']), npm('referee', '--seed 1')],
   },
   {
     name: 'libraries',

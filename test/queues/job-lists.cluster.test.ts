@@ -11,7 +11,7 @@ import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queu
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
-import { Store } from '../../src/storage-node/delivery/job-store/store.ts'
+import { ScheduleLeader } from '../../src/storage-node/delivery/schedule/schedule-leader.ts'
 import { DeadLetters } from '../../src/storage-node/delivery/shares/dead-letters.ts'
 import { RecordReader } from '../../src/storage-node/delivery/shares/record-reader.ts'
 import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
@@ -369,9 +369,12 @@ describe('the list of all jobs', () => {
     await add({ id: 'a', delayMs: HOUR_MS }, { id: 'b', delayMs: HOUR_MS })
     await shared.scene.bounce(1, ['polled', 'polled.scheduled'])
     const first = await list({ state: 'scheduled' })
-    const reads = t.mock.method(Store.prototype, 'recordAt')
+    const reads = t.mock.method(ScheduleLeader.prototype, 'recordAt')
     assert.deepEqual([idsOf(first), await list({ state: 'scheduled' })], [['a', 'b'], first])
-    assert.equal(reads.mock.calls.filter(call => (call.this as Store).queue === 'polled').length, 0)
+    assert.equal(
+      reads.mock.calls.filter(call => (call.this as ScheduleLeader).targetName === 'polled').length,
+      0,
+    )
   })
 
   test('a dead job that is removed while a redrive holds its dead letter is found no more', async t => {

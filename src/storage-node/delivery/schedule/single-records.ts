@@ -120,7 +120,8 @@ export class SingleRecords {
 
     const { batches } = placed
     const at = this.#indexFrom(offset)
-    const [before, behind] = [this.#stretches[at - 1], this.#stretches[at]]
+    const before = this.#stretches[at - 1]
+    const behind = this.#stretches[at]
     const isNew = (batch: Buffer | undefined): boolean =>
       batch !== undefined &&
       isSliceable(batch) &&

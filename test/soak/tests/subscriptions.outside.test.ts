@@ -1,8 +1,8 @@
 import { test } from 'node:test'
-import { registerUploads } from '../harness/avro-events.ts'
-import { unlessInstalled } from '../harness/installed.ts'
-import { NODE_SERIALIZERS, requireClient } from '../harness/schema-clients.ts'
-import { assertOneJobForEachEvent } from '../soak/subscriptions.ts'
+import { registerUploads } from '../../harness/avro-events.ts'
+import { unlessInstalled } from '../../harness/installed.ts'
+import { NODE_SERIALIZERS, requireClient } from '../../harness/schema-clients.ts'
+import { assertOneJobForEachEvent } from '../subscriptions.ts'
 
 test(
   "each committed event of Confluent's Avro serializer is one job of each queue",
