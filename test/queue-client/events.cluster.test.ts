@@ -316,6 +316,27 @@ test('a queue that has read further than its restored topic goes back to the end
   assert.equal(new Set(jobs.map(({ runId }) => runId)).size, jobs.length)
 })
 
+test('a job that was sent behind unread events of its key stays behind them in a restore', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'dmq-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const { cluster } = scene
+  const queue = await create('behind', { order: 'key' })
+  const events = numbers(READY_MAX + 600).map(n => ({ key: `${n}`, value: `${n}` }))
+  await cluster.produce('behind', ...events)
+  const { key } = events.at(-1)!
+  await queue.send('sent', { key })
+  for (const args of [
+    ['--from', `kafka://${cluster.brokers[0]}`, '--to', folder],
+    ['--from', folder, '--to', cluster.restUrl, '--rename', 'behind=restored', '--finish'],
+  ])
+    assert.equal((await dmq('copy', '--topic', 'behind', ...args)).code, 0)
+  const jobs = await drain(scene.connect().queue('restored'))
+  assert.deepEqual(
+    jobs.filter(job => job.key === key).map(({ value }) => value),
+    [Number(key), 'sent'],
+  )
+})
+
 test("Kafka's clients cannot delete a queue as a group, which would leave its cursor", async t => {
   await create('undeleted')
   const admin = clientOf(scene.cluster.brokers).admin()
@@ -344,7 +365,7 @@ test('a queue without a topic has only what is sent to it, also beside a topic w
     assert.match((await failureOf(own.publish(1))).message, /has no topic/)
   assert.match((await failureOf(queue.replay({ from: '1h' }))).message, /has no topic/)
   assert.match((await failureOf(create('alone', { topic: 'alone' }))).message, /has no topic/)
-  assert.match((await failureOf(create('other', { topic: false, keyBy: 'a' }))).message, /^keyBy is/)
+  assert.match((await failureOf(create('keyed', { topic: false, keyBy: 'a' }))).message, /^keyBy is/)
   await create('alone', { attempts: 3 })
   await queue.send(4)
   assert.equal(await queue.purge(), 1)
@@ -356,16 +377,16 @@ test('a queue without a topic is backed up by its name, and restored beside itse
   const folder = mkdtempSync(join(tmpdir(), 'dmq-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const { cluster } = scene
-  assert.equal((await dmq('queue', 'create', 'kept', '--no-topic', '--attempts', '7')).err, '')
-  await scene.connect().queue('kept').send(1)
+  assert.equal((await dmq('queue', 'create', 'solo', '--no-topic', '--attempts', '7')).err, '')
+  await scene.connect().queue('solo').send(1)
   for (const args of [
     ['--from', `kafka://${cluster.brokers[0]}`, '--to', folder],
-    ['--from', folder, '--to', cluster.restUrl, '--rename', 'kept=again', '--finish'],
+    ['--from', folder, '--to', cluster.restUrl, '--rename', 'solo=again', '--finish'],
   ]) {
-    const { code, out, err } = await dmq('copy', '--topic', 'kept', ...args)
+    const { code, out, err } = await dmq('copy', '--topic', 'solo', ...args)
     assert.equal(code, 0, out + err)
   }
-  for (const name of ['again', 'kept']) {
+  for (const name of ['again', 'solo']) {
     assert.deepEqual(await valuesOf(scene.connect().queue(name)), [1])
     const { settings } = JSON.parse((await dmq('queue', 'describe', name, '--json')).out)
     assert.partialDeepStrictEqual(settings, { topic: false, attempts: 7 })
@@ -387,13 +408,19 @@ test('the events of a key keep their order across partitions that were added bef
     await scene.cluster.produce('grown', ...eventsAt(now - 2_000, 0).slice(100 * n, 100 * n + 100))
   await dmq('topic', 'alter', 'grown', '--partitions', '2')
   await scene.cluster.produce('grown', ...eventsAt(now - 1_000, 1).reverse())
+  await dmq('topic', 'alter', 'grown', '--partitions', '3')
+  // The keys of the second partition move to the first.
+  await scene.cluster.produce('grown', { ...eventsAt(now - 500, 2)[0]!, key: 'other' })
+  await scene.cluster.produce('grown', ...eventsAt(now - 500, 0).map(one => ({ ...one, value: '2' })))
   const queue = await create('grown', { order: 'key' })
+  await queue.send(0, { key: 'other' })
   for (const isReplay of [false, true]) {
     if (isReplay) await queue.replay({ from: 'earliest' })
-    const byKey = Map.groupBy(await drain(queue), ({ key }) => key)
+    const jobs = (await drain(queue)).filter(({ key }) => key !== 'other')
+    const byKey = Map.groupBy(jobs, ({ key }) => key)
     assert.deepEqual(
       new Set(byKey.values().map(jobs => jobs.map(({ value }) => value).join())),
-      new Set(['0,1']),
+      new Set(['0,1,2']),
     )
   }
 })

@@ -114,6 +114,36 @@ describe('a queue that takes over from its share group', () => {
     assert.equal((await queue.read({ ids: ['0-1'] })).jobs[0]!.failures.at(-1)!.reason, 'broken')
   })
 
+  for (const limit of ['maxRunning', 'maxRunningPerKey'])
+    test(`a job that runs counts towards ${limit}, and an operator is told what the queue waits for`, async () => {
+      const { scene } = shared
+      const queue = await plainQueue(limit, { [limit]: 1 })
+      await queue.send([{ key: 'k', value: 'running' }])
+      const running = await scene.take(limit, 1)
+      await queue.begin()
+      await queue.change([{ add: { key: 'k', value: 'sent' } }])
+      assert.deepEqual(await scene.receive(limit), [])
+      const { findings } = await scene.write('GET', `/explain/queues/${limit}`)
+      assert.match(JSON.stringify(findings), /is taking over the jobs that are in its topic/)
+      await scene.accept(limit, running)
+      assert.deepEqual(await queue.run(1), ['sent'])
+    })
+
+  test('a filter drops no job that was sent before', async () => {
+    const { scene } = shared
+    const queue = await plainQueue('filtered')
+    await queue.send(['no JSON', '{"n":1}'])
+    await scene.schedule('filtered', 'delayed', HOUR_MS)
+    const filter = () => scene.known(scene.create({ name: 'filtered', direct: true, where: 'n = 2' }))
+    await assert.rejects(filter(), /where could drop the delayed jobs/)
+    await scene.advance(HOUR_MS)
+    await scene.arrived('filtered', 3)
+    await until('none is delayed', async () => (await scene.describe('filtered')).schedule!.count === 0)
+    await queue.change([{ add: { value: 'tracked', delayMs: 100 * HOUR_MS } }])
+    await filter()
+    assert.deepEqual(await queue.run(3), ['no JSON', '{"n":1}', 'delayed'])
+  })
+
   test('tracked jobs run once, whether a worker or the cursor comes to them first', async t => {
     const { scene } = shared
     const queue = await plainQueue('tracked', { track: true })
@@ -239,6 +269,7 @@ describe('a queue that takes over from its share group', () => {
     const { scene } = shared
     const queue = await plainQueue('stays')
     await queue.begin()
+    await queue.ended()
     await assert.rejects(scene.create({ name: 'stays', direct: false }), /stays one.*publish/)
     await scene.known(scene.create({ name: 'stays', where: 'n = 2' }))
     await queue.send(['{"n":1}', '{"n":2}'])

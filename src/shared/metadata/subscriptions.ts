@@ -29,6 +29,11 @@ export function startIn(from: string): Start {
   return kind === 'time' ? { time: Number(rest) } : { group: rest }
 }
 
+/** True if the queue has had plain jobs until it got this {@link FROM}. */
+export function isSwitched(from: string): boolean {
+  return from !== '' && startIn(from) === 'shareGroup'
+}
+
 export function hasSubscription({ cluster }: Pick<Image, 'cluster'>, queue: string): boolean {
   return shareRulesOf(cluster, queue).subscription !== null
 }

@@ -4,7 +4,7 @@ import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import { QUEUES_SUBSCRIBE, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
-import { hasSubscription, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
+import { hasSubscription, subscribedTopicOf, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
 import type { FoundJob, OldestJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
@@ -55,6 +55,7 @@ export function explainQueue(
     ...stoppedSubscription(queue),
     ...deletedTopic(known),
     ...levelNotRaised(known),
+    ...takingOver(known),
   ]
   const findings = [
     ...queue.partitions
@@ -309,6 +310,17 @@ function levelNotRaised({ queue, image }: KnownQueue): Finding[] {
       remedy: 'start all nodes with this release, then run: dmq features upgrade',
     }),
   ]
+}
+
+/** Its leader answers, and cannot count its unread events yet. */
+function takingOver({ queue, image }: KnownQueue): Finding[] {
+  const hasCursor =
+    subscribedTopicOf(image, queue.name) !== undefined && supports(image.cluster, QUEUES_SUBSCRIBE)
+  if (!hasCursor || queue.tracked === undefined || queue.subscription !== undefined) return []
+  const what = `the queue ${shownName(queue)} is taking over the jobs that are in its topic, and no count or list has those yet`
+  const remedy =
+    'it goes on by itself when the jobs that run there have ended, and all partitions have leaders'
+  return [finding('SUBSCRIPTION_STOPPED', what, { remedy })]
 }
 
 function deletedTopic({ queue, image }: KnownQueue): Finding[] {

@@ -4,7 +4,15 @@ import { Answer } from '../../../shared/http/answer.ts'
 import { requireSupport, SERVED_FROM } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../../shared/metadata/internal-topics.ts'
-import { DIRECT, FROM, OF_BULLMQ, retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import {
+  DIRECT,
+  FROM,
+  OF_BULLMQ,
+  retryMsOf,
+  shareRulesOf,
+  WHERE,
+} from '../../../shared/metadata/share-config.ts'
+import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import { QUEUE_TOPIC } from '../../../shared/metadata/topic-config.ts'
 import { needsOfTopicConfig } from '../../../shared/protocol/rest/needs.ts'
 import type {
@@ -80,6 +88,7 @@ async function create(
     await requireOffsets(context, caller, from.group, plan.topic)
   await carryOut(context, name, plan, null)
   if (plan.groupConfig[DIRECT] === 'true' && topicsBefore.length > 0) await requireNoConsumers(context, name)
+  if (plan.groupConfig[WHERE] && topicsBefore.length > 0) await requireNoDelayedJobs(context, name, plan)
   const { isNew } = await open(context, name, { version: metadata.image.version })
   await carryOut(context, name, plan, write)
 
@@ -104,6 +113,23 @@ async function requireOffsets(context: Context, caller: Caller, group: string, t
     'INVALID_REQUEST',
     `from names the consumer group ${JSON.stringify(group)}, which ${known === null ? 'does not exist' : `has committed no offsets in ${topic}`}. dmq group list shows the groups`,
   )
+}
+
+/** The delayed jobs of a plain queue are records of its topic, which a filter would take for events. */
+async function requireNoDelayedJobs(
+  context: Context,
+  name: string,
+  { groupConfig }: QueuePlan,
+): Promise<void> {
+  const from = groupConfig[FROM] ?? shareRulesOf(context.metadata.image.cluster, name).subscription?.from
+  if (!isSwitched(from ?? '')) return
+  const { schedule, tracked, ofStatuses } = await queueOf(context, name)
+  const withStatus = (tracked?.delayed ?? 0) - (ofStatuses?.retrying ?? 0)
+  if (schedule?.count !== withStatus)
+    throw new DmqError(
+      'INVALID_CONFIG',
+      `where could drop the delayed jobs that ${name} has from when it was not direct. Leave it out until those have run`,
+    )
 }
 
 async function requireNoConsumers(context: Context, name: string): Promise<void> {

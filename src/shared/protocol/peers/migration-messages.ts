@@ -27,6 +27,7 @@ export const listOldRecords = binaryMessage({
       struct({
         next: i64,
         end: i64,
+        running: i32,
         removed: list(i64),
         listedEnd: i64,
         records: list(

@@ -108,7 +108,9 @@ export class Assigner {
 
   /** `more`: how many more jobs run than the table says. */
   allowance(state: DirectState, more = 0): Allowance {
-    const { store, locks } = this.#parts
+    const { store, locks, subscription } = this.#parts
+    const { runningMax, runningPerKey } = store.rules
+    if (runningMax + runningPerKey > 0 && subscription.mayRunOnTopic) return { jobs: 0 }
     const running = store.table.count('active') + more + locks.droppedCount
     return allowanceAt(store.rules, state, running, store.schedule.now)
   }

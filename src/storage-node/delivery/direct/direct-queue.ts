@@ -73,12 +73,9 @@ export class DirectQueue {
       await hashOldKeys(store)
       void this.#assigning.run()
     })
-    const barriers = new TopicBarriers(
-      store,
-      async () => (await this.subscription.cursor.known())?.next ?? null,
-    )
+    const barriers = new TopicBarriers(store, () => this.subscription.cursor.withAllGates())
     this.barriers = barriers
-    this.subscription = new Subscription(store, barriers, parts)
+    this.subscription = new Subscription(store, barriers, parts, () => this.rulesChanged())
     this.#assigner = new Assigner({
       store,
       locks: this.locks,

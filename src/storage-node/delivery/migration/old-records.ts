@@ -2,7 +2,7 @@
 // finished, and passes over those that it has. The group is only read until the cursor is behind all *old records*: those that the
 // topic had at that moment. So each of them becomes one job, by the same commits as any event.
 
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
@@ -100,6 +100,12 @@ export async function oldRecordsAt(
   const results = await ask(store, topic, open, { max, forgets: false })
   const answers = new Map(open.map(([partition], i) => [partition, results[i]!]))
   return new OldRecords(takeOver, answers, takenInBy(await intakeRowOf(store)))
+}
+
+/** Resolves with false once no worker holds an old record. None gets one again. */
+export async function runsOnTopic(store: Store, topic: Topic): Promise<boolean> {
+  const all = await askAll(store, topic, { max: 0, forgets: false }).catch(nullIfRefused)
+  return all?.some(({ running }) => running > 0) ?? true
 }
 
 /** Frees what only the take-over has needed. The cursor must be committed behind all old records. */

@@ -17,6 +17,8 @@ export type Selection = {
   readonly keyBy: Path | null
 }
 
+export const NO_SELECTION: Selection = { matches: null, paths: [], keyBy: null }
+
 /** `fault`: the job is dead from the start, for this reason. */
 export type EventJob = Pick<Event, 'key' | 'value' | 'headers'> &
   Pick<Status, 'undecoded'> & { readonly fault?: string }

@@ -22,9 +22,9 @@ export async function skipUnread(
   subscription: Subscription,
   filter: DeadFilter | undefined,
 ): Promise<number> {
-  const { store, cursor, topics, barriers } = subscription
+  const { store, cursor, topics } = subscription
   requireSupport(store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE, 'to purge unread events needs')
-  const topic = await cursor.follow(barriers)
+  const topic = await cursor.follow()
   if (topic === null) return 0
   if (isBefore(cursor.latest, cursor.latest.takeOver?.met))
     throw new DmqError(
@@ -73,9 +73,9 @@ async function countBetween(
 
 /** Resolves with the number of offsets that are read again. */
 export async function replay(subscription: Subscription, body: ReplayBody): Promise<number> {
-  const { store, cursor, topics, barriers } = subscription
+  const { store, cursor, topics } = subscription
   const { now } = store.schedule
-  const topic = await cursor.require(barriers)
+  const topic = await cursor.require()
   const firsts = await topics.offsetsAt(topic, 'start')
   const from = (await offsetsOf(subscription, topic, 'from', body.from)).map((one, i) =>
     Math.max(one, firsts[i]!),

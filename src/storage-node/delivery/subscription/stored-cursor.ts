@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { QUEUES_SUBSCRIBE, requireSupport, supports } from '../../../shared/metadata/features.ts'
 import { lineageOf, restoredEndsOf, type Start, startIn } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -8,7 +8,6 @@ import type { OpenTransaction } from '../job-store/transaction.ts'
 import { beginTakeOver, endTakeOver } from '../migration/old-records.ts'
 import { type Cursor, grown, inOtherTopic, isBefore, started, withGates } from './cursor.ts'
 import { pastGatesOf } from './past-gates.ts'
-import type { TopicBarriers } from './topic-barriers.ts'
 import type { Topics } from './topics.ts'
 
 const ROW = { list: 'counters', sortKey: 4 } as const
@@ -39,6 +38,14 @@ export class StoredCursor {
     return cursor.topicId === target.id || target.config[COPY_OF] ? cursor : null
   }
 
+  /** The same, with a gate for the partitions that the topic has just got, if their leaders say where that lies. */
+  async withAllGates(): Promise<Cursor | null> {
+    const cursor = await this.known()
+    if (cursor === null || cursor.next.length >= (this.#store.source?.rows.length ?? 0)) return cursor
+    await this.follow().catch(nullIfRefused)
+    return this.known()
+  }
+
   async #load(): Promise<void> {
     if (this.#isLoaded) return
     const stored = await this.#store.valueAt<Cursor>(this.#store.rowOf('cursor'), 'cursor')
@@ -61,7 +68,7 @@ export class StoredCursor {
   }
 
   /** Makes the cursor fit the topic as it is now, and resolves with that. Null: there is nothing to read, it is still being copied, or the level is not raised. */
-  async follow(barriers: TopicBarriers): Promise<Topic | null> {
+  async follow(): Promise<Topic | null> {
     await this.#load()
     const store = this.#store
     for (;;) {
@@ -69,39 +76,29 @@ export class StoredCursor {
       if (rules.subscription === null || topic === undefined || topic.config[COPY_OF]) return null
       if (!supports(store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE)) return null
       const before = this.#cursor
-      const after = await this.#fitted(before, topic, rules.subscription.from, barriers)
+      const after = await this.#fitted(before, topic, rules.subscription.from)
       if (after === before) return topic
       await store.writeMany(transaction => void (this.#cursor === before && this.put(transaction, after)))
     }
   }
 
-  async #fitted(
-    cursor: Cursor | undefined,
-    topic: Topic,
-    from: string,
-    barriers: TopicBarriers,
-  ): Promise<Cursor> {
+  async #fitted(cursor: Cursor | undefined, topic: Topic, from: string): Promise<Cursor> {
     const { rules, schedule } = this.#store
     const source = { topicId: topic.id, lineage: lineageOf(topic) }
     const partitions = topic.rows.length
     if (cursor?.from !== from) {
       const start = startIn(from)
-      if (start !== 'shareGroup') {
-        const begun = started(cursor, from, source, await this.#offsetsOf(start, topic), schedule.now)
-        return withGates(
-          begun,
-          rules.isOrdered && start !== 'latest' ? await pastGatesOf(this.#topics, topic) : [],
-        )
-      }
-      const { next, takeOver } = await beginTakeOver(this.#store, topic)
-      return { ...started(cursor, from, source, next, schedule.now), takeOver }
+      const { next, takeOver } =
+        start === 'shareGroup'
+          ? await beginTakeOver(this.#store, topic)
+          : { next: await this.#offsetsOf(start, topic), takeOver: undefined }
+      const gates = rules.isOrdered && start !== 'latest' ? await pastGatesOf(this.#topics, topic) : []
+      return withGates({ ...started(cursor, from, source, next, schedule.now), takeOver }, gates)
     }
     if (cursor.topicId !== topic.id)
       return inOtherTopic(cursor, source, partitions, restoredEndsOf(topic), schedule.now)
     if (partitions <= cursor.next.length) return cursor
     if (!rules.isOrdered) return grown(cursor, partitions, null)
-    // A later barrier numbers its records partition by partition, which could put a key's new events before its old ones.
-    await barriers.raise()
     const old = { ...topic, rows: topic.rows.slice(0, cursor.next.length) }
     return grown(cursor, partitions, await this.#topics.offsetsAt(old, 'end'))
   }
@@ -133,8 +130,8 @@ export class StoredCursor {
   }
 
   /** {@link follow} for a request, which is refused if there is nothing to read. */
-  async require(barriers: TopicBarriers): Promise<Topic> {
-    const topic = await this.follow(barriers)
+  async require(): Promise<Topic> {
+    const topic = await this.follow()
     if (topic !== null) return topic
     requireSupport(this.#store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE, 'events as jobs need')
     throw new DmqError(

@@ -1,6 +1,7 @@
 import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { levelOf } from '../../../shared/metadata/features.ts'
 import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts'
+import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { CommittedCursor, CursorFacts } from '../../../shared/protocol/peers/subscription-messages.ts'
@@ -12,7 +13,7 @@ import { carryOut, jobIn } from '../job-store/changes/steps.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
 import { wasSent } from '../migration/old-job.ts'
-import { type OldRecords, oldRecordsAt } from '../migration/old-records.ts'
+import { type OldRecords, oldRecordsAt, runsOnTopic } from '../migration/old-records.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { LOOK_MS, type Routine } from '../schedule/routine.ts'
 import { storeRetried } from './add-event.ts'
@@ -29,7 +30,7 @@ import {
   neededFrom,
   rangeOf,
 } from './cursor.ts'
-import { type EventJob, jobOf, type Selection, selectionOf } from './event-job.ts'
+import { type EventJob, jobOf, NO_SELECTION, type Selection, selectionOf } from './event-job.ts'
 import { FetchedEvents } from './fetched-events.ts'
 import { type Offered, takeEvents } from './round.ts'
 import { StoredCursor } from './stored-cursor.ts'
@@ -59,7 +60,10 @@ export class Subscription {
   readonly barriers: TopicBarriers
   readonly cursor: StoredCursor
   readonly #freeCapacity: SubscriptionParts['freeCapacity']
+  readonly #onFreeSlots: () => void
   readonly #routine: Routine
+  /** The `from` under which no job is known to run on the topic any more. */
+  #settledFrom = ''
   #fetched: FetchedEvents[] = []
   #fetchedFrom = ''
   #fetches = 0
@@ -72,7 +76,13 @@ export class Subscription {
   #selected: { readonly rules: SubscriptionRules; readonly selection: Selection } | null = null
   #layout = ''
 
-  constructor(store: Store, barriers: TopicBarriers, { topics, freeCapacity }: SubscriptionParts) {
+  constructor(
+    store: Store,
+    barriers: TopicBarriers,
+    { topics, freeCapacity }: SubscriptionParts,
+    onFreeSlots: () => void,
+  ) {
+    this.#onFreeSlots = onFreeSlots
     this.store = store
     this.topics = topics
     this.barriers = barriers
@@ -99,6 +109,12 @@ export class Subscription {
     this.#layout = layout
   }
 
+  /** True: the queue was switched, and jobs may still run on its topic. No limit of the schedule counts those. */
+  get mayRunOnTopic(): boolean {
+    const { from = '' } = this.store.rules.subscription ?? {}
+    return from !== this.#settledFrom && isSwitched(from)
+  }
+
   /** Called after each transaction. */
   written(): void {
     if (this.#stop !== 'ready' || this.#room < ROUND.resumesAt) return
@@ -118,7 +134,7 @@ export class Subscription {
 
   /** Throws `NotLeaderOrNotReady` until it has begun. */
   async committed(): Promise<CommittedCursor> {
-    const topic = await this.cursor.follow(this.barriers).catch(nullIfRefused)
+    const topic = await this.cursor.follow().catch(nullIfRefused)
     if (topic === null) throw new NotLeaderOrNotReady()
     const cursor = await this.store.committed(() => this.cursor.latest)
     return { topicId: cursor.topicId, next: [...cursor.next], neededFrom: neededFrom(cursor) }
@@ -173,11 +189,15 @@ export class Subscription {
   /** Resolves with the milliseconds until the next one. `again`: at once, and it has added no job. */
   async #round(): Promise<number | 'again'> {
     const { store, barriers } = this
-    const topic = store.schedule.isOurs ? await this.cursor.follow(barriers) : null
+    const topic = store.schedule.isOurs ? await this.cursor.follow() : null
     if (topic === null || topic.id !== this.#fetchedFrom) this.#fetched = []
     if (topic === null) {
       store.isBehind = false
       return DONE
+    }
+    if (this.mayRunOnTopic && (!this.cursor.latest.takeOver || !(await runsOnTopic(store, topic)))) {
+      this.#settledFrom = this.cursor.latest.from
+      this.#onFreeSlots()
     }
     await this.cursor.endTakeOver(topic).catch(nullIfRefused)
     const wasFull = this.#stop !== 'ready' && this.#stop?.stoppedBy === 'full'
@@ -329,12 +349,11 @@ export class Subscription {
       offered.push({ source, events: await source.peek(this.topics, budget) })
     }
     const events = offered.flatMap(one => one.events)
-    const made = await this.#jobsOf(topic, events)
-    // An old record may be a job that was sent, to which no `where` applies.
-    const isOld = (event: Event): boolean => old?.standingOf(event) !== undefined
-    const jobs = new Map(
-      events.map((event, i) => [event, made[i] ?? (isOld(event) && wasSent(event) ? event : null)]),
-    )
+    // An old record may be a job that was sent, to which neither `where` nor `keyBy` applies.
+    const mayBeSent = (event: Event): boolean =>
+      old?.standingOf(event) !== undefined && (wasSent(event) || isSwitched(this.cursor.latest.from))
+    const made = await this.#jobsOf(topic, events, mayBeSent)
+    const jobs = new Map(events.map((event, i) => [event, made[i]!]))
     const wanted = events.filter(event => jobs.get(event) !== null)
     if (store.capacity() < wanted.length) await this.#freeCapacity(wanted.length)
     const capacity = Math.max(0, store.capacity())
@@ -351,12 +370,16 @@ export class Subscription {
     return { ...taken, isFull }
   }
 
-  async #jobsOf({ name }: Topic, events: readonly Event[]): Promise<(EventJob | null)[]> {
+  async #jobsOf(
+    { name }: Topic,
+    events: readonly Event[],
+    takesAsItIs = (_: Event) => false,
+  ): Promise<(EventJob | null)[]> {
     const rules = this.store.rules.subscription
     if (rules === null) throw new NotLeaderOrNotReady()
     if (this.#selected?.rules !== rules) this.#selected = { rules, selection: selectionOf(rules) }
     const { selection } = this.#selected
     const decoded = await this.topics.decode(name, events, selection.paths)
-    return events.map((event, i) => jobOf(event, decoded[i]!, selection))
+    return events.map((event, i) => jobOf(event, decoded[i]!, takesAsItIs(event) ? NO_SELECTION : selection))
   }
 }

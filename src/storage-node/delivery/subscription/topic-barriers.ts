@@ -1,7 +1,9 @@
 // Stores and lifts the barriers of an ordered direct queue, which `queues/tracked/barriers.ts` explains.
 
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import { lineageOf } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { inspectLogs } from '../../../shared/protocol/peers/queue-messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Row } from '../../queues/table/status-table.ts'
@@ -13,6 +15,7 @@ import {
   type Backlog,
   type Barrier,
   barrierFor,
+  barriersFor,
   completed,
   cutAt,
   turnAt,
@@ -21,6 +24,7 @@ import { spareRowsOf } from '../job-store/capacity.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, Transaction } from '../job-store/transaction.ts'
 import type { Routine } from '../schedule/routine.ts'
+import type { Cursor } from './cursor.ts'
 
 /** A send waits no longer for the leaders of the topic. */
 const ASK_MS = 1_000
@@ -33,17 +37,17 @@ export class TopicBarriers {
   /** The partitions for which the first barrier has waited at the last look. */
   awaited: readonly number[] = []
   readonly #store: Store
-  readonly #readUpTo: () => Promise<readonly number[] | null>
+  readonly #cursor: () => Promise<Cursor | null>
   /** In the order of their turns. Null: they are not read yet. */
   #all: Barrier[] | null = null
   /** False: as far as this leader knows, nobody has ever written to the topic. */
   #hasRecords = false
   #completing: Promise<void> | null = null
 
-  /** `readUpTo`: resolves with the cursor of the queue's subscription; null: it has not begun. */
-  constructor(store: Store, readUpTo: () => Promise<readonly number[] | null>) {
+  /** `cursor` resolves with null until the subscription has begun. */
+  constructor(store: Store, cursor: () => Promise<Cursor | null>) {
     this.#store = store
-    this.#readUpTo = readUpTo
+    this.#cursor = cursor
     this.routine = store.routine(store.broker.clock, () => this.#lift())
     if (this.#rows().length === 0) this.#all = []
     else this.routine.runWithin(0)
@@ -80,19 +84,28 @@ export class TopicBarriers {
     this.#hasRecords ||= all.length > 0 || backlogs.some(one => one?.end)
     // Most direct queues get only sends. Their jobs must not wait for a topic that they do not use.
     if (!this.#hasRecords && !(backlogs.includes(null) && (await this.#hasRead()))) return
-    if (barrierFor(topic.id, backlogs, all.at(-1), 0) === null) return
+    const lineage = lineageOf(topic)
+    if (barrierFor(lineage, backlogs, all.at(-1), 0) === null) return
+    const { gates = [] } = (await this.#cursor()) ?? {}
+    const hadNone = all.length === 0
     await store.write(transaction => {
-      const barrier = barrierFor(topic.id, backlogs, all.at(-1), transaction.counters.lastTurn)
-      if (barrier === null) return
-      transaction.counters = { ...transaction.counters, lastTurn: barrier.turn }
-      put(transaction, barrier, () => all.push(barrier))
+      for (const barrier of barriersFor(
+        lineage,
+        backlogs,
+        gates,
+        all.at(-1),
+        transaction.counters.lastTurn,
+      )) {
+        transaction.counters = { ...transaction.counters, lastTurn: barrier.turn }
+        put(transaction, barrier, () => all.push(barrier))
+      }
     })
-    if (all.length === 1) void this.routine.run()
+    if (hadNone || all.length === 1) void this.routine.run()
   }
 
   async #hasRead(): Promise<boolean> {
-    const cursor = await this.#readUpTo()
-    return cursor?.some(offset => offset > 0) ?? this.#store.rowOf('intake') !== undefined
+    const cursor = await this.#cursor()
+    return cursor?.next.some(offset => offset > 0) ?? this.#store.rowOf('intake') !== undefined
   }
 
   async loaded(): Promise<void> {
@@ -112,7 +125,8 @@ export class TopicBarriers {
   /** Resolves with a function that tells the turns of these records, within a transaction. Null: it cannot be told yet. */
   async turns(): Promise<(position: Position) => number | null | undefined> {
     const all = await this.#load()
-    return position => (all[0]?.topicId === this.#store.target?.id ? turnAt(all, position) : undefined)
+    const { source } = this.#store
+    return position => (source && all[0] && isOf(source, all[0]) ? turnAt(all, position) : undefined)
   }
 
   /** Resolves with those of these records that the first barrier waits for, as far as they are taken in without room. */
@@ -139,7 +153,7 @@ export class TopicBarriers {
     isAsked: (partition: number) => boolean = () => true,
   ): Promise<Backlog[]> {
     const { broker, queue: group } = this.#store
-    const cursor = await this.#readUpTo()
+    const cursor = await this.#cursor()
     const asked = [...rows.keys()].filter(isAsked)
     // From an offset behind the log on, a leader reads no record.
     const items = asked.map(partition => ({
@@ -156,7 +170,7 @@ export class TopicBarriers {
         facts.map((one, i) => {
           if (one?.backlog === undefined) return one === null ? UNKNOWN : EMPTY
           const { end } = one.backlog
-          return { first: Math.min(end, Math.max(one.start, cursor?.[own[i]!.partition] ?? 0)), end }
+          return { first: Math.min(end, Math.max(one.start, cursor?.next[own[i]!.partition] ?? 0)), end }
         }),
       ifDeleted: EMPTY,
       timeoutMs: 0,
@@ -188,9 +202,11 @@ export class TopicBarriers {
     const known = all.length
     if (known === 0) return Number.POSITIVE_INFINITY
     const topic = this.#isOrdered ? store.target : undefined
+    // Only its promotion tells whether it is the topic of these barriers.
+    if (topic?.config[COPY_OF]) return LOOK_MS
     const backlogs = topic === undefined ? [] : await this.#ask(topic)
     const awaitedAt = (i: number): number[] =>
-      all[i]!.topicId === topic?.id ? awaitedBy(all[i]!, backlogs) : []
+      topic !== undefined && isOf(topic, all[i]!) ? awaitedBy(all[i]!, backlogs) : []
     if (all.some(barrier => completed(barrier, undefined, backlogs) !== barrier)) {
       this.#completing = this.#complete(topic!, all)
       await this.#completing.finally(() => (this.#completing = null))
@@ -205,6 +221,10 @@ export class TopicBarriers {
     all.splice(0, passed)
     return all.length === 0 ? Number.POSITIVE_INFINITY : passed === known ? 0 : LOOK_MS
   }
+}
+
+function isOf(topic: Topic, { topicId }: Barrier): boolean {
+  return topicId === lineageOf(topic)
 }
 
 function put(

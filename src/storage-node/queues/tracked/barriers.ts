@@ -11,7 +11,7 @@ import type { Position } from './attempt.ts'
 export type Backlog = { readonly first: number; readonly end: number } | null
 /** `turn`: that of its first record. The backlog is null until the partition has a leader again. */
 export type Span = { readonly turn: number; readonly backlog: Backlog }
-/** It has a span for each partition. `turn`: all its records lie before, and the jobs that wait for them behind. */
+/** It has a span for each partition. `topicId`: the lineage of the topic, which a restore keeps. `turn`: all its records lie before, and the jobs that wait for them behind. */
 export type Barrier = { readonly topicId: string; readonly turn: number; readonly spans: readonly Span[] }
 
 /** The placing of its row, beside its turn. Release 0.7 keeps the rows of this list, and reads only its own. */
@@ -39,6 +39,27 @@ export function barrierFor(
     return { turn, backlog }
   })
   return next === lastTurn + 1 ? null : { topicId, turn: next, spans }
+}
+
+/**
+ * A barrier numbers its records partition by partition. So the records behind each gate of the cursor get one of their own, or they could
+ * pass earlier ones of their key.
+ */
+export function barriersFor(
+  topicId: string,
+  backlogs: readonly Backlog[],
+  gates: readonly (readonly number[])[],
+  last: Barrier | undefined,
+  lastTurn: number,
+): Barrier[] {
+  const all: Barrier[] = []
+  const upTo = (gate: readonly number[]): Backlog[] =>
+    backlogs.map((one, i) => one && { ...one, end: Math.max(one.first, Math.min(one.end, gate[i] ?? 0)) })
+  for (const part of [...gates.map(upTo), backlogs]) {
+    const barrier = barrierFor(topicId, part, all.at(-1) ?? last, all.at(-1)?.turn ?? lastTurn)
+    if (barrier !== null) all.push(barrier)
+  }
+  return all
 }
 
 function behind({ first, end }: NonNullable<Backlog>, covered = 0): NonNullable<Backlog> {

@@ -3,10 +3,7 @@ import { test } from 'node:test'
 import { growthsOf } from '../../../../../src/storage-node/delivery/subscription/past-gates.ts'
 
 test('a topic may have grown where all later partitions begin after an earlier one', () => {
-  assert.deepEqual(growthsOf([10, 10, 500, 400, 900, null]), [
-    { partitions: 2, time: 400 },
-    { partitions: 4, time: 900 },
-  ])
+  assert.deepEqual(growthsOf([10, 10, 500, 400, 900, null]), [900, 400])
   for (const times of [[], [5], [5, 5, 5], [9, 7, 5], [null, null], [5, null]])
     assert.deepEqual(growthsOf(times), [])
 })
@@ -15,5 +12,5 @@ test('of many, the longest pauses count', () => {
   const times = Array.from({ length: 1_000 }, (_, i) => i + (i < 600 ? 0 : 60_000))
   const growths = growthsOf(times)
   assert.equal(growths.length, 16)
-  assert.ok(growths.some(({ partitions, time }) => partitions === 600 && time === 60_600))
+  assert.ok(growths.includes(60_600))
 })
