@@ -123,7 +123,7 @@ describe('a queue that takes over from its share group', () => {
       await queue.begin()
       await queue.change([{ add: { key: 'k', value: 'sent' } }])
       assert.deepEqual(await scene.receive(limit), [])
-      const { findings } = await scene.write('GET', `/explain/queues/${limit}`)
+      const { findings } = await scene.write('GET', `/explain/group/${limit}`)
       assert.match(JSON.stringify(findings), /is taking over the jobs that are in its topic/)
       await scene.accept(limit, running)
       assert.deepEqual(await queue.run(1), ['sent'])
