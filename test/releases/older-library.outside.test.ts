@@ -27,24 +27,24 @@ test("the last release's library passes its own tests of sends and workers at th
     )
     writeFileSync(file, text.replace(/(true|false) waiting /g, '$1 retrying '))
   }
-  // Those of the schedule look for the runs of repeating jobs in the topic, where only a plain queue has them.
-  const scene = readFileSync(join(folder, 'test/queue-client/scene.ts'), 'utf8')
-  assert.ok(scene.includes('{ kind = KIND,'))
-  writeFileSync(
-    join(folder, 'test/queue-client/plain-scene.ts'),
-    scene.replace('{ kind = KIND,', "{ kind = 'plain',"),
-  )
-  const ofSchedule = join(folder, files.at(-1)!)
-  const plain = readFileSync(ofSchedule, 'utf8').replace("'./scene.ts'", "'./plain-scene.ts'")
   // The upgrade step for a further queue that this library creates.
-  writeFileSync(ofSchedule, plain.replace('{ topic: first.name }', '{ topic: first.name, direct: false }'))
+  const ofSchedule = join(folder, files.at(-1)!)
+  const text = readFileSync(ofSchedule, 'utf8')
+  writeFileSync(ofSchedule, text.replace('{ topic: first.name }', '{ topic: first.name, direct: false }'))
   // With that variable the runner would take itself for a part of this one.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
-  const { status, stdout } = spawnSync(process.execPath, ['--test', '--test-timeout=600000', ...files], {
-    cwd: folder,
-    env,
-    encoding: 'utf8',
-  })
-  assert.equal(status, 0, stdout)
-  assert.match(stdout, /pass [1-9]\d+/)
+  // Its tests of repeating jobs look for the runs in the topic, where only a plain queue has them.
+  const runs = {
+    direct: ['--test-skip-pattern=^repeating jobs$', ...files],
+    plain: ['--test-name-pattern=^repeating jobs$', ofSchedule],
+  }
+  for (const [kind, args] of Object.entries(runs)) {
+    const { status, stdout } = spawnSync(process.execPath, ['--test', '--test-timeout=600000', ...args], {
+      cwd: folder,
+      env: { ...env, DMQ_TEST_KIND: kind },
+      encoding: 'utf8',
+    })
+    assert.equal(status, 0, stdout)
+    assert.match(stdout, /pass ([5-9]|[1-9]\d+)/)
+  }
 })
