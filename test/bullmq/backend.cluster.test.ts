@@ -135,6 +135,7 @@ test('a queue appears at its first use; its jobs are jobs of DMQ, and time can b
 test('a record of a Kafka producer reaches a worker, and one that is no JSON fails with that reason', async () => {
   const name = newName()
   await scene.cluster.createTopic(name, { partitions: 2 })
+  await scene.cluster.createQueue(name, { ...NEW_QUEUES, track: true, attempts: 100 })
   await scene.cluster.produce(
     name,
     { value: '{"n":1}', partition: 0, headers: { 'dmq-job-name': 'order' } },
@@ -149,6 +150,26 @@ test('a record of a Kafka producer reaches a worker, and one that is no JSON fai
   assert.deepEqual([(await queue.getJob('0-0')).returnvalue, failed.data], [['order', { n: 1 }], 'plain'])
   assert.match(failed.failedReason, /not valid JSON/)
 })
+
+for (const direct of [undefined, true, 'ifNew'] as const)
+  testOnce(`a new queue leaves a Kafka topic of its name alone; direct: ${direct}`, async () => {
+    const name = newName()
+    await scene.cluster.createTopic(name, { partitions: 2 })
+    await scene.cluster.produce(name, { value: '"event"' })
+    const [one, other] = [0, 1].map(() => as('root', { newQueues: { direct } }))
+    const ran: unknown[] = []
+    one!.worker(name, async (job: any) => void ran.push(job.data))
+    const queue = other!.queue(name)
+    await queue.add('invoice', 'job')
+    await until('it has run', async () => (await queue.getCompletedCount()) === 1)
+    await scene.cluster.drained(name)
+    assert.deepEqual(ran, ['job'])
+    const records = await scene.cluster.records(name)
+    assert.deepEqual(
+      records.map(({ value }) => value),
+      ['"event"'],
+    )
+  })
 
 test('a job whose sender has given no JSON for its options or its data stops no list and no worker', async () => {
   const name = newName()

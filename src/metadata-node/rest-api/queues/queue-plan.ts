@@ -48,7 +48,13 @@ import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schema
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
 import { configOf } from '../topics/update-topic.ts'
-import { checkSelection, checkWithoutTopic, needsCursor, startOf } from './subscription-plan.ts'
+import {
+  apartFromTopic,
+  checkSelection,
+  checkWithoutTopic,
+  needsCursor,
+  startOf,
+} from './subscription-plan.ts'
 
 /** The topic's config `dmq.retention.wait.for` takes no longer name. */
 const NAME_LENGTH_MAX = 200
@@ -75,10 +81,11 @@ export type QueuePlan = {
 /** Throws if the request is wrong, or contradicts what exists. `topics`: those from which the queue takes jobs already. */
 export function planQueue(
   image: Image,
-  body: CreateQueueBody,
+  request: CreateQueueBody,
   topics: readonly string[],
   now: number,
 ): QueuePlan {
+  const body = apartFromTopic(image, request, topics)
   const { name } = body
   const ownLog = image.topic(scheduleNameOf(name))
   const stored = topics.includes(name) ? name : (topics[0] ?? (ownLog?.config[QUEUE_TOPIC] || name))
@@ -144,7 +151,8 @@ export function planQueue(
   checkSize(topic, body, 'partitions', known?.rows.length)
   checkSize(topic, body, 'replicationFactor', known?.replicationFactor)
   const defaults = topicDefaults(image)
-  const usualPartitions = queueLimitIn(after) === null ? defaults.numPartitions : 1
+  // With one partition, BullMQ's jobs begin in their order.
+  const usualPartitions = queueLimitIn(after) === null && !body.isBullmq ? defaults.numPartitions : 1
   const partitions = known?.rows.length ?? body.partitions ?? usualPartitions
   checkLimits(image, { name, config: after }, topic, partitions)
   // A thin topic does not make the jobs and the dead letters of its queue thin.

@@ -26,6 +26,23 @@ export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): St
   )
 }
 
+/**
+ * BullMQ creates its queues at their first use, and knows nothing of topics. So a Kafka topic that happens to have the name stays
+ * apart. A queue's own topic is created together with its log, and is never without one.
+ */
+export function apartFromTopic(
+  image: Image,
+  body: CreateQueueBody,
+  topics: readonly string[],
+): CreateQueueBody {
+  const { name, isBullmq, topic, direct } = body
+  const isForeign =
+    topics.length === 0 && image.topic(name) !== undefined && image.topic(scheduleNameOf(name)) === undefined
+  return isBullmq && isForeign && topic === undefined && direct !== false
+    ? { ...body, topic: false, direct: true }
+    : body
+}
+
 /** `topics`: those that the queue has already. */
 export function checkWithoutTopic(image: Image, body: CreateQueueBody, topics: readonly string[]): void {
   const { name } = body
