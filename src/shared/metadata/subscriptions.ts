@@ -83,7 +83,8 @@ export function subscriptionsTo(image: Image, topic: string): readonly string[] 
 /** Returns why the configs of a group cannot change like this. A subscription begins with its queue, and ends with it. */
 export function subscriptionFault(group: string, before: Config, after: Config): string | null {
   if (Object.keys(after).length === 0) return null
-  const [wasDirect, isDirect] = [before, after].map(config => config[DIRECT] === 'true')
+  const wasDirect = before[DIRECT] === 'true'
+  const isDirect = after[DIRECT] === 'true'
   if (wasDirect && !isDirect)
     return `${group} is a direct queue, and stays one. To write what the consumers of its topic see, use publish`
   const mayBegin =
