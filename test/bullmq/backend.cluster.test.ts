@@ -152,24 +152,27 @@ test('a record of a Kafka producer reaches a worker, and one that is no JSON fai
 })
 
 for (const direct of [undefined, true, 'ifNew'] as const)
-  testOnce(`a new queue leaves a Kafka topic of its name alone; direct: ${direct}`, async () => {
+  testOnce(`a new queue is refused beside a Kafka topic of its name; direct: ${direct}`, async () => {
     const name = newName()
     await scene.cluster.createTopic(name, { partitions: 2 })
     await scene.cluster.produce(name, { value: '"event"' })
-    const [one, other] = [0, 1].map(() => as('root', { newQueues: { direct } }))
-    const ran: unknown[] = []
-    one!.worker(name, async (job: any) => void ran.push(job.data))
-    const queue = other!.queue(name)
-    await queue.add('invoice', 'job')
-    await until('it has run', async () => (await queue.getCompletedCount()) === 1)
-    await scene.cluster.drained(name)
-    assert.deepEqual(ran, ['job'])
-    const records = await scene.cluster.records(name)
-    assert.deepEqual(
-      records.map(({ value }) => value),
-      ['"event"'],
-    )
+    const queue = as('root', { newQueues: { direct } })
+      .queue(name)
+      .on('error', () => {})
+    const { message } = await failureOf(queue.add('invoice', 'job'))
+    assert.match(message, /the Kafka topic \S+ exists.*or a prefix.*--direct --attempts 100/)
+    assert.equal((await scene.cluster.records(name)).length, 1)
+    assert.equal((await asRoot('GET', `/queues/${name}`)).status, 404)
   })
+
+testOnce('a queue that was deleted without its topics is made again at its next use', async () => {
+  const name = newName()
+  await app.queue(name).waitUntilReady()
+  assert.equal((await asRoot('DELETE', `/queues/${name}?keepTopics=true`)).status, 200)
+  const queue = as('root').queue(name)
+  await queue.add('invoice', 'job')
+  assert.equal(await queue.getWaitingCount(), 1)
+})
 
 test('a job whose sender has given no JSON for its options or its data stops no list and no worker', async () => {
   const name = newName()

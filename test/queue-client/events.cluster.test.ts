@@ -347,9 +347,17 @@ test("Kafka's clients cannot delete a queue as a group, which would leave its cu
   )
 })
 
-test('a queue without a topic has only what is sent to it, also beside a topic with its name', async () => {
-  await scene.cluster.createTopic('alone', { partitions: 1 })
-  await write('alone', 'event')
+test('no topic has the name of a queue that does not read it, whichever comes first', async () => {
+  await scene.cluster.createTopic('taken', { partitions: 1 })
+  for (const topic of [false, 'elsewhere'] as const) {
+    assert.match((await failureOf(create('taken', { topic }))).message, /Choose a name that no topic has/)
+    await create(`reads-${topic}`, { topic })
+    const { message } = await failureOf(scene.cluster.createTopic(`reads-${topic}`))
+    assert.match(message, /is the name of a queue that would not read this topic/)
+  }
+})
+
+test('a queue without a topic has only what is sent to it', async () => {
   const queue = await create('alone', { topic: false, order: 'key' })
   await queue.send(1, { key: 'j' })
   await scene.connect().queue('alone').send(2, { key: 'k', delayMs: 1 })
@@ -358,7 +366,6 @@ test('a queue without a topic has only what is sent to it, also beside a topic w
   await until('all are due', async () => (await queue.counts()).available === 3)
   assert.partialDeepStrictEqual(await queue.counts(), { unread: 0, isComplete: true })
   assert.deepEqual((await valuesOf(queue)).sort(), [1, 2, 3])
-  assert.equal((await scene.cluster.records('alone')).length, 1)
   assert.match((await dmq('explain', 'queue', 'alone')).out, /nothing holds it up/)
 
   for (const own of [queue, scene.connect().queue<any>('alone')])
@@ -370,7 +377,7 @@ test('a queue without a topic has only what is sent to it, also beside a topic w
   await queue.send(4)
   assert.equal(await queue.purge(), 1)
   assert.equal((await dmq('queue', 'delete', 'alone', '--yes')).code, 0)
-  assert.deepEqual((await dmq('topic', 'list')).out.match(/\S*alone\S*/g), ['alone'])
+  assert.deepEqual((await dmq('topic', 'list')).out.match(/\S*alone\S*/g), null)
 })
 
 test('a queue without a topic is backed up by its name, and restored beside itself', async t => {
@@ -395,6 +402,12 @@ test('a queue without a topic is backed up by its name, and restored beside itse
 
 test('the events of a key keep their order across partitions that were added before the queue, and in a replay', async () => {
   await scene.cluster.createTopic('grown', { partitions: 1 })
+  async function growTo(partitions: number): Promise<void> {
+    await dmq('topic', 'alter', 'grown', '--partitions', `${partitions}`)
+    await until('the broker has heard of it', () =>
+      scene.cluster.leader('grown', partitions - 1).catch(() => false),
+    )
+  }
   const eventsAt = (timestamp: number, partition: number) =>
     numbers(700).map(n => ({
       key: `${n}`,
@@ -406,9 +419,9 @@ test('the events of a key keep their order across partitions that were added bef
   const now = Date.now()
   for (const n of numbers(7))
     await scene.cluster.produce('grown', ...eventsAt(now - 2_000, 0).slice(100 * n, 100 * n + 100))
-  await dmq('topic', 'alter', 'grown', '--partitions', '2')
+  await growTo(2)
   await scene.cluster.produce('grown', ...eventsAt(now - 1_000, 1).reverse())
-  await dmq('topic', 'alter', 'grown', '--partitions', '3')
+  await growTo(3)
   // The keys of the second partition move to the first.
   await scene.cluster.produce('grown', { ...eventsAt(now - 500, 2)[0]!, key: 'other' })
   await scene.cluster.produce('grown', ...eventsAt(now - 500, 0).map(one => ({ ...one, value: '2' })))

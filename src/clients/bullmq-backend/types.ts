@@ -15,8 +15,8 @@ export type BackendOptions = ConnectOptions & {
 export type NewQueueSettings = {
   /**
    * True: jobs are handed out without the topic, which is faster, and Kafka's consumers do not see them. `ifNew`: only if the cluster
-   * can do that. Default: false; with `dmq-bullmq/register`, `ifNew`. Beside a Kafka topic of its name a queue is direct and leaves
-   * that topic alone, unless this is `false`.
+   * can do that. Default: false; with `dmq-bullmq/register`, `ifNew`. A new queue is refused beside a Kafka topic of its name,
+   * unless this is `false`.
    */
   readonly direct?: boolean | 'ifNew' | undefined
   /** True: the groups of its jobs share the workers' slots. It needs `direct`, as do the three limits for each group. */

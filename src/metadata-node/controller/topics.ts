@@ -7,6 +7,7 @@ import { AUDIT_TOPIC, INTERNAL_TOPICS, internalPartitions } from '../../shared/m
 import { newTopicConfig } from '../../shared/metadata/min-isr.ts'
 import { queueTopicOf } from '../../shared/metadata/schedule-topic.ts'
 import { isRegistryTopic } from '../../shared/metadata/schemas-topic.ts'
+import { topicOfQueue } from '../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { OWNS_SCHEMAS, QUEUE_TOPIC, SCHEDULE_TARGET } from '../../shared/metadata/topic-config.ts'
 import { isStaying, topicDefaults } from '../../shared/metadata/topic-defaults.ts'
@@ -113,6 +114,12 @@ export class Topics {
     // A taken name is reported first, even when there are too few brokers as well.
     if (this.#parts.metadata.image.topic(topicName) !== undefined)
       throw new DmqError('TOPIC_ALREADY_EXISTS', `topic ${topicName} exists already`)
+    // Deletions, backups and delayed records take a topic and a queue with one name for parts of each other.
+    if (topicOfQueue(this.#parts.metadata.image, topicName) !== topicName)
+      throw new DmqError(
+        'INVALID_TOPIC',
+        `${topicName} is the name of a queue that would not read this topic. Choose another name`,
+      )
 
     const assignments = 'assignments' in request ? request.assignments : this.#placeTopic(request)
     if (INTERNAL_TOPICS.has(topicName) && assignments.length !== internalPartitions(topicName))

@@ -69,9 +69,7 @@ export function queueText(queue: QueueView): string {
   const { schedule, workers, partitions } = queue
   const head = sheet([
     ['queue', shownNameOf(queue)],
-    ...(queue.isBullmq
-      ? [['kind', `BullMQ; its topic and its share group are named ${queue.name}`] as const]
-      : []),
+    ...(queue.isBullmq ? [['kind', `BullMQ; its name in DMQ is ${queue.name}`] as const] : []),
     ['state', queue.heldUntil ? `held by a handler until ${timeText(queue.heldUntil)}` : stateOf(queue)],
     ['unfinished', queue.lag],
     ...phaseRows(queue),

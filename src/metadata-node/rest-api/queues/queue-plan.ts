@@ -49,8 +49,8 @@ import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas
 import type { TopicRequest } from '../../controller/topics.ts'
 import { configOf } from '../topics/update-topic.ts'
 import {
-  apartFromTopic,
   checkSelection,
+  checkTopicIsMeant,
   checkWithoutTopic,
   needsCursor,
   startOf,
@@ -81,11 +81,10 @@ export type QueuePlan = {
 /** Throws if the request is wrong, or contradicts what exists. `topics`: those from which the queue takes jobs already. */
 export function planQueue(
   image: Image,
-  request: CreateQueueBody,
+  body: CreateQueueBody,
   topics: readonly string[],
   now: number,
 ): QueuePlan {
-  const body = apartFromTopic(image, request, topics)
   const { name } = body
   const ownLog = image.topic(scheduleNameOf(name))
   const stored = topics.includes(name) ? name : (topics[0] ?? (ownLog?.config[QUEUE_TOPIC] || name))
@@ -106,6 +105,7 @@ export function planQueue(
     Object.keys(before).length === 0 &&
     supports(image.cluster, DELETIONS_ARE_RECORDED)
   const isFresh = topics.length === 0 && Object.keys(before).length === 0
+  if (isFresh) checkTopicIsMeant(image, body, `${prefix}${name}`)
   const hasCursors = supports(image.cluster, QUEUES_SUBSCRIBE)
   const maySubscribe = isFresh && hasCursors
   const selects = Boolean(body.where || body.keyBy) || (isFresh && needsCursor(body.from))

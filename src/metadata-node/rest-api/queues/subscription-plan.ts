@@ -1,5 +1,6 @@
 // The settings of a new or changed queue that concern its subscription.
 
+import { BULLMQ_DELIVERIES } from '../../../shared/base/bullmq-names.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
@@ -27,20 +28,17 @@ export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): St
 }
 
 /**
- * BullMQ creates its queues at their first use, and knows nothing of topics. So a Kafka topic that happens to have the name stays
- * apart. A queue's own topic is created together with its log, and is never without one.
+ * For a new queue. BullMQ creates one at its first use, and knows nothing of topics, so a Kafka topic has its name only by chance.
+ * The topic that a deleted queue has left has the other two beside it.
  */
-export function apartFromTopic(
-  image: Image,
-  body: CreateQueueBody,
-  topics: readonly string[],
-): CreateQueueBody {
+export function checkTopicIsMeant(image: Image, body: CreateQueueBody, letterTopic: string): void {
   const { name, isBullmq, topic, direct } = body
-  const isForeign =
-    topics.length === 0 && image.topic(name) !== undefined && image.topic(scheduleNameOf(name)) === undefined
-  return isBullmq && isForeign && topic === undefined && direct !== false
-    ? { ...body, topic: false, direct: true }
-    : body
+  if (!isBullmq || topic !== undefined || direct === false || image.topic(name) === undefined) return
+  if ([scheduleNameOf(name), letterTopic].every(part => image.topic(part) !== undefined)) return
+  throw new DmqError(
+    'TOPIC_ALREADY_EXISTS',
+    `the Kafka topic ${name} exists, and a queue with that name would run its events. Give the queue another name, or a prefix. If the events are meant to be its jobs: dmq queue create ${name} --direct --attempts ${BULLMQ_DELIVERIES}`,
+  )
 }
 
 /** `topics`: those that the queue has already. */
@@ -51,6 +49,11 @@ export function checkWithoutTopic(image: Image, body: CreateQueueBody, topics: r
     throw new DmqError(
       'INVALID_REQUEST',
       `topic is false, but the queue ${name} takes its jobs from ${topics.join(', ')}. Leave the topic out, or choose another name`,
+    )
+  if (image.topic(name) !== undefined)
+    throw new DmqError(
+      'TOPIC_ALREADY_EXISTS',
+      `topic is false, but there is a topic ${name}, whose delayed records would be taken for jobs. Choose a name that no topic has`,
     )
   const ofTopic = { ...body, topicConfig: Object.keys(body.topicConfig ?? {}).length }
   const field = (['from', 'where', 'keyBy', 'partitions', 'topicConfig'] as const).find(one => ofTopic[one])

@@ -73,7 +73,7 @@ export const CreateQueueBody = Type.Object(
       }),
     ),
     isBullmq: flag(
-      "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on. With true, a new topic has one partition, and a topic of its name that is older is not read unless `topic` names it or `direct` is false",
+      "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on. With true, a new topic has one partition, and a new queue is refused beside a topic of its name, unless `topic` names it or `direct` is false",
     ),
     usualDead: Type.Optional(
       Type.Integer({
