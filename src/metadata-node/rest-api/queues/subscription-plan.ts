@@ -1,6 +1,7 @@
 // The settings of a new or changed queue that concern its subscription.
 
 import { BULLMQ_DELIVERIES } from '../../../shared/base/bullmq-names.ts'
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
@@ -35,9 +36,10 @@ export function checkTopicIsMeant(image: Image, body: CreateQueueBody, letterTop
   const { name, isBullmq, topic, direct } = body
   if (!isBullmq || topic !== undefined || direct === false || image.topic(name) === undefined) return
   if ([scheduleNameOf(name), letterTopic].every(part => image.topic(part) !== undefined)) return
+  const command = commandLine('queue create', [name], { '--direct': true, '--attempts': BULLMQ_DELIVERIES })
   throw new DmqError(
     'TOPIC_ALREADY_EXISTS',
-    `the Kafka topic ${name} exists, and a queue with that name would run its events. Give the queue another name, or a prefix. If the events are meant to be its jobs: dmq queue create ${name} --direct --attempts ${BULLMQ_DELIVERIES}`,
+    `the Kafka topic ${name} exists, and a queue with that name would run its events. Give the queue another name, or a prefix. If the events are meant to be its jobs: ${command}`,
   )
 }
 
