@@ -165,6 +165,19 @@ for (const direct of [undefined, true, 'ifNew'] as const)
     assert.equal((await asRoot('GET', `/queues/${name}`)).status, 404)
   })
 
+testOnce('so is one that the library of 0.8 asks for', async () => {
+  const name = newName()
+  await scene.cluster.createTopic(name)
+  const { status, body } = await asRoot('POST', '/queues', {
+    name,
+    attempts: 100,
+    track: true,
+    direct: 'ifNew',
+  })
+  assert.equal(status, 409)
+  assert.match(JSON.stringify(body), /the Kafka topic \S+ exists/)
+})
+
 testOnce('a queue that was deleted without its topics is made again at its next use', async () => {
   const name = newName()
   await app.queue(name).waitUntilReady()

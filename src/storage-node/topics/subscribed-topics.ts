@@ -63,9 +63,15 @@ export function subscribedTopics(clientOf: () => LeaderClient, registry: Registr
       return (await offsetsAt(topic, place)).map((offset, i) => (offset < 0 ? ends[i]! : offset))
     },
 
-    async firstTimes({ name, rows }) {
-      const found = await recordsAt(clientOf(), name, [...rows.keys()], 0)
-      return Array.from(rows, (_, i) => (found.get(i)!.offset < 0 ? null : found.get(i)!.timestamp))
+    async timesOf({ name, rows }) {
+      const client = clientOf()
+      const { image } = client.broker.clusterView
+      const created = Array.from(rows, row => image.partition(row).createdAt)
+      const found = await recordsAt(client, name, [...rows.keys()], 0)
+      return created.map((createdAt, i) => {
+        const { offset, timestamp } = found.get(i)!
+        return { createdAt, firstTime: offset < 0 ? null : timestamp }
+      })
     },
 
     async committedBy(groupId, { name, rows }) {

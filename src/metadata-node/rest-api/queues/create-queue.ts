@@ -88,7 +88,7 @@ async function create(
     await requireOffsets(context, caller, from.group, plan.topic)
   await carryOut(context, name, plan, null)
   if (plan.groupConfig[DIRECT] === 'true' && topicsBefore.length > 0) await requireNoConsumers(context, name)
-  if (plan.groupConfig[WHERE] && topicsBefore.length > 0) await requireNoDelayedJobs(context, name, plan)
+  if (plan.groupConfig[WHERE] && topicsBefore.length > 0) await requireNoDelayedJobs(context, name)
   const { isNew } = await open(context, name, { version: metadata.image.version })
   await carryOut(context, name, plan, write)
 
@@ -116,12 +116,8 @@ async function requireOffsets(context: Context, caller: Caller, group: string, t
 }
 
 /** The delayed jobs of a plain queue are records of its topic, which a filter would take for events. */
-async function requireNoDelayedJobs(
-  context: Context,
-  name: string,
-  { groupConfig }: QueuePlan,
-): Promise<void> {
-  const from = groupConfig[FROM] ?? shareRulesOf(context.metadata.image.cluster, name).subscription?.from
+async function requireNoDelayedJobs(context: Context, name: string): Promise<void> {
+  const from = shareRulesOf(context.metadata.image.cluster, name).subscription?.from
   if (!isSwitched(from ?? '')) return
   const { schedule, tracked, ofStatuses } = await queueOf(context, name)
   const withStatus = (tracked?.delayed ?? 0) - (ofStatuses?.retrying ?? 0)

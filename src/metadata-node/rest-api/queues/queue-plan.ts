@@ -126,6 +126,12 @@ export function planQueue(
   if (subscribes && hasCursors && before[DIRECT] !== 'true')
     after[FROM] = fromText(isFresh ? startOf(body, now) : 'shareGroup', now)
   checkSelection(after)
+  // Until the queue is direct, a delayed job can still be sent, which the filter would take for an event.
+  if (after[WHERE] && !isFresh && before[DIRECT] !== 'true' && subscribes)
+    throw new DmqError(
+      'INVALID_CONFIG',
+      `where could drop the delayed jobs of ${name}, which is not direct yet. Make it direct first, and then give where`,
+    )
   if (isFresh && !subscribes && needsCursor(body.from))
     throw new DmqError('INVALID_REQUEST', 'from is neither earliest nor latest, which needs a direct queue')
   if ((after['dmq.share.tracked'] === 'true' || after[DIRECT] === 'true') && topic !== name && !subscribes)

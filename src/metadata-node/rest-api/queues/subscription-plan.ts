@@ -33,7 +33,9 @@ export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): St
  * The topic that a deleted queue has left has the other two beside it.
  */
 export function checkTopicIsMeant(image: Image, body: CreateQueueBody, letterTopic: string): void {
-  const { name, isBullmq, topic, direct } = body
+  const { name, topic, direct, track, attempts } = body
+  // The library of 0.8 does not say that it is BullMQ's, but only it asks for these two.
+  const isBullmq = body.isBullmq ?? (track === true && attempts === BULLMQ_DELIVERIES)
   if (!isBullmq || topic !== undefined || direct === false || image.topic(name) === undefined) return
   if ([scheduleNameOf(name), letterTopic].every(part => image.topic(part) !== undefined)) return
   const command = commandLine('queue create', [name], { '--direct': true, '--attempts': BULLMQ_DELIVERIES })

@@ -13,14 +13,16 @@ export type DecodedValue =
   | { readonly fault: string; readonly hasSubject: boolean }
   | null
 
+/** `firstTime`: that of its first record; null: it has none. */
+export type PartitionTimes = { readonly createdAt: number; readonly firstTime: number | null }
+
 /** Each call throws a `DmqError` if a leader, a coordinator or the registry is missing. Lists of offsets are by partition. */
 export type Topics = {
   open(batch: Buffer, partition: number): Promise<Iterable<Event>>
   decode(topic: string, events: readonly Event[], paths: readonly Path[]): Promise<DecodedValue[]>
   /** `committed`: the end without open transactions. A number: the first record that reaches this time, or else that end. */
   offsetsAt(topic: Topic, place: 'start' | 'committed' | 'end' | number): Promise<number[]>
-  /** Resolves with the time of the first record of each partition. Null: it has none. */
-  firstTimes(topic: Topic): Promise<(number | null)[]>
+  timesOf(topic: Topic): Promise<PartitionTimes[]>
   /** -1: the group has committed nothing there. */
   committedBy(group: string, topic: Topic): Promise<number[]>
 }
