@@ -370,6 +370,13 @@ groups:
         annotations:
           summary: The queue {{ $labels.display_name }} has {{ $value }} dead jobs.
           runbook: dmq job list '{{ $labels.display_name }}' --state dead shows why. Fix that, and run dmq queue redrive '{{ $labels.display_name }}'.
+      - alert: DmqQueueKeysHeldByDeadJobs
+        expr: (max by (queue) (dmq_queue_holding_dead_jobs) > 0) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: In the queue {{ $labels.display_name }}, {{ $value }} dead jobs hold their keys.
+          runbook: dmq explain queue '{{ $labels.display_name }}' names those jobs. No later job of their keys runs until they are retried or removed.
       - alert: DmqQueueLettersUnwritten
         expr: (max by (queue) (dmq_queue_jobs{state="dying"}) > 0) * on (queue) group_left (display_name) max by (queue, display_name) (dmq_queue_info)
         for: 10m

@@ -10,7 +10,7 @@ const patiently = { withinMs: 120_000 }
 
 async function start(t, deliver) {
   const cluster = await startCluster({
-    queues: { emails: { direct: true, attempts: 5, backoff: 'fixed', backoffMs: 12 * MINUTE } },
+    queues: { emails: { attempts: 5, backoff: 'fixed', backoffMs: 12 * MINUTE } },
   })
   const mailer = startMailer({ urls: cluster.urls }, deliver)
   t.after(() => mailer.stop().then(() => cluster.stop()))

@@ -12,7 +12,7 @@ provider.register()
 const tracer = trace.getTracer('shop')
 
 test('a trace leads from the request to each attempt, and into its handler', async t => {
-  const cluster = await startCluster({ queues: { emails: { direct: true, backoff: 'off' } } })
+  const cluster = await startCluster({ queues: { emails: { backoff: 'off' } } })
   const connection = connect({ urls: cluster.urls })
   t.after(() => connection.close().then(() => cluster.stop()))
   const emails = connection.queue('emails')

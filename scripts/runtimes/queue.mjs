@@ -27,7 +27,7 @@ async function runPlainJobs() {
     connection.queue('missing').send(1),
     error => error instanceof QueueError && error.code === 'UNKNOWN_TOPIC',
   )
-  const jobs = await connection.createQueue('plain', { backoff: 'off' })
+  const jobs = await connection.createQueue('plain', { direct: false, backoff: 'off' })
   await jobs.sendMany(['plain €', 'retried', 'rejected', 'slow'].map(value => ({ value })))
   await jobs.send('delayed', { delayMs: 50 })
   await jobs.send('moved', { id: 'moved', delay: '1h' })
@@ -129,7 +129,7 @@ await runEvents()
 await runPlainJobs()
 await runKeys()
 await runFlows()
-await runTrackedJobs('tracked', { track: true })
+await runTrackedJobs('tracked', { direct: false, track: true })
 await runTrackedJobs('direct', { direct: true })
 await connection
   .queue('plain')

@@ -18,6 +18,13 @@ import type { DeadLetter, JobContent, StoredRecord, UnfinishedJob } from './type
 
 const SHOWN_MAX = 10
 const SHOWN_LENGTH = 200
+/** A test compares the headers that it has sent. */
+const ADDED_HEADERS: readonly string[] = [
+  SCHEDULE_HEADERS.id,
+  SCHEDULE_HEADERS.runId,
+  SCHEDULE_HEADERS.dueAt,
+  RUN_HEADER,
+]
 
 type Texts = Pick<StoredRecord, 'key' | 'value' | 'headers'>
 
@@ -32,8 +39,8 @@ function textsOf({ key, value, headers }: Pick<ShownRecord, 'key' | 'value' | 'h
 
 /** `usualId`: for a record without an id of its own. */
 function contentOf({ key, value, headers: all }: Texts, usualId: string): JobContent {
-  const { [SCHEDULE_HEADERS.id]: id = usualId, [RUN_HEADER]: _, ...headers } = all
-  return { id, key, value: bodyIn(value ?? ''), headers }
+  const headers = Object.fromEntries(Object.entries(all).filter(([name]) => !ADDED_HEADERS.includes(name)))
+  return { id: all[SCHEDULE_HEADERS.id] ?? usualId, key, value: bodyIn(value ?? ''), headers }
 }
 
 /** `whole`: its record, if the list has only the beginning. */

@@ -86,7 +86,7 @@ export type QueueOptions = {
   readonly keyBy?: string
   /** Default: 1. */
   readonly partitions?: number
-  /** Deliveries of a job before it is dead. Default: 5. */
+  /** The attempts of a job before it is dead. Default: 20, and 5 with `direct: false`. */
   readonly attempts?: number
   readonly lockMs?: number
   readonly backoff?: 'off' | 'fixed' | 'exponential'
@@ -104,10 +104,13 @@ export type QueueOptions = {
   readonly maxJobsPerKey?: number
   /** True: each job gets a status, at the latest when a worker takes it. */
   readonly track?: boolean
-  /** True: jobs are handed out without the topic, and all are tracked. */
+  /** False: the jobs are records of the queue's topic, and have fewer features. */
   readonly direct?: boolean
   readonly historyMax?: number
   readonly historyMs?: number
+  readonly deadMax?: number
+  readonly deadMs?: number
+  readonly deadHoldsKey?: boolean
   readonly usualDead?: number
   /** The size of the largest job or result, up to 8 MiB. */
   readonly jobBytesMax?: number

@@ -135,7 +135,7 @@ test('a queue appears at its first use; its jobs are jobs of DMQ, and time can b
 test('a record of a Kafka producer reaches a worker, and one that is no JSON fails with that reason', async () => {
   const name = newName()
   await scene.cluster.createTopic(name, { partitions: 2 })
-  await scene.cluster.createQueue(name, { ...NEW_QUEUES, track: true, attempts: 100 })
+  await scene.cluster.createQueue(name, { ...NEW_QUEUES, topic: name, track: true, attempts: 100 })
   await scene.cluster.produce(
     name,
     { value: '{"n":1}', partition: 0, headers: { 'dmq-job-name': 'order' } },
@@ -160,7 +160,7 @@ for (const direct of [undefined, true, 'ifNew'] as const)
       .queue(name)
       .on('error', () => {})
     const { message } = await failureOf(queue.add('invoice', 'job'))
-    assert.match(message, /the Kafka topic \S+ exists.*or a prefix.*--direct --attempts 100/)
+    assert.match(message, /the Kafka topic \S+ exists.*or a prefix.*create \S+ --attempts 100/)
     assert.equal((await scene.cluster.records(name)).length, 1)
     assert.equal((await asRoot('GET', `/queues/${name}`)).status, 404)
   })
@@ -250,7 +250,9 @@ test('with logins, a refusal names the permission and the command that gives it'
   )
   assert.match(
     (await failureOf(as('sender').queue('missing').add('a', {}))).message,
-    /does not exist.*dmq queue create missing --direct --attempts 100$/,
+    new RegExp(
+      `does not exist.*dmq queue create missing ${KIND === 'direct' ? '' : '--no-direct --track '}--attempts 100$`,
+    ),
   )
   as('runner').worker('guarded', async (job: any) =>
     Promise.all([job.updateProgress(1), job.log('a line')]).then(() => 'done'),

@@ -8,7 +8,7 @@ import { after, afterEach, before, type TestContext, test } from 'node:test'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { freePorts } from '../harness/ports.ts'
 import { until } from '../harness/until.ts'
-import { holdsOn, NEW_QUEUES, testOnce } from '../queue-client/kind.ts'
+import { holdsOn, KIND, NEW_QUEUES, testOnce } from '../queue-client/kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 
@@ -365,7 +365,7 @@ test('jobs that are fetched and given back do not use up the limiter', async () 
   assert.equal(await queue.getWaitingCount(), 1)
 })
 
-test('an age or a count of removeOnFail outlasts the history of the queue, which holds for later jobs without one', async () => {
+test('an age or a count of removeOnFail holds for its job alone, and outlasts the history of the queue', async () => {
   const failed = async (queue: any, options: object) => {
     await queue.add('a', {}, options)
     const job = await next(byHand(queue.name))
@@ -383,9 +383,13 @@ test('an age or a count of removeOnFail outlasts the history of the queue, which
       return JSON.stringify(ids) === wanted
     })
   await scene.cluster.advance(8 * DAY_MS)
-  await reach('[["1"],["1"]]')
+  await reach(KIND === 'direct' ? '[["2","1"],["2","1"]]' : '[["1"],["1"]]')
   await scene.cluster.advance(23 * DAY_MS)
-  await reach('[[],["1"]]')
+  if (KIND !== 'direct') return void (await reach('[[],["1"]]'))
+  // As on Redis, only the next failure with that option trims.
+  await reach('[["2","1"],["2","1"]]')
+  await failed(byAge, { removeOnFail: { age: 30 * 86_400 } })
+  await reach('[["3"],["2","1"]]')
 })
 
 test('an idle worker only waits, and asks nothing between two waits', async () => {

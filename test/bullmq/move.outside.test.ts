@@ -172,7 +172,7 @@ test("the manual's script copies each job as it is, with its time, and deletes n
 })
 
 test('a queue on a topic takes each job as it is too, stays on its topic, and runs those that wait', async () => {
-  await scene.cluster.createQueue('on-a-topic', { track: true, attempts: 100 })
+  await scene.cluster.createQueue('on-a-topic', { direct: false, track: true, attempts: 100 })
   const [from, to] = [await withPast('on-a-topic'), present!.queue('on-a-topic')]
   await from.pause()
   await moveFromRedis({ from, to })

@@ -373,7 +373,7 @@ test('register: a missing or wrong variable ends the program before it starts, a
 
 test('register with TLS, on Node 20: logs in by the variables of dmq, with a password, a token or a certificate', async () => {
   await using cluster = await SecureCluster.start(1, 1)
-  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1, track: true })
+  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1, direct: false, track: true })
   const user = await cluster.user('mailer', { send: ['mails'] })
   const { out: DMQ_TOKEN } = await cluster.dmq(['login', 'mailer', '--print-token'], user, {}, user.password)
   const DMQ_TLS_DIR = await cluster.certificates.addClient('mailer', 365)
@@ -411,7 +411,7 @@ async function createUser(
 
 test('dmq user create: prints settings with which dmq-bullmq/register and dmq-queue log in', async () => {
   await using cluster = await SecureCluster.start(1, 1)
-  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1, track: true })
+  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1, direct: false, track: true })
   const settingsOf = await createUser(cluster, 'mailer', 'mails')
   const env = { QUEUE: 'mails', ...parseEnv(settingsOf('dmq-bullmq/register')) }
   assert.equal((await run('cjs', ADDS_ONE, { env })).printed, '')

@@ -43,7 +43,7 @@ test('the log of a queue outlives topic delete, a change of its target, and the 
   const mails = await dmq.createQueue('mails', { direct: true })
   await mails.send('a mail')
   await refused(/stores the jobs, results .* in \d+ records?\..*--yes/, 'topic', 'delete', 'mails.scheduled')
-  await refused(/stores the dead jobs of a queue/, 'topic', 'delete', 'dlq.mails')
+  await refused(/stores the dead letters of a queue/, 'topic', 'delete', 'dlq.mails')
   await refused(/stores the events of the queue mails/, 'topic', 'delete', 'mails')
   await refused(
     /stores the jobs of a queue/,

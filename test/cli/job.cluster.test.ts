@@ -85,7 +85,7 @@ test('job remove changes many jobs only with --yes, and takes either a job or a 
 })
 
 test('job wait ends with its job, whether that is tracked or not', async () => {
-  await dmq('queue create waits')
+  await dmq('queue create waits --no-direct')
   await dmq('job send waits --value 1')
   await dmq('job send waits --value 2 --id report --track')
   const waits = [run('job wait waits 0:0'), run('job wait waits report')]
@@ -152,8 +152,8 @@ test('dmq cron sets, lists, runs, pauses, resumes and deletes a repeating job', 
 })
 
 test('a change of many jobs at a second queue leaves the schedule, which is for all readers of the topic', async () => {
-  await dmq('queue create first')
-  await dmq('queue create second --topic first')
+  await dmq('queue create first --no-direct')
+  await dmq('queue create second --topic first --no-direct')
   await dmq('job send first --value 1 --id later --delay 1h')
   await dmq('job send first --value 2')
   assert.match(await dmq('job retry second --state scheduled'), /^0 jobs retried/)

@@ -35,7 +35,7 @@ test('a pipe gets the bytes of a value, and an empty line for none', async () =>
 })
 
 test('job send: --json changes only the output, and a JSON array is not taken for one job', async () => {
-  await cluster.dmq('queue', 'create', 'mails')
+  await cluster.dmq('queue', 'create', 'mails', '--no-direct')
   assert.equal(JSON.parse(await piped('{"value":1}', 'job', 'send', 'mails', '--json')).written, 1)
   await piped('{"value":"2"}', 'job', 'send', 'mails', '--records')
   const { code, err } = await runDmq(cluster.url, '[3,4]', ['job', 'send', 'mails'])

@@ -39,10 +39,11 @@ describe('dmq queue', () => {
     assert.equal(
       await queue('create', 'mails', '--attempts', '3', '--lock', '1h', '--backoff-max', '10m'),
       'queue mails created; new topics: dlq.mails, mails, mails.scheduled\n' +
-        'a failing job gets 3 attempts over about 7 seconds, and then goes to dlq.mails. --attempts and --backoff-max change that\n',
+        'a failing job gets 3 attempts over about 7 seconds, and then goes to dlq.mails. --attempts and --backoff-max change that. ' +
+        "A job's own attempts and backoff come first, and a job of BullMQ always has its own\n",
     )
     assert.equal(await job('send', 'mails', '-k', 'ada', '--value', 'hi\x1b[2J'), '1 job sent to mails\n')
-    assert.match(await queue('receive', 'mails', '--wait', '60s'), /0 +0 +1 +ada +hi\\u001b\[2J\n/)
+    assert.match(await queue('receive', 'mails', '--wait', '60s'), /\n[\da-f-]{36} +1 +ada +hi\\u001b\[2J\n/)
     assert.match(await job('list', 'mails'), / available +0 .* ada +hi\\u001b/)
 
     await queue('receive', 'mails', '--wait', '60s', '--reject', 'no\naddress')
@@ -133,7 +134,7 @@ describe('dmq queue', () => {
     await until('their dead letters', async () => (await cluster.read('/queues/crm')).body.lag === 0)
     assert.match(
       await job('show', 'crm', 'job-1'),
-      /state +dead\nat +0:1\nattempts +1\n.*timed out\nvalue +\{"n":1\}\n\nits id is taken/s,
+      /state +dead\n.*attempts +1\n.*timed out\nvalue +\{"n":1\}\n\nits id is taken/s,
     )
     assert.match(await job('list', 'crm', '--state', 'dead', '-n', '2'), /\njob-3 .*\njob-2 .*\n$/)
     assert.match(
@@ -144,7 +145,7 @@ describe('dmq queue', () => {
       await queue('redrive', 'crm', '--reason', 'timed', '--dry-run'),
       /^2 dead jobs.*nothing was changed/s,
     )
-    assert.match(await job('retry', 'crm', '0:1'), /was dead, and is available again/)
+    assert.match(await job('retry', 'crm', 'job-1'), /was dead, and is available again/)
     assert.match(await job('retry', 'crm', 'job-1'), /is available, so there is nothing to retry/)
     assert.match(await job('remove', 'crm', 'job-1'), /was available, and is removed/)
     assert.match(await queue('redrive', 'crm', '--reason', 'timed'), /^1 job redriven/)

@@ -96,7 +96,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
 
   test('a tracked job is followed from its progress to its result, and all that it tells stays text', async () => {
     await using connection = connect({ urls: cluster.storage[0]!.url })
-    const queue = await connection.createQueue('reports', { backoff: 'off', track: true })
+    const queue = await connection.createQueue('reports', { backoff: 'off', direct: false, track: true })
     await queue.send(MARKUP, { id: '0:7', name: MARKUP })
     const [half, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     queue.work(

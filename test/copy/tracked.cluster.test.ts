@@ -14,7 +14,7 @@ import { until } from '../harness/until.ts'
 import { HOUR_MS, QueueScene } from '../queues/queue-scene.ts'
 import { copied } from '../unit/clients/copy/scene.ts'
 
-const KINDS = { tracked: { track: true }, direct: { direct: true } }
+const KINDS = { tracked: { direct: false, track: true }, direct: { direct: true } }
 
 async function failAll(queue: Queue<unknown>, count: number): Promise<void> {
   await using _worker = queue.work(() => Promise.reject(new Reject('no address')), { onError() {} })

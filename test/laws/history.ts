@@ -105,6 +105,9 @@ export type Intent = {
   readonly by?: 'other' | 'replay' | undefined
 }
 
+/** The call with which a seed ends. */
+export const LIFTED = 'all limits are lifted'
+
 /** What it has reported. */
 export type Report = { readonly count?: number | undefined; readonly isChanged?: boolean | undefined }
 

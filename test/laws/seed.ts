@@ -7,12 +7,13 @@ import type { SendTrace } from '../../src/clients/queue-library/index.ts'
 import { Chance } from '../harness/chance.ts'
 import fc from '../harness/fast-check.ts'
 import { within } from '../harness/until.ts'
-import { lineOf, tickOf, UNFINISHED } from './history.ts'
+import { LIFTED, lineOf, tickOf, UNFINISHED } from './history.ts'
 import type { Ruling } from './judge/excuses.ts'
 import { breachText } from './judge/judge.ts'
 import { CHANGES, redrive } from './run/changes.ts'
 import { DELAY_MS, Drafts } from './run/drafts.ts'
 import { LOOKS } from './run/looks.ts'
+import { OVERLAPS } from './run/overlaps.ts'
 import { Scene } from './run/scene.ts'
 import { CRONS, contest, SENDS } from './run/sends.ts'
 import { LawIsBroken, Stage } from './run/stage.ts'
@@ -21,7 +22,7 @@ import { startTeams, TEAMS } from './run/teams.ts'
 import { TRACE_HEADER, Workers } from './run/workers.ts'
 import { drawWorld, HOUR_MS, hasContest, staysDirect, type World, worldText } from './world.ts'
 
-export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS }
+export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS, ...OVERLAPS }
 
 /** Each has its own seed, so that leaving one out does not change what the others draw. */
 export type DrawnStep = { readonly index: number; readonly name: string; readonly seed: number }
@@ -100,7 +101,7 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
   const at = scene.tick()
   scene.events.push({
     type: 'act',
-    call: 'all limits are lifted',
+    call: LIFTED,
     queue: 'main',
     effect: 'limit',
     scope: { id: '' },
@@ -110,7 +111,9 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
   })
   if (world.has.cron) for (const name of CRONS) await queue.stopRepeating(name)
   await queue.resume()
-  await scene.connection().createQueue('main', { rate: '', maxRunning: 0, ratePerKey: '', maxJobsPerKey: 0 })
+  await scene
+    .connection()
+    .createQueue('main', { rate: '', maxRunning: 0, ratePerKey: '', maxJobsPerKey: 0, deadHoldsKey: false })
   for (const { key } of staysDirect(world) ? await queue.keys({ by: 'settings' }) : [])
     await stage.ask('Queue.setKey', () => queue.setKey(key!, { isPaused: false, resets: true }))
 

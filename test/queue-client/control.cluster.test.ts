@@ -258,19 +258,20 @@ describe('limits', () => {
     test('a limit of running jobs must leave one to each partition, in whichever order they come', async () => {
       const connection = scene.connect()
       assert.match(
-        (await failureOf(connection.createQueue('wide', { partitions: 2, maxRunning: 1 }))).message,
+        (await failureOf(connection.createQueue('wide', { direct: false, partitions: 2, maxRunning: 1 })))
+          .message,
         /is 1, and wide would have 2 partitions/,
       )
-      await connection.createQueue('wide', { partitions: 2, maxRunningPerKey: 2 })
+      await connection.createQueue('wide', { direct: false, partitions: 2, maxRunningPerKey: 2 })
       assert.equal(
         (await metadata('PATCH', '/configs', { group: 'wide', config: { 'dmq.share.max.running': 1 } })).body
           .error.code,
         'INVALID_CONFIG',
       )
-      await connection.createQueue('narrow', { rate: '1/s', maxRunning: 1 })
+      await connection.createQueue('narrow', { direct: false, rate: '1/s', maxRunning: 1 })
       const grow = () => metadata('POST', '/topics/narrow/partitions', { numPartitions: 2 })
       assert.match((await grow()).body.error.message, /Give it a limit of 2 or more/)
-      await connection.createQueue('narrow', { maxRunning: 2 })
+      await connection.createQueue('narrow', { direct: false, maxRunning: 2 })
       await served(grow)
     })
 

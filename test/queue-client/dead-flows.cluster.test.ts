@@ -70,19 +70,16 @@ async function deadFlow(upper: Queue<any>, lower: Queue<any>) {
   return () => send('new')
 }
 
-test('a dead flow whose ids are sent again is refused by name while they are taken, and its child is counted no more', async () => {
+test('a dead flow whose ids are sent again stays whole, and a redrive runs it beside the new one', async () => {
   const [upper, lower] = await newQueues()
-  await (await deadFlow(upper, lower))()
-  await untilDead(lower, 0)
-  assert.match(
-    await dmq('queue', 'redrive', upper.name),
-    /1 job stays dead: a job with the same id is unfinished/,
-  )
+  const sendAgain = await deadFlow(upper, lower)
+  const old = { runId: (await upper.job('p'))!.runId! }
+  await sendAgain()
+  for (const queue of [upper, lower]) assert.equal((await queue.counts()).dead, 1)
+  assert.equal(await dmq('queue', 'redrive', upper.name), '1 job redriven\n')
   lower.work(({ value }) => value)
   upper.work(async job => (await job.children())[0]!.result)
-  assert.equal(await upper.result('p'), 'new')
-  assert.equal(await dmq('queue', 'redrive', upper.name), '1 job redriven\n')
-  assert.equal(await upper.result('p'), 'old')
+  assert.deepEqual([await upper.result('p'), await upper.result(old)], ['new', 'old'])
 })
 
 async function writeBack({ name }: Queue<any>, isKept = (_header: string) => true, topic = name) {

@@ -5,7 +5,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 
 /** What creates a queue of each kind. `plain`: jobs on a topic. `tracked`: jobs on a topic that have a status. */
-export const KIND_SETTINGS = { direct: { direct: true }, plain: {}, tracked: { track: true } } as const
+export const KIND_SETTINGS = {
+  direct: {},
+  plain: { direct: false },
+  tracked: { direct: false, track: true },
+} as const
 
 export type Kind = keyof typeof KIND_SETTINGS
 
@@ -16,7 +20,7 @@ assert.ok(
 )
 
 /** The `newQueues` of BullMQ's backend. It tracks all jobs, so it has no plain ones. */
-export const NEW_QUEUES = KIND === 'direct' ? { direct: true } : {}
+export const NEW_QUEUES = KIND === 'direct' ? {} : { direct: false }
 
 /**
  * The condition under which a test is declared that does not hold for all kinds: CI fails on a skipped one.

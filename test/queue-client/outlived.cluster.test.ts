@@ -51,7 +51,7 @@ if (holdsOn(['plain'], 'only the sender of a plain job chooses its partition, wi
   for (const partitions of [1, 4])
     test(`send: a repeat of 4 partitions that reaches another cluster with ${partitions} is stored there once`, async () => {
       const [relay, name] = [await scene.relay(), await scene.newQueue({ partitions: 4 })]
-      await successor.createQueue(name, { partitions })
+      await successor.createQueue(name, { direct: false, partitions })
       let drops = 0
       // The response of the old cluster is lost, and so is the first one of the new cluster.
       relay.fate = exchange => {
@@ -86,7 +86,7 @@ if (holdsOn(['plain'], 'only the sender of a plain job chooses its partition, wi
     const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 6 }))
     await queue.send('gets a ticket')
     assert.ok((await ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}`)).status < 300)
-    await cluster.createQueue(queue.name, { partitions: 2 })
+    await cluster.createQueue(queue.name, { direct: false, partitions: 2 })
     await cluster.settled(PATIENTLY)
 
     await queue.sendMany(KEYS.map(key => ({ key, value: key })))

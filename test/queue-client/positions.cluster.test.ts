@@ -84,7 +84,7 @@ for (const [kind, settings] of Object.entries(KINDS)) {
   })
 
   test(`dmq explain names the oldest job, with its worker and its next attempt (${kind})`, async () => {
-    const name = await scene.newQueue({ ...settings, backoff: 'fixed', backoffMs: HOUR_MS })
+    const name = await scene.newQueue({ ...settings, attempts: 5, backoff: 'fixed', backoffMs: HOUR_MS })
     const queue = scene.connect().queue(name)
     const explained = async () => (await dmq('explain', 'queue', name)).replace(/\s+/g, ' ')
     const begun = Promise.withResolvers<void>()

@@ -361,6 +361,10 @@ describe('repeating jobs', () => {
       return outcomeOfRun(lastRun, told.jobs[0], told)
     }
     await until('it is dead', async () => (await outcome()) === 'dead')
+    if (KIND === 'direct') {
+      await cluster.advance(8 * DAY_MS)
+      return assert.equal(await outcome(), 'dead')
+    }
     const later = await until('its dead letter is deleted', async () => {
       await cluster.advance(8 * DAY_MS)
       const now = await outcome()

@@ -347,7 +347,10 @@ test('work: runId is equal in all attempts of a job, and differs between jobs wi
     [0, 0, 2, 2, 4, 4],
   )
   const { id, runId } = seen[4]!
-  assert.match(runId.replace(id, 'id'), byKind({ direct: /^id@\w+$/, plain: /^id$/, tracked: /^id@\w+$/ }))
+  assert.match(
+    runId.replace(id, 'id'),
+    byKind({ direct: /^id@\w+_\w+$/, plain: /^id$/, tracked: /^id@\w+$/ }),
+  )
   assert.equal(seen[0]!.dueAt, at)
   if (
     holdsOn(

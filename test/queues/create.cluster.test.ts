@@ -25,6 +25,7 @@ describe('creating queues', () => {
     assert.equal((await configOf('dlq.mails'))['errors.deadletterqueue.group.enable'], 'true')
     assert.equal((await configOf('mails.scheduled'))['dmq.schedule.target'], 'mails')
     assert.deepEqual(await groupConfigOf('mails'), {
+      'dmq.share.direct': 'false',
       'errors.deadletterqueue.copy.record.enable': 'true',
       'errors.deadletterqueue.topic.name': 'dlq.mails',
       'share.auto.offset.reset': 'earliest',

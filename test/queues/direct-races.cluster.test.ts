@@ -6,7 +6,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
 import { LETTERS_AT_ONCE } from '../../src/storage-node/delivery/shares/dead-letters.ts'
 import { LetterSource } from '../../src/storage-node/jobs/sources/letter-source.ts'
-import { NewestFirst } from '../../src/storage-node/topics/newest-first.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
@@ -127,28 +126,5 @@ describe('races in a direct queue', () => {
       return count.call(this, dying)
     })
     assert.equal((await scene.describe('perishing')).phases!.dead, 2 * (LETTERS_AT_ONCE - 1))
-  })
-
-  test('a count reads only the newest dead letters, however long the dying jobs have waited for theirs', async t => {
-    const { scene } = shared
-    const queue = await directQueueIn(scene, 'backed-up')
-    const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
-    const send = letters.send.bind(letters)
-    const sends = t.mock.method(letters, 'send', async (): Promise<string | null> => 'it is away')
-    for (const half of 'ab') {
-      await queue.add(...Array.from({ length: LETTERS_AT_ONCE }, (_, i) => `${half}${i}`))
-      const jobs = await scene.take('backed-up', LETTERS_AT_ONCE)
-      await scene.acknowledge('backed-up', { reject: jobs.map(({ receipt }) => ({ receipt })) })
-      await scene.advance(2_000)
-    }
-    sends.mock.mockImplementationOnce(send as never)
-    await until('one batch is written', async () => {
-      await scene.advance(1_000)
-      return queue.tracked().direct.letters.count === LETTERS_AT_ONCE
-    })
-    await until('it is counted', async () => (await scene.describe('backed-up')).dead === LETTERS_AT_ONCE)
-    const steps = t.mock.method(NewestFirst.prototype, 'stepBack')
-    assert.equal((await scene.describe('backed-up')).phases!.dead, 2 * LETTERS_AT_ONCE)
-    assert.equal(steps.mock.callCount(), 1)
   })
 })

@@ -3,13 +3,11 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
-import type { OwnSettings } from '../../src/shared/protocol/rest/new-job-schemas.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
-import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { settingsIn } from '../../src/storage-node/delivery/job-store/job-record.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
-import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
+import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
@@ -198,17 +196,17 @@ describe('a direct queue', () => {
     assert.deepEqual(valuesOf(await scene.take('removed', 1)), ['b'])
   })
 
-  test('a redrive retries the status of a dead letter, or adds its job again if that is no longer kept', async () => {
+  test('a redrive retries dead jobs with their failures, however short the history is', async () => {
     const { scene } = shared
     const queue = await newQueue('redriven', { historyMax: 1 })
-    for (const id of ['gone', 'kept']) {
+    for (const id of ['first', 'second']) {
       await queue.change([
         { add: { id, name: 'n', key: 'k', value: id, headers: [{ name: 'h', value: 'v' }] } },
       ])
       await scene.kill('redriven', 1)
     }
     await scene.advance(HOUR_MS)
-    await queue.until({ gone: undefined, kept: 'failed' })
+    await queue.until({ first: 'failed', second: 'failed' })
     await scene.untilDead('redriven', 2)
     await queue.redrive()
     const jobs = (await scene.take('redriven', 2)).sort((a, b) => (a.value! < b.value! ? -1 : 1))
@@ -221,75 +219,19 @@ describe('a direct queue', () => {
         status!.failures.length,
       ]),
       [
-        ['gone', 'n', 'k', { name: 'h', value: 'v' }, 0],
-        ['kept', 'n', 'k', { name: 'h', value: 'v' }, 1],
+        ['first', 'n', 'k', { name: 'h', value: 'v' }, 1],
+        ['second', 'n', 'k', { name: 'h', value: 'v' }, 1],
       ],
     )
     await scene.untilDead('redriven', 0)
     assert.deepEqual([await scene.receive('redriven'), await scene.records('redriven')], [[], []])
   })
 
-  /** Resolves with the only attempt of a job that has died, and whose status is no longer kept. */
-  async function leaveOnlyLetter(
-    name: string,
-    queue: Awaited<ReturnType<typeof newQueue>>,
-    job: { id: string } & OwnSettings,
-  ) {
-    const { scene } = shared
-    await queue.change([{ add: { ...job, value: 'a' } }])
-    const [first] = await scene.take(name, 1)
-    await scene.acknowledge(name, { reject: [{ receipt: first!.receipt, reason: 'no good' }] })
-    await scene.untilDead(name, 1)
-    await scene.advance(HOUR_MS)
-    await queue.until({ [job.id]: undefined })
-    return first
-  }
-
-  test('a job is added again from its dead letter without the settings that its queue now refuses', async () => {
-    const { scene } = shared
-    const name = 'now-ordered'
-    const queue = await newQueue(name, { historyMax: 0 })
-    await leaveOnlyLetter(name, queue, { id: 'a', priority: 7, attempts: 99 })
-    await scene.known(scene.create({ name, order: 'key' }))
-    const { reopened, unusable } = await scene.write('POST', `/queues/${name}/redrive`, {})
-    assert.deepEqual([reopened, unusable], [1, 0])
-    const { store } = queue.tracked()
-    const status = (await store.statusAt(store.rowOf('status', 'a')))!
-    assert.deepEqual([status.priority, status.attemptsMax], [0, 99])
-  })
-
-  test('a job that is added again from its dead letter has its runId and its own settings', async () => {
-    const { scene } = shared
-    const queue = await newQueue('revived', { historyMax: 0 })
-    const backoff = { mode: 'fixed', firstMs: 2 * HOUR_MS, maxMs: 2 * HOUR_MS } as const
-    // Its runId is longer than any id.
-    const id = 'a'.repeat(TRACKED_LIMITS.idLength)
-    const first = await leaveOnlyLetter('revived', queue, { id, priority: 7, attempts: 9, backoff })
-    await queue.redrive()
-
-    const [again] = await scene.take('revived', 1)
-    const runIdOf = (job: typeof first) => job!.headers.find(({ name }) => name === 'dmq-run-id')!.value
-    assert.equal(runIdOf(again), runIdOf(first))
-    const { store } = queue.tracked()
-    const status = (await store.statusAt(store.rowOf('status', id)))!
-    assert.deepEqual([status.priority, status.attemptsMax, status.backoff], [7, 9, backoff])
+  test('the settings in a dead letter count only if a send could have given them', async () => {
+    const { store } = (await newQueue('forged')).tracked()
+    assert.deepEqual(settingsIn('run 1 0 settings={"attempts":9}', store), { attempts: 9 })
     for (const forged of ['{"attempts":0}', '{"id":"b"}', '{', 'null'])
       assert.deepEqual(settingsIn(`run 1 0 settings=${forged}`, store), {})
-  })
-
-  test('a job is added again from a dead letter that a producer has given too long a runId', async () => {
-    const { scene } = shared
-    const queue = await newQueue('long-letter', { historyMax: 0 })
-    await leaveOnlyLetter('long-letter', queue, { id: 'a' })
-    const [letter] = await scene.recordsOf('dlq.long-letter')
-    await scene.write('POST', '/queues/long-letter/purge', { dead: true })
-    const long = `${'😀'.repeat(TRACKED_LIMITS.runIdLength)}r`
-    const headers = [...letter.headers, { name: 'dmq-run-id', value: long }]
-    await scene.send('dlq.long-letter', [{ value: 'a', headers }])
-    await queue.redrive()
-    assert.deepEqual(await queue.states('a'), ['waiting'])
-    const [again] = await scene.take('long-letter', 1)
-    assert.equal(headersOf(again!)['dmq-run-id'], long.slice(0, -1))
   })
 
   test('a dead job is kept until its dead letter is written, also if another takes its id', async t => {
@@ -364,19 +306,20 @@ describe('a direct queue', () => {
     assert.deepEqual(await queue.states('a'), [undefined])
   })
 
-  test('is needed for fairness, and `ifNew` leaves a topic that exists as it is', async () => {
+  test('is what a new queue is, is needed for fairness, and `ifNew` leaves an existing queue as it is', async () => {
     const { scene } = shared
     const create = (body: object) =>
       ask('POST', `${scene.cluster.storage[0]!.url}/api/v1/storage/queues`, body)
     assert.match(
-      (await create({ name: 'keyed', fair: true })).body.error.message,
+      (await create({ name: 'keyed', direct: false, fair: true })).body.error.message,
       /fair needs a direct queue.*--direct/,
     )
     await scene.known(scene.create({ name: 'old' }))
     for (const name of ['old', 'new']) await scene.known(scene.create({ name, direct: 'ifNew' }))
+    const created = await Promise.all(['old', 'new', 'usual'].map(name => create({ name })))
     assert.deepEqual(
-      [(await scene.describe('old')).settings!.direct, (await scene.describe('new')).settings!.direct],
-      [false, true],
+      created.map(({ body }) => body.isDirect),
+      [false, true, true],
     )
   })
 })

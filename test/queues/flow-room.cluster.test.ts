@@ -63,7 +63,7 @@ test('a handler waits for room only while workers can free it, and not for ever'
   assert.equal(await attach('second', 100), 'SCHEDULE_FULL')
 })
 
-test('the links of a completed parent give way before any dead job, and dead jobs only as far as they must', async t => {
+test('the links of a completed parent give way to new jobs, and no dead job does', async t => {
   const { scene, queue, add } = await start(t)
   await (await queueIn(scene, 'idle', 'direct')).read({})
   await queue.add(named('dead', 100))
@@ -76,28 +76,28 @@ test('the links of a completed parent give way before any dead job, and dead job
   assert.partialDeepStrictEqual((await queue.read({})).counts, { waiting: 40, completed: 0, failed: 100 })
 
   scene.leaveRoom(t, 'jobs.scheduled', 0)
-  await queue.add(named('later', 3))
-  assert.partialDeepStrictEqual((await queue.read({})).counts, { waiting: 43, failed: 97 })
+  assert.equal((await queue.change([{ add: { id: 'later', value: 'x' } }]))[0].error.code, 'SCHEDULE_FULL')
+  assert.partialDeepStrictEqual((await queue.read({})).counts, { waiting: 40, failed: 100 })
 })
 
-test('a flow that can never fit costs no dead job', async t => {
+test('a flow that can never fit costs no completed job', async t => {
   const { scene, queue, add } = await start(t)
   await (await queueIn(scene, 'idle', 'direct')).read({})
-  await queue.add(named('dead', 100))
-  await scene.kill('jobs', 100)
+  await queue.add(named('done', 100))
+  await scene.accept('jobs', await scene.take('jobs', 100))
   await scene.advance(61_000)
   scene.leaveRoom(t, 'jobs.scheduled', 0)
   assert.equal((await add('huge', children('jobs', 'row', 500))).error.code, 'SCHEDULE_FULL')
-  assert.equal((await queue.read({})).counts.failed, 100)
+  assert.equal((await queue.read({})).counts.completed, 100)
   assert.equal((await add('small', children('jobs', 'row', 20))).error, undefined)
 })
 
 for (const how of ['add', 'attach'])
-  test(`the dead jobs of another queue that is beyond its share give way to a flow: ${how}`, async t => {
+  test(`the completed jobs of another queue that is beyond its share give way to a flow: ${how}`, async t => {
     const { scene, queue } = await start(t)
     const other = await queueIn(scene, 'other', 'direct')
-    await other.add(named('dead', 400))
-    await scene.kill('other', 400)
+    await other.add(named('done', 400))
+    await scene.accept('other', await scene.take('other', 400))
     await scene.advance(61_000)
     await queue.add(['import'])
     const lock = (await scene.take('jobs', 1))[0]!.status!.lock!

@@ -8,7 +8,7 @@ import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/no
 import { until } from '../harness/until.ts'
 import { headersOf, sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
-import { callAt, interceptCalls } from './leader-calls.ts'
+import { callAt, interceptCall, interceptCalls } from './leader-calls.ts'
 
 const FLOW_LISTS = ['links', 'reports', 'orders', 'parts', 'unborn'] as const
 
@@ -414,15 +414,16 @@ describe('the messages of a flow', () => {
     assert.deepEqual([result.duplicateOf, rowsOf(upper), (await lower.read({})).counts.waiting], ['id', 0, 0])
   })
 
-  test('the dead letter of a parent does not run it without its children when its status is gone', async () => {
-    const { above, below, upper, add, child } = await newFlow({ historyMs: 1 })
+  test('a dead parent outlasts the history, and a redrive runs it only with its children', async () => {
+    const { above, below, add, child } = await newFlow({ historyMs: 1 })
     await add(child('c'))
     await reject(below)
     await shared.scene.untilDead(above, 1)
     await shared.scene.advance(120_000)
-    await upper.until({ p: undefined })
     const { reopened } = await shared.scene.write('POST', `/queues/${above}/redrive`, {})
-    assert.deepEqual([reopened, await upper.states('p')], [0, [undefined]])
+    assert.deepEqual([reopened, await shared.scene.receive(above)], [1, []])
+    await shared.scene.accept(below, await shared.scene.take(below, 1))
+    assert.equal((await shared.scene.take(above, 1))[0]!.status!.id, 'p')
     await shared.scene.untilDead(above, 0)
   })
 
@@ -470,17 +471,15 @@ describe('the messages of a flow', () => {
     assert.equal(after, before)
   })
 
-  test('a redrive that has read a dead letter leaves its flow if that is cancelled meanwhile', async t => {
+  test('a redrive that has selected a dead job leaves its flow if that is cancelled meanwhile', async t => {
     const { above, below, upper, add, child } = await newFlow()
     await add(child('c'))
     await reject(below)
     await shared.scene.arrived(`dlq.${above}`, 1)
     const { tracked } = shared.scene.cluster.nodes.running[0]!.jobs
-    const change = tracked.change.bind(tracked)
-    t.mock.method(tracked, 'change', async (...args: Parameters<typeof change>) => {
-      if (args[2].changes[0]!.move)
-        await callAt(upper.tracked(), 'change', { body: { changes: [{ cancel: { id: 'p' } }] } })
-      return change(...args)
+    interceptCall(t, tracked, 'changeMany', async change => {
+      await callAt(upper.tracked(), 'change', { body: { changes: [{ cancel: { id: 'p' } }] } })
+      return change()
     })
     await upper.redrive()
     assert.equal((await upper.read({ ids: ['p'] })).jobs[0]!.isCancelled, true)

@@ -108,7 +108,7 @@ describe('large results', () => {
       stream: false,
       timeoutMs,
     })
-    const queue = await dmq.createQueue('proxied', { track: true })
+    const queue = await dmq.createQueue('proxied', { direct: false, track: true })
     let runs = 0
     queue.work(() => `${++runs}`.repeat(200_000), QUIETLY)
     assert.match(
@@ -118,23 +118,24 @@ describe('large results', () => {
     assert.equal(runs, 1)
   })
 
-  test('failed jobs that only an option keeps give way to new jobs', async t => {
+  test('completed jobs that only an option keeps give way to new jobs', async t => {
     const { scene } = shared
     const { change, post } = await newQueue('kept')
     await scene.configure('kept', { 'dmq.share.history.max': '1' })
     for (const id of ['a', 'b', 'c']) {
       await change({ add: { id, value: id } })
       const { lock } = (await scene.take('kept', 1))[0]!.status!
-      await change({ end: { id, lock, outcome: 'failed', hasNoLetter: true, keep: { count: 10 } } })
+      await change({ end: { id, lock, outcome: 'completed', keep: { count: 10 } } })
     }
     await scene.advance(120_000)
-    assert.equal((await post('read', {})).counts.failed, 3)
+    assert.equal((await post('read', {})).counts.completed, 3)
     // It is the only queue, and so within its share.
     for (const name of ['once', 'compacted', 'acknowledged', 'proxied'])
       await scene.known(scene.write('DELETE', `/topics/${name}.scheduled?force=true`))
     scene.leaveRoom(t, 'kept.scheduled', 0)
     assert.deepEqual(await change({ add: { id: 'd', value: 'd' } }), { id: 'd' })
-    assert.equal((await post('read', {})).counts.failed, 2)
+    // They go by the thousand, or each send on a full node would wait for a write of its own.
+    assert.equal((await post('read', {})).counts.completed, 0)
   })
 })
 

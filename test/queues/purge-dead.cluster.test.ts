@@ -226,61 +226,58 @@ describe('a purge of dead jobs', () => {
       assert.deepEqual(valuesOf(await scene.take(name, 1)), ['a'])
     })
 
-  for (const direct of [true, false])
-    test(`leaves no status without a dead letter of a job that dies while statuses are removed; direct: ${direct}`, async t => {
-      const { scene } = shared
-      const name = `meanwhile-${direct}`
-      const queue = await newQueue(name, { direct, track: true })
-      await queue.add('a')
-      const { tracked } = scene.cluster.nodes.running[0]!.jobs
-      interceptCall(t, tracked, 'changeMany', async change => {
-        const changed = await change()
-        await scene.advance(1_000)
-        await scene.kill(name, 1)
-        await queue.until({ a: 'failed' })
-        await scene.advance(1_000)
-        return changed
-      })
-      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
-      assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+  test('leaves no status without a dead letter of a job that dies while statuses are removed', async t => {
+    const { scene } = shared
+    const name = 'meanwhile'
+    const queue = await newQueue(name, { direct: false, track: true })
+    await queue.add('a')
+    const { tracked } = scene.cluster.nodes.running[0]!.jobs
+    interceptCall(t, tracked, 'changeMany', async change => {
+      const changed = await change()
+      await scene.advance(1_000)
+      await scene.kill(name, 1)
+      await queue.until({ a: 'failed' })
+      await scene.advance(1_000)
+      return changed
     })
+    await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+    assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+  })
 
-  for (const direct of [true, false])
-    test(`leaves no status of a job that dies just before the dead letters go; direct: ${direct}`, async t => {
-      const { scene } = shared
-      const name = `last-moment-${direct}`
-      const queue = await newQueue(name, { direct, track: true })
-      await queue.add('a')
-      const { redrives } = scene.cluster.nodes.running[0]!.jobs.queues
-      const run = redrives.run.bind(redrives)
-      t.mock.method(redrives, 'run').mock.mockImplementationOnce(async work => {
-        await scene.advance(1_000)
-        await scene.kill(name, 1)
-        await queue.until({ a: 'failed' })
-        await scene.advance(1_000)
-        return run(work)
-      })
-      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
-      assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+  test('leaves no status of a job that dies just before the dead letters go', async t => {
+    const { scene } = shared
+    const name = 'last-moment'
+    const queue = await newQueue(name, { direct: false, track: true })
+    await queue.add('a')
+    const { redrives } = scene.cluster.nodes.running[0]!.jobs.queues
+    const run = redrives.run.bind(redrives)
+    t.mock.method(redrives, 'run').mock.mockImplementationOnce(async work => {
+      await scene.advance(1_000)
+      await scene.kill(name, 1)
+      await queue.until({ a: 'failed' })
+      await scene.advance(1_000)
+      return run(work)
     })
+    await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+    assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+  })
 
-  for (const direct of [true, false])
-    test(`leaves no dead letter without a status of a job that dies just after the others have gone; direct: ${direct}`, async t => {
-      const { scene } = shared
-      const name = `just-after-${direct}`
-      const queue = await newQueue(name, { direct, track: true })
-      await queue.add('a')
-      const { redrives } = scene.cluster.nodes.running[0]!.jobs.queues
-      const run = redrives.run.bind(redrives)
-      t.mock.method(redrives, 'run').mock.mockImplementationOnce(async work => {
-        const result = await run(work)
-        await scene.kill(name, 1)
-        await queue.until({ a: 'failed' })
-        await scene.untilDead(name, 1)
-        await scene.advance(1_000)
-        return result
-      })
-      await scene.write('POST', `/queues/${name}/purge`, { dead: true })
-      assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+  test('leaves no dead letter without a status of a job that dies just after the others have gone', async t => {
+    const { scene } = shared
+    const name = 'just-after'
+    const queue = await newQueue(name, { direct: false, track: true })
+    await queue.add('a')
+    const { redrives } = scene.cluster.nodes.running[0]!.jobs.queues
+    const run = redrives.run.bind(redrives)
+    t.mock.method(redrives, 'run').mock.mockImplementationOnce(async work => {
+      const result = await run(work)
+      await scene.kill(name, 1)
+      await queue.until({ a: 'failed' })
+      await scene.untilDead(name, 1)
+      await scene.advance(1_000)
+      return result
     })
+    await scene.write('POST', `/queues/${name}/purge`, { dead: true })
+    assert.deepEqual([await queue.states('a'), (await scene.describe(name)).dead], [[undefined], 0])
+  })
 })

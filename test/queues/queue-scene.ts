@@ -35,8 +35,11 @@ export class QueueScene {
     return served(() => this.#cluster.write(method, path, body))
   }
 
-  create(body: CreateQueueBody): Promise<CreatedQueue> {
-    return this.write('POST', '/queues', { lockMs: HOUR_MS, ...body })
+  /** Most of these tests are about share groups, so a new queue with only a name has its jobs in its topic. */
+  async create(body: CreateQueueBody): Promise<CreatedQueue> {
+    const { status } = await this.#cluster.write('GET', `/queues/${body.name}`)
+    const isPlain = status === 404 && [body.topic, body.where, body.keyBy].every(one => one === undefined)
+    return this.write('POST', '/queues', { lockMs: HOUR_MS, ...(isPlain && { direct: false }), ...body })
   }
 
   /** A queue that is made direct after this takes over from its share group. */

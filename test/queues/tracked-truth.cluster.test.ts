@@ -27,7 +27,10 @@ async function start() {
   const cluster = await InnerCluster.start()
   const urls = cluster.storage.map(({ url }) => url)
   const connection = connect({ urls, timeoutMs: PATIENTLY.withinMs })
-  const app = new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs }))
+  const app = new Application(
+    bullmq,
+    dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs, newQueues: { direct: false } }),
+  )
   return {
     cluster,
     connection,
@@ -72,6 +75,7 @@ describe('a retry is the same job', () => {
   test('its attempts are told apart in partitions whose locks have the same numbers', async () => {
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
       partitions: 2,
       track: true,
       backoffMs: 0,
@@ -104,7 +108,7 @@ describe('a retry is the same job', () => {
 
   test('runId and dueAt stay, however the job was sent', async () => {
     await using it = await start()
-    await it.connection.createQueue('mails', { track: true, backoff: 'fixed', backoffMs: 20 })
+    await it.connection.createQueue('mails', { direct: false, track: true, backoff: 'fixed', backoffMs: 20 })
     const [plain, tracking] = [
       it.connection.queue<string>('mails'),
       it.connection.queue<string>('mails', { track: true }),
@@ -125,7 +129,12 @@ describe('a retry is the same job', () => {
 
   test('a repeating job skips, and an id stays taken, while a job waits for its retry', async () => {
     await using it = await start()
-    await it.connection.createQueue('mails', { track: true, backoff: 'fixed', backoffMs: 20 * HOUR_MS })
+    await it.connection.createQueue('mails', {
+      direct: false,
+      track: true,
+      backoff: 'fixed',
+      backoffMs: 20 * HOUR_MS,
+    })
     const queue = it.connection.queue<string>('mails')
     const ran: string[] = []
     await using _ = queue.work(({ value }) => Promise.reject(new Error(`${ran.push(value)}`)), QUIETLY)
@@ -146,7 +155,11 @@ describe('a retry is the same job', () => {
 
 test('a record that has got its status beside a job with its id keeps that status when the id is free again', async () => {
   await using it = await start()
-  const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+  const queue = await it.connection.createQueue<string>('mails', {
+    direct: false,
+    partitions: 1,
+    track: true,
+  })
   await queue.send('first', { id: 'a' })
   const [first] = await it.scene.take('mails', 1)
   await it.scene.send('mails', [{ value: '"second"', headers: [{ name: 'dmq-job-id', value: 'a' }] }])
@@ -177,7 +190,7 @@ describe('a backup that has the record of a job, and an older schedule', () => {
     await using it = await start()
     const [original, restored] = await Promise.all(
       ['original', 'mails'].map(name =>
-        it.connection.createQueue<string>(name, { track: true, attempts: 1 }),
+        it.connection.createQueue<string>(name, { direct: false, track: true, attempts: 1 }),
       ),
     )
     await original!.send('a', { id: 'a', attempts: 3, backoff: 'off', priority: 5 })
@@ -193,7 +206,7 @@ describe('a backup that has the record of a job, and an older schedule', () => {
 
   test('a dead job that was retried meanwhile has all its attempts', async () => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { track: true })
+    const queue = await it.connection.createQueue<string>('mails', { direct: false, track: true })
     await rejectAll(queue, 'a')
     await copyRecord(it, 'mails', ofAnotherEra)
     const attempt = Promise.withResolvers<number>()
@@ -205,7 +218,11 @@ describe('a backup that has the record of a job, and an older schedule', () => {
 describe('a job whose record is gone runs again', () => {
   test('and keeps its place among those with its priority', async () => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     const ids = ['a', 'b', 'c', 'd']
     await queue.sendMany(jobsOf(...ids).map(job => ({ ...job, priority: 1 })))
     await inTopic(queue, 1)
@@ -218,7 +235,11 @@ describe('a job whose record is gone runs again', () => {
 
   test('after a purge that has dropped only its record, and the metric counts that', async () => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     await queue.sendMany(jobsOf('a', 'b'))
     await inTopic(queue, 2)
     const { jobs, broker } = it.cluster.nodes.running[0]!
@@ -235,7 +256,11 @@ describe('a job whose record is gone runs again', () => {
 
   test('but not if it is removed while its record is looked for', async t => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     await queue.sendMany(jobsOf('removed', 'kept'))
     await inTopic(queue, 2)
     const tracked = it.trackedOf('mails')
@@ -257,11 +282,11 @@ describe('a job whose record is gone runs again', () => {
 
   test('after its queue was deleted, and created again at the end of its topic', async () => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { track: true })
+    const queue = await it.connection.createQueue<string>('mails', { direct: false, track: true })
     await queue.sendMany(jobsOf('a', 'b'))
     await inTopic(queue, 2)
     await it.cluster.dmq('queue', 'delete', 'mails', '--keep-topics', '--yes')
-    await it.cluster.dmq('queue', 'create', 'mails', '--from', 'latest')
+    await it.cluster.dmq('queue', 'create', 'mails', '--no-direct', '--from', 'latest')
     assert.deepEqual(await runAll(queue, ['a', 'b']), ['a', 'b'])
   })
 
@@ -269,7 +294,7 @@ describe('a job whose record is gone runs again', () => {
     await using it = await start()
     const folder = mkdtempSync(join(tmpdir(), 'dmq-tracked-'))
     t.after(() => rmSync(folder, { recursive: true }))
-    const queue = await it.connection.createQueue<string>('mails', { track: true })
+    const queue = await it.connection.createQueue<string>('mails', { direct: false, track: true })
     await queue.sendMany(jobsOf('a', 'b'))
     await until(
       'their statuses know their records',
@@ -307,7 +332,11 @@ describe('share consumers', () => {
 
   test('an acceptance outlives the leader that has taken it, and a dropped record beside it still runs', async t => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     await queue.sendMany(jobsOf('dropped', 'accepted'))
     await inTopic(queue, 2)
     t.mock.method(it.trackedOf('mails').onTopic!.reconciler, 'check', async () => ({ ended: 0, unknown: 0 }))
@@ -327,7 +356,11 @@ describe('share consumers', () => {
 
   test('more rejections than a partition remembers deaths fail their jobs, and repeat none', async () => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     const count = DEATHS_MAX + 200
     await queue.sendMany(jobsOf(...Array.from({ length: count }, (_, i) => `${i}`)))
     await until('all are sent', async () => (await it.scene.describe('mails')).tracked?.unsent === 0)
@@ -352,7 +385,11 @@ describe('share consumers', () => {
 
   test('the acceptance of another record at its position does not complete a job', async t => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     await queue.sendMany(jobsOf('a'))
     await until('the run is sent', () => positionOf(it, 'a'))
     const check = t.mock.method(it.trackedOf('mails').onTopic!.reconciler, 'check', async () => ({
@@ -361,7 +398,7 @@ describe('share consumers', () => {
     }))
     await it.cluster.dmq('queue', 'delete', 'mails', '--keep-topics', '--yes')
     await it.cluster.dmq('topic', 'delete', 'mails')
-    await it.cluster.dmq('queue', 'create', 'mails', '--partitions', '1')
+    await it.cluster.dmq('queue', 'create', 'mails', '--no-direct', '--partitions', '1')
     await it.scene.send('mails', [{ value: '"other"' }])
     const stop = new AbortController()
     const working = consume(it.cluster, stop.signal, () => {})
@@ -374,7 +411,7 @@ describe('share consumers', () => {
 
   test('a job that one holds is not taken back for a more urgent one', async t => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1 })
+    const queue = await it.connection.createQueue<string>('mails', { direct: false, partitions: 1 })
     await queue.send('slow', { id: 'slow', priority: 9 })
     const [got, goOn, stop] = [[] as string[], Promise.withResolvers<void>(), new AbortController()]
     const working = consume(it.cluster, stop.signal, value =>
@@ -395,7 +432,7 @@ describe('share consumers', () => {
 describe("an operator's command changes queue, status and dead letter alike", () => {
   test('a redriven job waits, and does not run once it is removed', async () => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { track: true })
+    const queue = await it.connection.createQueue<string>('mails', { direct: false, track: true })
     await rejectAll(queue, 'removed', 'kept')
     await it.scene.untilDead('mails', 2)
     await it.cluster.dmq('queue', 'redrive', 'mails')
@@ -408,7 +445,7 @@ describe("an operator's command changes queue, status and dead letter alike", ()
 
   test('a redrive drops the letter of a job that has been retried, and a purge by filter takes the status too', async () => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { track: true })
+    const queue = await it.connection.createQueue<string>('mails', { direct: false, track: true })
     await rejectAll(queue, 'retried', 'dropped')
     await it.scene.untilDead('mails', 2)
     await callAt(it.trackedOf('mails'), 'change', {
@@ -430,7 +467,7 @@ describe("an operator's command changes queue, status and dead letter alike", ()
 
   test('a job whose status expires during a redrive keeps its dead letter', async t => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { track: true })
+    const queue = await it.connection.createQueue<string>('mails', { direct: false, track: true })
     await rejectAll(queue, 'expired', 'kept')
     await it.scene.untilDead('mails', 2)
     const { judge } = LetterStatuses.prototype
@@ -451,7 +488,11 @@ describe("an operator's command changes queue, status and dead letter alike", ()
 
   test('a removal takes the status of a job that is added while it is searched for', async t => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     const { tracked } = it.cluster.nodes.running[0]!.jobs
     interceptCall(t, tracked, 'read', async read => {
       const answer = await read()
@@ -466,6 +507,7 @@ describe("an operator's command changes queue, status and dead letter alike", ()
   test('a retry before the queue has heard of the failure leaves no dead letter', async () => {
     await using it = await start()
     const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
       partitions: 1,
       track: true,
       lockMs: HOUR_MS,
@@ -484,7 +526,11 @@ describe("an operator's command changes queue, status and dead letter alike", ()
 
   test('a retry while the dead letter is being written takes that letter too', async t => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     const { append } = LeaderClient.prototype
     const [begun, goOn, written] = [0, 1, 2].map(() => Promise.withResolvers<void>())
     t.mock.method(
@@ -512,12 +558,16 @@ describe("an operator's command changes queue, status and dead letter alike", ()
 
   test('a retry or removal of a failed job leaves the job that has its position in a new topic', async () => {
     await using it = await start()
-    const queue = await it.connection.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await it.connection.createQueue<string>('mails', {
+      direct: false,
+      partitions: 1,
+      track: true,
+    })
     await rejectAll(queue, 'retried', 'removed')
     await it.scene.untilDead('mails', 2)
     await it.cluster.dmq('queue', 'delete', 'mails', '--keep-topics', '--yes')
     await it.cluster.dmq('topic', 'delete', 'mails')
-    await it.cluster.dmq('queue', 'create', 'mails', '--partitions', '1')
+    await it.cluster.dmq('queue', 'create', 'mails', '--no-direct', '--partitions', '1')
     await it.scene.send('mails', [{ value: '"first"' }, { value: '"second"' }])
     await queue.retry('retried')
     await queue.remove('removed')
@@ -551,7 +601,11 @@ test('a queue is promoted as a whole; one that is only partly promoted waits, an
   await using source = await start()
   await using target = await start()
   for (const name of ['mails', 'bills']) {
-    const queue = await source.connection.createQueue<string>(name, { track: true, backoffMs: 0 })
+    const queue = await source.connection.createQueue<string>(name, {
+      direct: false,
+      track: true,
+      backoffMs: 0,
+    })
     await queue.sendMany(jobsOf('a'))
     const [job] = await source.scene.take(name, 1)
     await source.scene.acknowledge(name, { release: [{ receipt: job!.receipt }] })
@@ -582,11 +636,11 @@ test('a queue is promoted as a whole; one that is only partly promoted waits, an
 
 test("another queue's backlog takes completed jobs, and no failed ones; the log and dmq explain tell", async t => {
   await using it = await start()
-  const payouts = await it.connection.createQueue<string>('payouts', { track: true })
+  const payouts = await it.connection.createQueue<string>('payouts', { direct: false, track: true })
   await rejectAll(payouts, 'failed')
   await payouts.sendMany(jobsOf('done'))
   await runAll(payouts, ['done'])
-  const imports = await it.connection.createQueue<string>('imports', { track: true })
+  const imports = await it.connection.createQueue<string>('imports', { direct: false, track: true })
   await imports.send('first')
   await it.scene.advance(HOUR_MS / 30)
   const { schedules } = it.cluster.nodes.running[0]!.jobs
@@ -598,14 +652,14 @@ test("another queue's backlog takes completed jobs, and no failed ones; the log 
   )
   assert.match(
     await it.cluster.dmq('explain', 'group', 'payouts'),
-    /payouts has lost history.*: it has dropped 0 failed jobs and 1 completed job early/,
+    /payouts has lost history.*: it has dropped 1 completed job early/,
   )
   assert.match(it.cluster.nodes.logs.all.join('\n'), /the queue payouts has dropped 1 completed job early/)
 })
 
 test('an eviction ends at a job whose removal does not fit into a write, and does not count it', async () => {
   await using it = await start()
-  const queue = await it.connection.createQueue<string>('mails', { track: true })
+  const queue = await it.connection.createQueue<string>('mails', { direct: false, track: true })
   const id = '€'.repeat(500)
   await queue.sendMany(jobsOf(id))
   await runAll(queue, [id])
@@ -615,6 +669,6 @@ test('an eviction ends at a job whose removal does not fit into a write, and doe
   await it.scene.advance(HOUR_MS / 30)
   // Without a limit, a loop that makes no progress would never let this test fail.
   let rounds = 0
-  const dropped = await tracked.history.evict('completed', 1, () => Number(++rounds < 100))
+  const dropped = await tracked.history.evict(1, () => Number(++rounds < 100))
   assert.equal(dropped, (await storedStatus(queue, id)) === null ? 1 : 0)
 })

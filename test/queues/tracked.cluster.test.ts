@@ -63,7 +63,7 @@ test('a removed job stays removed at a new leader if compaction has dropped its 
   await using cluster = await InnerCluster.start()
   await using connection = connectTo(cluster)
   const scene = new DeliveryScene(cluster)
-  const queue = await connection.createQueue<number>('mails', { partitions: 1, track: true })
+  const queue = await connection.createQueue<number>('mails', { direct: false, partitions: 1, track: true })
   const config = { 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '0' }
   await scene.known(scene.write('PATCH', '/topics/mails.scheduled', { config }))
   const lastOffsetOf = async (name: string) => {
@@ -94,7 +94,7 @@ test('a removed job stays removed at a new leader if compaction has dropped its 
 test('a share consumer gets tracked jobs by priority, and no removed one; their statuses follow', async () => {
   await using cluster = await InnerCluster.start()
   await using connection = connectTo(cluster)
-  const queue = await connection.createQueue<string>('mails', { partitions: 1 })
+  const queue = await connection.createQueue<string>('mails', { direct: false, partitions: 1 })
   for (const [id, priority] of [
     ['removed', 0],
     ['third', 3],
@@ -135,7 +135,7 @@ for (const way of ['cluster', 'backup'])
     await using target = await InnerCluster.start()
     await using here = connectTo(source)
     await using there = connectTo(target)
-    const queue = await here.createQueue<string>('mails', { partitions: 1, track: true })
+    const queue = await here.createQueue<string>('mails', { direct: false, partitions: 1, track: true })
     await queue.sendMany(['done', 'dead'].map(id => ({ value: id, id })))
     const worker = queue.work(
       async ({ value, log }) =>
@@ -223,7 +223,7 @@ test('the command line sends a tracked job, and shows its status, log, result an
   await using cluster = await InnerCluster.start()
   await using connection = connectTo(cluster)
   const dmq = (line: string) => cluster.dmq(...line.split(' '))
-  await dmq('queue create reports --track --history 1d')
+  await dmq('queue create reports --no-direct --track --history 1d')
   assert.match(await dmq('job send reports --value 5 --id may --job-name monthly --priority 2'), /1 job sent/)
   assert.match(await dmq('job list reports --state available'), /may +monthly +available /)
   connection.queue('reports').work(job => job.log('\x1b[2Jpage 1').then(() => ({ pages: 1 })))
@@ -242,7 +242,11 @@ test('a disk that is nearly full takes no new job, but lets a scheduler go on, a
   await using cluster = await InnerCluster.start()
   const app = new Application(
     bullmq,
-    dmqBackend({ urls: cluster.storage[0]!.url, timeoutMs: PATIENTLY.withinMs }),
+    dmqBackend({
+      urls: cluster.storage[0]!.url,
+      timeoutMs: PATIENTLY.withinMs,
+      newQueues: { direct: false },
+    }),
   )
   const queue = app.queue('ticks')
   await queue.upsertJobScheduler('tick', { every: HOUR_MS })
@@ -262,7 +266,7 @@ test('a disk that is nearly full takes no new job, but lets a scheduler go on, a
 test('a removed job does not run, also if its partition can remember no more removals', async t => {
   await using cluster = await InnerCluster.start()
   await using connection = connectTo(cluster)
-  const queue = await connection.createQueue<string>('mails', { track: true })
+  const queue = await connection.createQueue<string>('mails', { direct: false, track: true })
   await queue.sendMany(['removed', 'kept'].map(id => ({ value: id, id })))
   await until('both are in the topic', async () => (await jobsInTopic(queue)).length === 2)
   t.mock.method(cluster.nodes.running[0]!.jobs.leaders, 'change', async () => ['tooMany'])

@@ -20,7 +20,7 @@ test('a partition without a leader: a worker goes on with the others, and its ou
   await using scene = await Scene.start({ brokers: 3 })
   const { cluster } = scene
   await cluster.createTopic('split', { partitions: 3, replicas: 1 })
-  await cluster.createQueue('split', { lockMs: HOUR_MS })
+  await cluster.createQueue('split', { direct: false, lockMs: HOUR_MS })
   const away = await cluster.leader('split', 2)
   for (const partition of [0, 1, 2])
     await cluster.produce(

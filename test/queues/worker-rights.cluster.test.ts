@@ -37,7 +37,7 @@ describe('the rights of workers', () => {
     const users = { root: { password: 'secret', roles: ['admin'] }, mailer: worker, fired: worker } as const
     cluster = await InnerCluster.start(1, {}, { security: { users } })
     for (const name of ['mails', 'payroll'])
-      await asAdmin('POST', '/queues', { name, partitions: 1, lockMs: HOUR_MS })
+      await asAdmin('POST', '/queues', { name, direct: false, partitions: 1, lockMs: HOUR_MS })
   })
   after(() => cluster?.[Symbol.asyncDispose]())
 

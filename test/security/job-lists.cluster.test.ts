@@ -67,7 +67,7 @@ describe('rights on the list of all jobs, and on changes of many', () => {
       allowing('User:stranger', 'ALL', 'GROUP', 'mails'),
     ]
     await done('admin', '/security/acls', { acls })
-    await done('admin', '/queues', { name: 'mails', partitions: 1, lockMs: 3_600_000 })
+    await done('admin', '/queues', { name: 'mails', direct: false, partitions: 1, lockMs: 3_600_000 })
     await cluster.caughtUp()
 
     await change(add('completed'))

@@ -106,9 +106,11 @@ describe('rights on queues', () => {
 
   test('records and reasons are shown only to those who may read the topic', async () => {
     for (const path of ['/queues/mails/jobs', '/storage/queues/mails/jobs', '/explain/group/mails']) {
-      assert.match(JSON.stringify(await done('worker', 'GET', path)), /secret/)
+      // An explanation reads the queue's log, which this worker may not.
+      const reader = path.startsWith('/explain') ? 'admin' : 'worker'
+      assert.match(JSON.stringify(await done(reader, 'GET', path)), /secret/)
       const text = JSON.stringify(await done('viewer', 'GET', path))
-      assert.match(text, path.startsWith('/explain') ? /attempt 2 of 5/ : /it was released/)
+      assert.match(text, path.startsWith('/explain') ? /attempt 2 of 20/ : /"phase":"retrying"/)
       assert.doesNotMatch(text, /secret/)
     }
     await lacks(/READ.*dlq.mails/, 'operator', 'GET', '/queues/mails/letters')
@@ -116,8 +118,8 @@ describe('rights on queues', () => {
   })
 
   test('rights on the group alone tell nothing of its topics, and move nothing in them', async () => {
-    const { partitions, lag, letterTopic, schedule } = await done('stranger', 'GET', '/queues/mails')
-    assert.deepEqual([partitions, lag, letterTopic, schedule], [[], 0, null, null])
+    const { partitions, lag, letterTopic, schedule, tracked } = await done('stranger', 'GET', '/queues/mails')
+    assert.deepEqual([partitions, lag, letterTopic, schedule, tracked], [[], 0, null, null, undefined])
     const row = await until('its row', async () => (await done('stranger', 'GET', '/queues')).queues[0])
     assert.equal(row.lag, 0)
     assert.deepEqual((await done('stranger', 'GET', '/queues/mails/jobs')).jobs, [])

@@ -49,6 +49,7 @@ export class Controls {
 
   static async start(connection: Connection): Promise<Controls> {
     const queue = await connection.createQueue<Value>('limited', {
+      direct: false,
       partitions: 1,
       replicationFactor: 3,
       attempts: 25,

@@ -129,7 +129,7 @@ async function streamsAt({ storage }: Cluster): Promise<number> {
 
 async function createQueue(cluster: Cluster): Promise<void> {
   const size = { partitions: PARTITIONS, replicationFactor: 3 }
-  const body = { name: QUEUE, ...size, lockMs: LOCK_MS, backoff: 'fixed', backoffMs: 200 }
+  const body = { name: QUEUE, direct: false, ...size, lockMs: LOCK_MS, backoff: 'fixed', backoffMs: 200 }
   let last: unknown
   await until(
     () => `the queue is created: ${JSON.stringify(last)}`,

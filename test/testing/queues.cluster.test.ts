@@ -14,7 +14,7 @@ let connection: Connection
 let mails: Queue<unknown>
 before(async () => {
   const backoff = { backoff: 'fixed', backoffMs: 12 * MINUTE_MS, backoffMaxMs: DAY_MS } as const
-  cluster = await startCluster({ queues: { mails: { ...backoff, lockMs: 60 * MINUTE_MS } } })
+  cluster = await startCluster({ queues: { mails: { ...backoff, attempts: 5, lockMs: 60 * MINUTE_MS } } })
 })
 beforeEach(() => {
   connection = connect({ urls: cluster.urls, timeoutMs: PATIENTLY.withinMs })
@@ -62,7 +62,7 @@ test('advance: a running job keeps its lock, unless locks are to end', async () 
   await cluster.advance(DAY_MS)
   assert.deepEqual(await states(), ['running 1'])
   await cluster.advance(DAY_MS, { endLocks: true })
-  assert.deepEqual(await states(), ['available 1'])
+  assert.deepEqual(await states(), ['available 0'])
 })
 
 test('drained: waits for the jobs that handlers send, also through the schedule', async () => {
@@ -111,5 +111,5 @@ test('reset: removes jobs, schedules, queues and their settings', async () => {
   await other.send(1)
   other.work(() => assert.fail('no'), QUIETLY)
   const [letter] = await cluster.deadLetters('other', { atLeast: 1, ...PATIENTLY })
-  assert.equal(letter!.attempts, 5)
+  assert.equal(letter!.attempts, 20)
 })

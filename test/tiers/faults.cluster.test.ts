@@ -195,7 +195,7 @@ test('objects of an unknown topic are reported, and stay', async () => {
 test('a job in a bucket that hangs keeps its attempts, and holds up no other job', async () => {
   await using cluster = await startTiered()
   const { bucket, nodes } = cluster
-  await cluster.dmq('queue', 'create', 'mail', '--partitions', '1')
+  await cluster.dmq('queue', 'create', 'mail', '--no-direct', '--partitions', '1')
   await cluster.write('PATCH', '/topics/mail', { config: TIERED })
   const receive = async () => {
     const url = `${cluster.storage[0]!.url}/api/v1/storage/queues/mail/receive`

@@ -37,7 +37,7 @@ test('a group whose records are only in the bucket is warned before retention de
 
 test('the age of the oldest job of a queue counts the records that only the bucket has', async t => {
   await using cluster = await startInFolder({ ...EVICTING, 'retention.ms': `${10 * DAY_MS}` })
-  await cluster.dmq('queue', 'create', 'x')
+  await cluster.dmq('queue', 'create', 'x', '--no-direct')
   const producer = (await patientClient(cluster)).producer()
   await producer.connect()
   t.after(() => producer.disconnect())

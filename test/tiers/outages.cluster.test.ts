@@ -131,7 +131,7 @@ test('a fetch from the bucket does not wait for fetch.min.bytes', async () => {
 
 test('a redrive and a list of jobs fail in an outage, and work after it', async () => {
   await using cluster = await startTiered()
-  await cluster.dmq('queue', 'create', 'mail', '--partitions', '1')
+  await cluster.dmq('queue', 'create', 'mail', '--no-direct', '--partitions', '1')
   await cluster.dmq('job', 'send', 'mail', '--value', '{}')
   await cluster.dmq('queue', 'receive', 'mail', '--reject', 'bad', '--wait', '1m')
   await until('the dead letter is written', async () => (await cluster.dmq('consume', 'dlq.mail')).length > 0)

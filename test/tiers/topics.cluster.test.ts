@@ -157,7 +157,7 @@ test('switching off needs a confirmation, and keeps what is on the disk', async 
 })
 
 test('a queue delivers jobs that are only in the bucket', async () => {
-  await cluster.createQueue('mail', { partitions: 1 })
+  await cluster.createQueue('mail', { direct: false, partitions: 1 })
   await api('PATCH', '/topics/mail', { config: TIERED })
   await cluster.produce('mail', { value: '"hello"' })
   await evicted('mail', 1)

@@ -10,7 +10,7 @@ import { startTiered, TIERED } from './scene.ts'
 
 async function startWithQueue() {
   const cluster = await startTiered()
-  await cluster.dmq('queue', 'create', 'mail', '--partitions', '1')
+  await cluster.dmq('queue', 'create', 'mail', '--no-direct', '--partitions', '1')
   await cluster.write('PATCH', '/topics/mail', { config: TIERED })
   const dmq = connect({ urls: cluster.storage[0]!.url, timeoutMs: PATIENTLY.withinMs })
   return {

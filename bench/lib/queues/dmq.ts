@@ -5,7 +5,7 @@ import type { NodeProcess } from '../../../test/harness/node-process.ts'
 import { freePorts } from '../../../test/harness/ports.ts'
 import { root } from '../../../test/harness/program.ts'
 import { until } from '../../../test/harness/until.ts'
-import { releaseOf } from '../releases.ts'
+import { hasDirectQueues, releaseOf } from '../releases.ts'
 import { type Group, LAST_SIGNAL, request, startDmq } from '../servers.ts'
 import type { BenchQueue, Value } from './jobs.ts'
 
@@ -23,6 +23,8 @@ export class DmqQueues {
   readonly #connection: Connection
   /** The built library, for other processes. */
   readonly #library: string
+  /** Rows that ask for no kind measure jobs on a topic, which every release has. */
+  readonly #onTopic: Settings
   #queues = 0
 
   /** `checkout`: another version of DMQ, which is built. Its own library is the client. `timeoutMs`: the longer it is, the longer the library waits for a silent node. */
@@ -38,7 +40,13 @@ export class DmqQueues {
     const library = join(checkout ?? root, 'dist/queue/index.js')
     const urls = nodes.storage.map(({ url }) => url)
     const client = checkout === undefined ? { connect } : await import(library)
-    return new DmqQueues(nodes.group, nodes.storage, client.connect({ urls, timeoutMs }), library)
+    return new DmqQueues(
+      nodes.group,
+      nodes.storage,
+      client.connect({ urls, timeoutMs }),
+      library,
+      hasDirectQueues(checkout ?? root) ? { direct: false } : {},
+    )
   }
 
   private constructor(
@@ -46,7 +54,9 @@ export class DmqQueues {
     storage: readonly NodeProcess[],
     connection: Connection,
     library: string,
+    onTopic: Settings,
   ) {
+    this.#onTopic = onTopic
     this.#library = library
     this.#group = group
     this.storage = storage
@@ -59,6 +69,7 @@ export class DmqQueues {
       name: `bench-${this.#queues++}`,
       partitions: 1,
       replicationFactor: this.storage.length,
+      ...this.#onTopic,
       ...settings,
     }
     const url = `${await this.#metadataUrl()}/queues`

@@ -16,7 +16,6 @@ export const exportParts = dmq.queue<{ customer: string }>('export-parts')
 
 /** These attempts outlast an outage of well over an hour. */
 const USUAL: QueueSettings = {
-  direct: true,
   attempts: 20,
   backoffMs: 1_000,
   backoffMaxMs: 600_000,

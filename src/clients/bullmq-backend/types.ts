@@ -13,13 +13,9 @@ export type BackendOptions = ConnectOptions & {
 }
 
 export type NewQueueSettings = {
-  /**
-   * True: jobs are handed out without the topic, which is faster, and Kafka's consumers do not see them. `ifNew`: only if the cluster
-   * can do that. Default: false; with `dmq-bullmq/register`, `ifNew`. A new queue is refused beside a Kafka topic of its name,
-   * unless this is `false`.
-   */
+  /** False: jobs pass through the queue's topic, where Kafka's consumers see them. That is slower, and has no flows. */
   readonly direct?: boolean | 'ifNew' | undefined
-  /** True: the groups of its jobs share the workers' slots. It needs `direct`, as do the three limits for each group. */
+  /** True: the groups of its jobs share the workers' slots. */
   readonly fair?: boolean | undefined
   readonly maxRunningPerKey?: number | undefined
   /** Such as `10/s`. */
@@ -28,10 +24,14 @@ export type NewQueueSettings = {
   readonly maxJobsPerKey?: number | undefined
   /** Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined
-  /** How many completed jobs are kept at most, and how many failed ones. Default: 100,000. */
+  /** How many completed jobs are kept at most, beside those with a chosen `jobId`. Default: 100,000. */
   readonly historyMax?: number | undefined
   /** And for how long. Default: 7 days. */
   readonly historyMs?: number | undefined
+  /** How many failed jobs a direct queue keeps. Default, or 0: all. */
+  readonly deadMax?: number | undefined
+  /** And for how long. Default, or 0: until they are retried or removed. */
+  readonly deadMs?: number | undefined
   /** Up to this number of failed jobs raise no alert. Default: 0. */
   readonly usualDead?: number | undefined
   /** The size of the largest job or return value, up to 8 MiB. Default: about 1 MiB. */

@@ -173,7 +173,12 @@ function headerOf({ headers }: ReceivedJob, name: string): string | null {
 }
 
 function idOf(record: ReceivedJob): string {
-  return record.status?.id ?? headerOf(record, SCHEDULE_HEADERS.id) ?? `${record.partition}-${record.offset}`
+  return (
+    record.status?.givenId ??
+    record.status?.id ??
+    headerOf(record, SCHEDULE_HEADERS.id) ??
+    `${record.partition}-${record.offset}`
+  )
 }
 
 function jobOf<Value>(

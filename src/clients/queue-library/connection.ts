@@ -54,8 +54,8 @@ export class ClusterConnection implements Connection, Shared {
       ...(from && { from: placeOf(from) }),
     }
     this.requireOpen('send')
-    const { topic } = await createQueue(this.nodes, body as CreateQueueBody)
-    if (rest.direct !== undefined) this.tracked(name).calls.noteDirect(rest.direct)
+    const { topic, isDirect } = await createQueue(this.nodes, body as CreateQueueBody)
+    if (isDirect) this.tracked(name).calls.noteDirect(true)
     return this.queue(name, { parse, format, lossyJson, track: rest.track, topic })
   }
 

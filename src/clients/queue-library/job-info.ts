@@ -54,6 +54,7 @@ export function infoOf<Value>(job: FoundJob, codec: Codec): JobInfo<Value> {
     progress: parsed(status?.progress ?? null) ?? null,
     result: parsed(status?.result ?? null) ?? null,
     ...(status?.resultError !== undefined && { resultError: status.resultError }),
+    ...(status?.holdsKey && { holdsKey: true }),
     ...(status?.isCancelled && { isCancelled: true }),
     failures: status?.failures ?? null,
     ...(status?.postponed && { postponed: status.postponed }),

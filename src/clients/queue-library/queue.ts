@@ -37,6 +37,7 @@ import type {
   KeyInfo,
   KeySettings,
   NewJob,
+  OneRun,
   Published,
   PublishOptions,
   PurgeOptions,
@@ -350,12 +351,12 @@ export class JobQueue<Value> implements Queue<Value> {
     return this.shared.tracked(this.name)
   }
 
-  async log(id: string): Promise<string[]> {
-    return this.#tracked.log(id)
+  async log(which: string | OneRun): Promise<string[]> {
+    return this.#tracked.log(which)
   }
 
-  async result<Result>(id: string, options: WaitOptions = {}): Promise<Result> {
-    return this.#tracked.result(id, options) as Promise<Result>
+  async result<Result>(which: string | OneRun, options: WaitOptions = {}): Promise<Result> {
+    return this.#tracked.result(which, options) as Promise<Result>
   }
 
   async events(options: EventOptions = {}): Promise<AsyncIterable<JobEvent>> {

@@ -6,13 +6,11 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { askQueue, infoOf, type NamedQueue } from './job-info.ts'
-import type { FlowJob, JobCounts, JobInfo, TrackedCounts, WhichJob } from './types.ts'
+import type { FlowJob, Job, JobCounts, JobInfo, TrackedCounts, WhichJob } from './types.ts'
 
 export async function findJob<Value>(queue: NamedQueue, which: WhichJob): Promise<JobInfo<Value> | null> {
   const query = positionOf(which)
-  const found = await askQueue(queue, routes.findJobAtStorage, {
-    query: 'id' in query ? { ...query, first: true } : query,
-  })
+  const found = await askQueue(queue, routes.findJobAtStorage, { query })
   if (found.jobs.length > 0) return infoOf(found.jobs[0]!, queue.codec)
   if (!found.mayHaveMissed) return null
   throw new QueueError(
@@ -66,10 +64,12 @@ export async function countJobs(queue: NamedQueue): Promise<JobCounts> {
 }
 
 function positionOf(which: WhichJob): FindJobQuery {
-  if (typeof which === 'string') return { id: checkedName('the id', which) }
-  const { partition, offset, id } = which ?? {}
+  if (typeof which === 'string') return { id: checkedName('the id', which), first: true }
+  const { partition, offset, id, runId } = (which ?? {}) as Partial<Record<keyof Job<unknown>, unknown>>
+  // The run id of a plain job names no status.
+  if (typeof runId === 'string' && !(Number(partition) >= 0 && partition !== null)) return { runId }
   if (Number.isInteger(partition) && Number.isInteger(offset))
-    return { partition: partition!, offset: offset! }
-  if (typeof id === 'string') return { id }
-  throw invalid(`the job is ${shown(which)}; expected its id, or { partition, offset }`)
+    return { partition: partition as number, offset: offset as number }
+  if (typeof id === 'string') return { id, first: true }
+  throw invalid(`the job is ${shown(which)}; expected its id, { runId } or { partition, offset }`)
 }

@@ -72,13 +72,13 @@ export type QueueSettings = {
   readonly keyBy?: string | undefined
   /** Configs of the topic, by Kafka's names. */
   readonly topicConfig?: Readonly<Record<string, string>> | undefined
-  /** True: each job has a status, as results, priorities, flows and fairness need. Records of the topic become jobs, and sent jobs do not enter it. Default: only with `topic`, `where` or `keyBy`. */
+  /** False: the jobs of a new queue are records of its topic, which Kafka's consumers see, and have fewer features. True switches such a queue. Default: a new queue is direct, and an existing one stays as it is. */
   readonly direct?: boolean | undefined
   /** Of a new queue. Default: `num.partitions` of the cluster, or 1. */
   readonly partitions?: number | undefined
   /** Of a new queue. Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined
-  /** Attempts of a job before it is dead. Default: 5. */
+  /** Attempts of a job before it is dead. Default: 20 in a direct queue, and else 5. */
   readonly attempts?: number | undefined
   /** A job is delivered again if its worker is silent for this long. Default: 30,000. */
   readonly lockMs?: number | undefined
@@ -86,7 +86,7 @@ export type QueueSettings = {
   readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
   /** The first wait. Default: 2,000. */
   readonly backoffMs?: number | undefined
-  /** The longest wait. Default: 60,000, or the first if that is longer. */
+  /** The longest wait. Default: 300,000 in a direct queue and else 60,000, or the first if that is longer. */
   readonly backoffMaxMs?: number | undefined
   /** `key`: jobs with one key run one after the other. Default: none. */
   readonly order?: 'none' | 'key' | undefined
@@ -103,10 +103,16 @@ export type QueueSettings = {
   readonly ratePerKey?: string | undefined
   /** The maximum number of unfinished jobs with one key. A send beyond it fails with `KEY_IS_FULL`. 0: no limit. */
   readonly maxJobsPerKey?: number | undefined
-  /** How many completed tracked jobs are kept, and how many failed ones. Default: 100,000. */
+  /** How many completed jobs are kept. Default: 100,000. */
   readonly historyMax?: number | undefined
   /** And for how long. Default: 7 days. Each is kept for a minute at least. */
   readonly historyMs?: number | undefined
+  /** How many dead jobs are kept. Default, or 0: all. */
+  readonly deadMax?: number | undefined
+  /** And for how long. Default, or 0: until they are retried or removed. */
+  readonly deadMs?: number | undefined
+  /** False: under order by key, the later jobs of a key run although one is dead. Default: true. */
+  readonly deadHoldsKey?: boolean | undefined
   /** Up to this number of dead jobs raise no alert, and are no finding. Default: 0. */
   readonly usualDead?: number | undefined
   /** The size of the largest job or result, up to 8 MiB. It is never lowered. Default: about 1 MiB. */
@@ -135,7 +141,7 @@ export interface Queue<Value> {
   stopRepeating(name: string): Promise<boolean>
   /** Runs a repeating job now, beside its usual times. */
   runNow(name: string): Promise<void>
-  /** Finds a job. Of several with one id, a scheduled one comes first, then the newest unfinished one, then a dead one. Null: there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
+  /** Finds a job. Of several with one id, an unfinished one comes first, and then the newest. Null: there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
   job(which: WhichJob): Promise<JobInfo<Value> | null>
   /** Runs a job now that is dead, in a backoff, or scheduled. A parent first runs its failed descendants again. Resolves with false if it is in another state. */
   retry(which: WhichJob): Promise<boolean>
@@ -162,9 +168,9 @@ export interface Queue<Value> {
   /** Pauses or resumes one key of a direct queue, or gives it its own weight or limits. */
   setKey(key: string, settings: KeySettings): Promise<KeyInfo>
   /** Resolves with the lines that a tracked job has logged, the oldest first. */
-  log(id: string): Promise<string[]>
+  log(which: string | OneRun): Promise<string[]>
   /** Waits for a tracked job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `RESULT_NOT_STORED`, `UNKNOWN_JOB` or `ABORTED`. */
-  result<Result = unknown>(id: string, options?: WaitOptions): Promise<Result>
+  result<Result = unknown>(which: string | OneRun, options?: WaitOptions): Promise<Result>
   /** Follows the tracked jobs. No event after it has resolved is missed without a `gap`. */
   events(options?: EventOptions): Promise<AsyncIterable<JobEvent>>
   /** Runs the handler for each job, until the worker is stopped. To return accepts the job; to throw has it tried again. */
@@ -309,9 +315,13 @@ export type RepeatingJob = {
   readonly isPaused: boolean
 }
 
-/** An id, or a position in the topic of the queue. A `Job` and a `JobInfo` will do. */
+/** One very job, whichever has its id now. A `Job` will do. */
+export type OneRun = { readonly runId: string }
+
+/** An id, a run id, or a position in the topic of the queue. A `Job` and a `JobInfo` will do. */
 export type WhichJob =
   | string
+  | OneRun
   | { readonly partition: number | null; readonly offset: number | null; readonly id?: string | null }
 
 /** The state of a job. `retrying`: in a backoff. `blocked`: by its key, or by its children. Only a tracked job is `completed`. */
@@ -320,6 +330,10 @@ export type JobPhase = 'scheduled' | 'available' | 'running' | 'retrying' | 'blo
 /** Times are epoch milliseconds. What does not apply to its state is null. */
 export type JobInfo<Value> = {
   readonly id: string | null
+  /** No other job of its queue has it. A plain job has none. */
+  readonly runId?: string
+  /** True: it is dead, and no job with its key begins until it is retried or removed. */
+  readonly holdsKey?: true
   readonly name: string | null
   /** `done`: it is not tracked, and was accepted, removed or purged. */
   readonly phase: JobPhase | 'done'
@@ -473,7 +487,9 @@ export type KeyInfo = {
   /** How long its next job has been due. */
   readonly oldestMs: number
   /** Why none of its jobs may begin now. `backoff`: under order by key, an earlier job is in one. */
-  readonly limitedBy: 'paused' | 'hold' | 'rate' | 'running' | 'backoff' | null
+  readonly limitedBy: 'paused' | 'hold' | 'rate' | 'running' | 'backoff' | 'dead' | null
+  /** The dead job that holds it. */
+  readonly heldBy?: { readonly id: string; readonly runId: string }
   /** Epoch milliseconds at which its hold ends, or its rate lets a job begin. */
   readonly until: number | null
   /** Its own. */

@@ -113,6 +113,11 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
     ({ usualDead = 0 }) => usualDead,
   )
   ofEach(
+    'dmq_queue_holding_dead_jobs',
+    'Dead jobs behind which the other jobs of their keys wait.',
+    ({ ofStatuses }) => ofStatuses?.keys?.heldByDead ?? 0,
+  )
+  ofEach(
     'dmq_queue_stuck_key_seconds',
     'Time for which a key has begun no new job, since its earlier ones run or are retried.',
     queue => stuckKeyMsOf(queue) / 1_000,

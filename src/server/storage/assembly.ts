@@ -10,6 +10,7 @@ import { DeletedLogs } from '../../storage-node/broker/restores/deleted-logs.ts'
 import { RollbackNote } from '../../storage-node/broker/restores/rollback-note.ts'
 import { type Coordinators, startCoordinators } from '../../storage-node/coordinators/coordinators.ts'
 import { Jobs } from '../../storage-node/delivery/jobs.ts'
+import { readOldLetters } from '../../storage-node/jobs/dead/old-letters.ts'
 import { dropLeftLetters } from '../../storage-node/jobs/queue-jobs.ts'
 import { MetadataNodes } from '../../storage-node/node/metadata-nodes.ts'
 import { RecentVersions } from '../../storage-node/node/recent-versions.ts'
@@ -140,6 +141,7 @@ export class AssembledNode {
       onEviction: events.onEviction,
       topics: subscribedTopics(() => this.kafka.client, this.registry),
       dropLetters: (queue, all) => dropLeftLetters(this.context, queue, all),
+      oldLetters: (queue, topic, next) => readOldLetters(this.context, queue, topic, next),
       send: (topic, partition, batch) => send({ client: this.kafka.client, topic, partition }, batch),
       newProducerId: () => this.coordinators.producerIds.next(),
     })

@@ -132,14 +132,13 @@ export function letterFaultLogger(
 export function evictionLogger(
   log: Log,
   clock: Pick<Clock, 'monotonic'>,
-): (queue: string, state: 'completed' | 'failed', count: number) => void {
+): (queue: string, count: number) => void {
   const saidAt = new BoundedMap<string, number>(1_000)
-  return (queue, state, count) => {
-    const key = `${state} ${queue}`
-    if (clock.monotonic() - (saidAt.get(key) ?? Number.NEGATIVE_INFINITY) < 60_000) return
-    saidAt.set(key, clock.monotonic())
-    const text = `the queue ${queue} has dropped ${counted(count, `${state} job`)} early, since this node has no room for new jobs. Let workers catch up, or raise --memory`
-    log('warn', 'queue.historyDropped', text, { queue, state, count })
+  return (queue, count) => {
+    if (clock.monotonic() - (saidAt.get(queue) ?? Number.NEGATIVE_INFINITY) < 60_000) return
+    saidAt.set(queue, clock.monotonic())
+    const text = `the queue ${queue} has dropped ${counted(count, 'completed job')} early, since this node has no room for new jobs. Let workers catch up, or raise --memory`
+    log('warn', 'queue.historyDropped', text, { queue, count })
   }
 }
 

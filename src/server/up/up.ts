@@ -367,7 +367,7 @@ function welcome(
     'Things to try in another terminal:',
     ...elsewhere(metadata, folder, secure),
     '  A job:',
-    `     ${DMQ} queue create emails --direct`,
+    `     ${DMQ} queue create emails`,
     `     ${DMQ} job send emails --value '{"to":"ada@example.com"}'`,
     `     ${DMQ} queue receive emails --wait 5s --accept`,
     '  A record:',

@@ -138,10 +138,15 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
   'dmq.share.max.jobs.per.key':
     'In a direct queue, a send is refused if its key has this number of unfinished jobs; 0: no limit.',
   'dmq.share.rate.per.key': 'In a direct queue, the rate limit of each key, such as 10/s. Empty: no limit.',
+  'dmq.share.dead.holds.key':
+    'In a direct queue with order by key, no job begins behind a dead one with its key.',
+  'dmq.share.dead.max': 'How many dead jobs a direct queue keeps. 0: all.',
+  'dmq.share.dead.ms': 'How long a direct queue keeps a dead job. 0: until it is retried or removed.',
+  'dmq.share.stalls.max':
+    'The maximum number of stalls in a row, after which a job of a direct queue is dead. It is never above the attempts of the queue. 0: those.',
   'dmq.share.dead.usual': 'Up to this number of dead jobs raise no alert, and are no finding.',
-  'dmq.share.history.max':
-    'How many completed tracked jobs are kept, and how many failed ones. Each stays for a minute at least.',
-  'dmq.share.history.ms': 'How long a finished tracked job is kept. Each stays for a minute at least.',
+  'dmq.share.history.max': 'How many completed jobs are kept. Each stays for a minute at least.',
+  'dmq.share.history.ms': 'How long a completed job is kept. Each stays for a minute at least.',
   'dmq.share.bullmq':
     'Whether commands and the console show the queue as one of BullMQ. guess: if it tracks all jobs, and has 100 attempts or an escaped name. Creating or changing the queue stores that guess.',
   'dmq.share.bullmq.db':

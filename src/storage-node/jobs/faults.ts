@@ -48,7 +48,9 @@ export function unknownOutcome(queue: string): DmqError {
 /** For a change of a status that its leader has refused. */
 export function errorOf({ code, message }: ChangeError): DmqError {
   return new DmqError(
-    code === 'TOPIC_AUTHORIZATION_FAILED' || code === 'UNKNOWN_JOB' ? code : 'INVALID_REQUEST',
+    code === 'TOPIC_AUTHORIZATION_FAILED' || code === 'UNKNOWN_JOB' || code === 'JOB_ID_TAKEN'
+      ? code
+      : 'INVALID_REQUEST',
     message,
   )
 }

@@ -53,6 +53,8 @@ class FlowWalk {
   readonly #rights: TreeRights
   /** The queues that have not answered. Each would take its whole timeout again. */
   readonly #silent = new Set<string>()
+  /** Of the jobs that are set aside. */
+  readonly #givenIds = new Map<string, string>()
 
   constructor(access: JobAccess, rights: TreeRights) {
     this.#access = access
@@ -75,7 +77,8 @@ class FlowWalk {
   }
 
   jobOf(queue: string, status: JobStatus, level: number): FlowJob {
-    const { id, name, children } = status
+    const { id, givenId, name, children } = status
+    if (givenId !== undefined) this.#givenIds.set(id, givenId)
     const { open = 0, completed = 0, ignored = 0, failed = 0 } = children ?? {}
     const found = foundJobOf(status, this.#access.broker.expiryClock.epoch())
     const seesContent = this.#rights.seesContent(queue)
@@ -123,7 +126,9 @@ class FlowWalk {
       const status = statuses.get(link)!
       // Another job may have its id by now.
       const isOwn =
-        status !== UNKNOWN && status?.parent?.id === parent.id && status.parent.queue === parent.queue
+        status !== UNKNOWN &&
+        status?.parent?.id === (this.#givenIds.get(parent.id) ?? parent.id) &&
+        status.parent.queue === parent.queue
       const isAwaited = link.state === 'open'
       if (isOwn) return { ...this.jobOf(link.queue, status, parent.level + 1), isAwaited }
       return {

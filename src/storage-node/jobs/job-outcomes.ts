@@ -7,7 +7,6 @@ import { listRepeats } from '../../shared/protocol/peers/messages.ts'
 import type { Outcomes } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { RepeatList } from '../../shared/protocol/rest/schedule-schemas.ts'
 import type { AnyJob } from '../../shared/protocol/rest/tracked-as-found.ts'
-import { idAside } from '../delivery/job-store/changes/set-aside.ts'
 import { runIdIn } from '../delivery/job-store/job-id.ts'
 import type { ScheduleFacts } from '../delivery/operators/schedule-side.ts'
 import { runIdOfRun } from '../delivery/schedule/run-id.ts'
@@ -36,14 +35,11 @@ export async function outcomesOf(
   positions: readonly Position[],
   since: number,
 ): Promise<Outcomes['jobs']> {
-  const { access, topics, sources } = open
+  const { access, topics } = open
+  if (topics.isDirect) return outcomesAtLeader(open, positions)
   const known: Known = { outcomes: new Map(), runIds: new Map() }
   const { outcomes, runIds } = known
-  const { direct } = await (sources.topic.isSubscribed ? lookAtStatuses : lookAtRecords)(
-    open,
-    positions,
-    known,
-  )
+  const { direct } = await lookAtRecords(open, positions, known)
   const left = (): Position[] => positions.filter(one => !outcomes.has(one))
 
   const { reasons, isWhole } = await deathsOf(access, topics, left(), runIds, since)
@@ -80,48 +76,47 @@ async function lookAtRecords(
 }
 
 /** In a queue with a subscription a position is that of an event, or names the run of a repeating job. */
-async function lookAtStatuses(
+async function outcomesAtLeader(
   { access, topics, sources: { statuses } }: OpenQueue,
   positions: readonly Position[],
-  { outcomes, runIds }: Known,
-): Promise<ScheduleFacts> {
-  const facts = await statuses.count()
+): Promise<Outcomes['jobs']> {
+  const { cursor, ofStatuses } = await statuses.facts()
+  const rules = shareRulesOf(access.node.image.cluster, topics.queue)
+  const mayDropDead =
+    rules.dead.count > 0 || ofStatuses?.deadMs !== undefined || isQueueOfBullmq(topics.queue, rules)
   const runs =
     topics.schedule !== null && positions.some(isDirect)
       ? await recentRuns(access, topics.schedule)
       : undefined
-  await inParallel(positions, AT_ONCE, async position => {
+
+  async function outcomeAt(position: Position): Promise<Outcome> {
     const { partition, offset } = position
-    const next = isDirect(position) ? Number.POSITIVE_INFINITY : facts.cursor?.next[partition]
-    const job = isDirect(position)
-      ? runs?.get(offset)
-      : { id: `${partition}-${offset}`, runId: `${partition}-${offset}` }
-    if (job === undefined || next === undefined) return void outcomes.set(position, NOT_KNOWN)
-    if (offset >= next) return void outcomes.set(position, UNFINISHED)
-    const ofEvent = isDirect(position) ? undefined : await statuses.ofEvent(position)
-    if (ofEvent !== undefined) return void outcomes.set(position, outcomeOf(ofEvent.job))
-    for (const id of isDirect(position) ? [job.id, idAside(job.id, position)] : []) {
-      const [found] = await statuses.find({ id })
-      if (found?.job.status?.runId === job.runId) return void outcomes.set(position, outcomeOf(found.job))
-    }
-    runIds.set(position, job.runId)
-  })
-  return facts
+    const runId = runs?.get(offset)
+    if (isDirect(position) ? runId === undefined : cursor?.next[partition] === undefined) return NOT_KNOWN
+    if (!isDirect(position) && offset >= cursor!.next[partition]!) return UNFINISHED
+    const [found] = await (isDirect(position) ? statuses.ofRun(runId!) : statuses.ofEvent(position))
+    if (found !== undefined) return outcomeOf(found.job)
+    return mayDropDead ? NOT_KNOWN : { outcome: 'done', reason: null }
+  }
+  const outcomes = new Map<Position, Outcome>()
+  await inParallel(
+    positions,
+    AT_ONCE,
+    async position => void outcomes.set(position, await outcomeAt(position)),
+  )
+  return positions.map(position => ({ ...position, ...outcomes.get(position)! }))
 }
 
-/** Resolves with the last runs of the repeating jobs, by the offsets of their positions. */
-async function recentRuns(
-  { peers }: RecordAccess,
-  schedule: Topic,
-): Promise<Map<number, { id: string; runId: string }>> {
-  const runs = new Map<number, { id: string; runId: string }>()
+/** Resolves with the run ids of the last runs of the repeating jobs, by the offsets of their positions. */
+async function recentRuns({ peers }: RecordAccess, schedule: Topic): Promise<Map<number, string>> {
+  const runs = new Map<number, string>()
   for (let after: number | null = -1; after !== null; ) {
     const page: RepeatList = await served(
       schedule,
       peers.askSchedule(listRepeats, { topicId: schedule.id, after, limit: REPEATS_AT_ONCE }, found => found),
     )
     for (const { name, lastRuns = [] } of page.repeats)
-      for (const { offset, dueAt } of lastRuns) runs.set(offset, { id: name, runId: runIdOfRun(name, dueAt) })
+      for (const { offset, dueAt } of lastRuns) runs.set(offset, runIdOfRun(name, dueAt))
     after = page.next
   }
   return runs

@@ -4,18 +4,23 @@ import { olderStateOf } from '../../shared/protocol/rest/older-words.ts'
 import type { WhichJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
 import type { Found, FoundWithLookup } from './source.ts'
+import { FOUND_MAX } from './source.ts'
 
 /** Returns the one job that a command means, or throws an error that says why there is none. */
 export function onlyJobOf(
   { all, searchedBackTo, mayHaveMissed }: FoundWithLookup,
-  { id, partition = 0, offset }: WhichJob,
+  { id, runId, partition = 0, offset }: WhichJob,
   queue: string,
 ): Found {
   // An id may be used again, so a job that is done says nothing of an older one.
   const isUndecided = mayHaveMissed && all.every(({ job }) => job.phase === 'done')
   if (all.length === 1 && !isUndecided) return all[0]!
   const name =
-    id === undefined ? `at ${partition}:${offset}` : `with the id ${JSON.stringify(id.slice(0, 200))}`
+    runId !== undefined
+      ? `with the run id ${JSON.stringify(runId.slice(0, 200))}`
+      : id === undefined
+        ? `at ${partition}:${offset}`
+        : `with the id ${JSON.stringify(id.slice(0, 200))}`
   if (isUndecided)
     throw new DmqError(
       'SEARCH_INCOMPLETE',
@@ -30,13 +35,18 @@ export function onlyJobOf(
     state: olderStateOf(job),
     partition: job.partition,
     offset: job.offset,
+    ...(job.runId !== undefined && { runId: job.runId }),
   }))
-  const listed = all.map(({ job: { phase, partition, offset } }) =>
-    offset === null ? 'one is scheduled' : `${partition}:${offset} is ${phase}`,
+  const listed = all.map(({ job: { phase, runId, partition, offset } }) =>
+    runId !== undefined
+      ? `${JSON.stringify(runId)} is ${phase}`
+      : offset === null
+        ? 'one is scheduled'
+        : `${partition}:${offset} is ${phase}`,
   )
   throw new DmqError(
     'AMBIGUOUS_JOB',
-    `the queue ${queue} has ${all.length} jobs ${name}: ${listed.join(', ')}. Name one by its partition and offset; a scheduled one can be cancelled or rescheduled`,
+    `the queue ${queue} has ${all.length < FOUND_MAX ? all.length : 'many'} jobs ${name}: ${listed.join(', ')}. Name one by its ${all.some(({ job }) => job.runId !== undefined) ? 'run id, with --run or { runId }' : 'partition and offset; a scheduled one can be cancelled or rescheduled'}`,
     { jobs },
   )
 }

@@ -17,7 +17,7 @@ import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
 import type { FindJobQuery, Outcomes, WhichJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { QueueView } from '../../shared/protocol/rest/queue-view-schemas.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
-import { jobIdOf, jobNameOf, runIdIn } from '../delivery/job-store/job-id.ts'
+import { jobIdOf, jobNameOf } from '../delivery/job-store/job-id.ts'
 import type { JobAction } from '../delivery/workers/leaders.ts'
 import type { Position } from '../queues/tracked/attempt.ts'
 import type { BulkRequest } from './bulk/bulk.ts'
@@ -64,6 +64,7 @@ export class QueueJobs {
     const isSchedule = schedule !== null && scheduleTargetOf(schedule) === owner && !schedule.config[COPY_OF]
     return new QueueJobs(access, names, {
       queue,
+      isDirect: hasSubscription(image, queue),
       topics: names.flatMap(name => named(name) ?? []),
       letters: named(shareRulesOf(image.cluster, queue).letterTopic),
       schedule: isSchedule ? schedule : null,
@@ -137,11 +138,10 @@ export class QueueJobs {
   /** Finds the jobs with an id, or the one at an offset. */
   async find(which: FindJobQuery): Promise<FoundWithLookup> {
     this.#check(which)
-    const { partition = 0, offset } = which
     const lookup = newLookup()
-    if (this.#sources.topic.isSubscribed && offset !== undefined && partition !== NO_PARTITION) {
-      const all = await this.#findEvent({ partition, offset }, lookup)
-      return { ...lookup, all }
+    if (this.topics.isDirect || which.runId !== undefined) {
+      const all = await this.#findAtLeader(which, lookup)
+      return { ...lookup, all: which.first ? all.slice(0, 1) : all }
     }
     // A status answers at once. Only a job without one is searched for.
     const tracked = await this.#sources.statuses.find(which)
@@ -154,13 +154,18 @@ export class QueueJobs {
     return { ...lookup, all }
   }
 
-  /** Finds the first job of an event by its run id, since any sender may have given its own job the id `0-17`. */
-  async #findEvent(position: Position, lookup: Lookup): Promise<Found[]> {
-    const kept = await this.#sources.statuses.ofEvent(position)
-    if (kept !== undefined) return [kept]
-    const runId = `${position.partition}-${position.offset}`
-    const dead = await this.#sources.letters.find({ id: runId }, lookup)
-    return dead.filter(({ job }) => runIdIn(job.record?.headers ?? [], position) === runId)
+  async #findAtLeader({ id, runId, partition = 0, offset }: FindJobQuery, lookup: Lookup): Promise<Found[]> {
+    const { statuses, schedule } = this.#sources
+    if (runId !== undefined) return statuses.ofRun(runId)
+    if (id === undefined)
+      return partition === NO_PARTITION
+        ? statuses.find({ partition, offset: offset! })
+        : statuses.ofEvent({ partition, offset: offset! })
+    const own = await statuses.sentAs(id)
+    // It fills in the lookup. A delayed record of the topic may wait with this id, and the schedule also shows the scheduled jobs.
+    const delayed = await schedule.find({ id }, lookup)
+    const isShown = own.some(({ job }) => job.phase === 'scheduled')
+    return meantById([...(isShown ? [] : delayed), ...own])
   }
 
   /** The schedule says whether the id is taken. A plain job may wait there with the id of a tracked one that has run. */
@@ -172,10 +177,17 @@ export class QueueJobs {
     return phase === 'completed' ? delayed : [...delayed, tracked]
   }
 
-  #check({ id, partition, offset }: FindJobQuery): void {
+  #check({ id, runId, partition, offset }: FindJobQuery): void {
     const { name, rows } = onlyTopicOf(this.topics)
-    if (id === undefined ? offset === undefined : (partition ?? offset) !== undefined)
-      throw new DmqError('INVALID_REQUEST', 'give either the id of a job, or its partition and offset')
+    if (
+      (id ?? runId) === undefined
+        ? offset === undefined
+        : (partition ?? offset) !== undefined || (id && runId)
+    )
+      throw new DmqError(
+        'INVALID_REQUEST',
+        'give either the id of a job, or its runId, or its partition and offset',
+      )
     if ((partition ?? 0) >= rows.length)
       throw new DmqError(
         'UNKNOWN_PARTITION',
@@ -209,10 +221,12 @@ export class QueueJobs {
     const { queue } = this.topics
     const { topic, letters, statuses } = this.#sources
     const changed = await peers.retry(async () => {
-      const result = await this.find(which)
+      // Only a direct queue knows at once which job comes first.
+      const result = await this.find({ ...which, first: which.first === true && this.topics.isDirect })
       // A job that is on its way is in the schedule and in the queue for a moment, and must not pass for two.
       const now = broker.expiryClock.epoch()
-      const isDue = ({ job }: Found): boolean => job.phase === 'scheduled' && job.dueAt! <= now
+      const isDue = ({ job }: Found): boolean =>
+        job.status === undefined && job.phase === 'scheduled' && job.dueAt! <= now
       if (result.all.length > 1 && result.all.some(isDue)) return UNKNOWN
       const found = onlyJobOf(result, which, queue)
       allow(found)
@@ -268,4 +282,13 @@ export async function dropLeftLetters(
   await QueueJobs.open(access, queue)
     .then(jobs => jobs.dropLeftLetters(all))
     .catch(nullIfRefused)
+}
+
+/** Returns the unfinished jobs first, and then the newest. A completed job that another has followed is found only by its run id. */
+function meantById(all: readonly Found[]): Found[] {
+  const isFinished = ({ job }: Found): boolean => job.phase === 'dead' || job.phase === 'completed'
+  const unfinished = all.filter(one => !isFinished(one))
+  const isFollowed = ({ job }: Found, i: number): boolean =>
+    job.phase === 'completed' && (i > 0 || unfinished.length > 0)
+  return [...unfinished, ...all.filter(isFinished).filter((one, i) => !isFollowed(one, i))]
 }

@@ -26,6 +26,7 @@ export function queueViewOf(name: string, rules: ShareRules, sources: Sources): 
   const phases = sumOfCounts(topic.phases, schedule.phases, sources.letters.phases)
   const figures = figuresOf(topic.partitions, schedule)
   const hasNoTopic = figures.topics.includes(scheduleNameOf(name)) && rules.isDirect
+  const { deadMs } = schedule.ofStatuses ?? {}
   const readable = cursor?.stoppedBy === null ? (figures.unread ?? 0) : 0
   return {
     name,
@@ -76,6 +77,9 @@ export function queueViewOf(name: string, rules: ShareRules, sources: Sources): 
       ...(rules.subscription?.keyBy && { keyBy: rules.subscription.keyBy }),
       historyMax: rules.history.count,
       historyMs: rules.history.ms,
+      ...(rules.dead.count > 0 && { deadMax: rules.dead.count }),
+      ...(deadMs !== undefined && { deadMs }),
+      ...(rules.isOrdered && rules.isDirect && { deadHoldsKey: rules.deadHoldsKey }),
     },
   }
 }

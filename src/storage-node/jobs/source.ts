@@ -22,6 +22,8 @@ import type { TopicSource } from './sources/topic-source.ts'
 /** The topics of a queue. Null: it has none of that kind, or the caller may not know it. */
 export type QueueTopics = {
   readonly queue: string
+  /** True: its dead letters are only copies, and tell nothing of its jobs. */
+  readonly isDirect: boolean
   /** A share group of Kafka may read several. */
   readonly topics: readonly Topic[]
   readonly letters: Topic | null

@@ -20,7 +20,7 @@ export function tracesOf(
   })
   if (status !== undefined) {
     const { origin } = listed ?? {}
-    const names = [`status ${status.id}`]
+    const names = [`status ${status.runId ?? status.id}`]
     if (origin === undefined) return { own: { names }, asked: { names } }
     const suffix = idBeside('', origin)
     const sentId = status.id.endsWith(suffix) ? status.id.slice(0, -suffix.length) : status.id

@@ -16,7 +16,7 @@ import {
   type Tick,
   UNFINISHED,
 } from '../history.ts'
-import { QUEUES, type World } from '../world.ts'
+import { QUEUES, staysDirect, type World } from '../world.ts'
 
 export const NEVER = Number.POSITIVE_INFINITY
 
@@ -252,7 +252,9 @@ export class Facts {
   mayBeRemoved(job: Job, by: Tick, from: Tick = 0): boolean {
     const own = this.sendOf(job)
     const isRival = (other: Sent): boolean => other !== own && other.asked < by && other.heard > own.asked
-    if (job.isIdShared && this.#byId.get(`${job.queue} ${job.id}`)!.some(isRival)) return true
+    // In a direct queue a later job replaces only one that is delayed, and erases no dead one.
+    const mayBeReplaced = job.isIdShared && (!staysDirect(this.world) || job.isDelayed)
+    if (mayBeReplaced && this.#byId.get(`${job.queue} ${job.id}`)!.some(isRival)) return true
     return this.removalsOf(job).some(act => act.asked < by && act.heard > from)
   }
 

@@ -2,6 +2,7 @@
 // `runId`, its key and its own settings.
 
 import type { Job, Standstill } from '../history.ts'
+import { staysDirect } from '../world.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -29,7 +30,15 @@ function* noJobIsLost(facts: Facts): Iterable<true | Breach> {
 
 function mayBeGone(facts: Facts, job: Job, { at }: Standstill): boolean {
   if (facts.mayBeRemoved(job, at)) return true
-  // A dead job that has lost its status still has its dead letter. BullMQ's have none, and those of flows go with it.
+  if (staysDirect(facts.world)) {
+    const mayBeCancelled = facts.removalsOf(job).some(({ effect }) => effect === 'cancel')
+    const mayDropIfDead = job.keepsNothing || mayBeCancelled
+    return (
+      !facts.keepsStatus(job) &&
+      (facts.mayHaveSucceeded(job, at) || (mayDropIfDead && facts.mayHaveDied(job, at)))
+    )
+  }
+  // On a topic, a dead job that has lost its status still has its dead letter. BullMQ's have none.
   const mayLackLetter =
     facts.outlastsHistory ||
     job.keepsNothing ||

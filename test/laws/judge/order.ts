@@ -2,13 +2,15 @@
 // connection. A job that is given back keeps its place.
 
 import type { Job, Sent } from '../history.ts'
+import { LIFTED } from '../history.ts'
 import { staysDirect } from '../world.ts'
 import type { Facts } from './facts.ts'
+import { NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
 export const ORDER: Law = {
   name: 'Order holds',
-  clauses: { keyRunsInOrder, refusalEndsItsKey, waitingJobsKeepTheirPlaces },
+  clauses: { keyRunsInOrder, deadJobHoldsItsKey, refusalEndsItsKey, waitingJobsKeepTheirPlaces },
 }
 
 /** Returns the jobs of the queue `main` whose places follow from their sends alone, in that order. */
@@ -60,6 +62,41 @@ function* keyRunsInOrder(facts: Facts): Iterable<true | Breach> {
         continue
       if (own.begun > (latest?.begun ?? 0)) latest = own
       if (isPlain && own.begun > (latestPlain?.begun ?? 0)) latestPlain = own
+    }
+  }
+}
+
+function* deadJobHoldsItsKey(facts: Facts): Iterable<true | Breach> {
+  const { world, standstills, acts } = facts
+  if (world.settings.order === undefined || !staysDirect(world)) return
+  const freedAt = acts.find(({ call }) => call === LIFTED)?.asked ?? NEVER
+  for (const [i, after] of standstills.entries()) {
+    const before = standstills[i - 1]
+    if (before === undefined || after.at > freedAt) continue
+    for (const job of facts.listableJobs.filter(
+      ({ queue, key, parent, way }) =>
+        queue === 'main' && key !== null && parent === null && way !== 'bullmq',
+    )) {
+      const last = facts.runsOf(job).findLast(({ begun }) => begun < before.at)
+      const hasUsedUpAttempts =
+        last?.isLast && last.library === 'dmq-queue' && last.end?.outcome === 'failed' && !last.end.isAborted
+      const staysDead = [before, after].every(one => facts.listedAt(one, job)?.state === 'dead')
+      const isTouched =
+        facts.childrenOf(job).length > 0 || facts.mayBeRetried(job, last?.begun ?? 0, after.at)
+      if (!hasUsedUpAttempts || !staysDead || isTouched) continue
+      const passed = facts.runs.find(run => {
+        const other = facts.job(run.job)
+        return (
+          run.begun > before.at && run.begun < after.at && other?.queue === 'main' && other.key === job.key
+        )
+      })
+      yield passed === undefined ||
+        breach(
+          `${passed.job} has passed the dead job ${job.name}`,
+          [facts.job(passed.job)!, job],
+          before,
+          after,
+        )
     }
   }
 }

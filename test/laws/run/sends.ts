@@ -80,7 +80,12 @@ function queueOf({ scene }: Stage, chance: Chance, name: string) {
   return scene.connection('admin', chance.happens(0.3) ? `sender ${scene.tick()}` : '').queue<Value>(name)
 }
 
-function sendEach(stage: Stage, chance: Chance, call: string, drafts: readonly Draft[]): Promise<void> {
+export function sendEach(
+  stage: Stage,
+  chance: Chance,
+  call: string,
+  drafts: readonly Draft[],
+): Promise<void> {
   const queue = queueOf(stage, chance, drafts[0]!.job.queue)
   const sendOne = async (draft: Draft): Promise<Heard> => {
     const { value, ...options } = newJobOf(draft)

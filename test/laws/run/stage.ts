@@ -51,26 +51,27 @@ export class Stage {
   async act(chance: Chance, draw: () => readonly [Intent, () => Promise<Report>]): Promise<void> {
     const isStill = chance.happens(0.4)
     if (isStill) await this.standStill()
-    await this.#record(...draw(), isStill)
+    await this.record(...draw(), isStill)
     if (isStill || chance.happens(0.3)) await this.standStill()
   }
 
   /** The workers must stand still already. */
   async actAtStandstill(intent: Intent, run: () => Promise<Report>): Promise<void> {
-    await this.#record(intent, run, true)
+    await this.record(intent, run, true)
     await this.standStill()
   }
 
   /** Makes a call that changes no job. */
   ask(call: string, run: () => Promise<unknown>, mayFailWith: readonly string[] = []): Promise<void> {
-    return this.#record(
+    return this.record(
       { call, queue: 'main', effect: 'none', scope: {}, mayFailWith },
       () => run().then(() => ({})),
       false,
     )
   }
 
-  async #record(intent: Intent, run: () => Promise<Report>, isStill: boolean): Promise<void> {
+  /** `isStill`: nothing else happens between the standstills around it. */
+  async record(intent: Intent, run: () => Promise<Report>, isStill: boolean): Promise<void> {
     const { scene } = this
     const asked = scene.tick()
     const outcome = await run().catch(error => ({ refusal: refusalOf(error) }))

@@ -145,6 +145,15 @@ const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
       .send('a b', { key: 'k' })
       .run('a', 'failed')
       .run(bad ? 'b a' : 'a b'),
+  deadJobHoldsItsKey: (s, bad) =>
+    s
+      .within({ settings: { order: 'key' } })
+      .send('a', { key: 'k' })
+      .send('b', { key: bad ? 'k' : 'other' })
+      .run('a', 'failed', { isLast: true })
+      .look({ a: 'dead', b: 'blocked' })
+      .run('b')
+      .look({ a: 'dead', b: 'completed' }),
   refusalEndsItsKey: (s, bad) =>
     s
       .within({ settings: { order: 'key', maxJobsPerKey: 1 } })

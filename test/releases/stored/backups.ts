@@ -41,6 +41,13 @@ export function folderBackup(held: readonly Subject[]): Subject {
         if (since <= scene.release.level) contents[name] = await readRestored(target)
       return contents
     },
+    comparable: contents =>
+      Object.fromEntries(
+        Object.entries(contents).map(([name, read]) => [
+          name,
+          held.find(one => one.name === name)!.comparable?.(read) ?? read,
+        ]),
+      ),
   }
 }
 

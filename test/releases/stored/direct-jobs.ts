@@ -32,6 +32,20 @@ export async function jobsOf(queue: Queue<string>): Promise<Record<string, unkno
   )
 }
 
+/**
+ * Up to 0.8 the route has listed the topic of the dead letters, with its offsets and times and the headers of DMQ. A cancelled job has no
+ * letter there.
+ */
+export function withDeadJobs(read: any): unknown {
+  const dead = read.dead.letters
+    .filter(({ reason }: any) => reason !== 'its flow was cancelled')
+    .map(({ id, job, deliveryCount, reason, record: { key, value, headers } }: any) => {
+      const own = headers.filter(({ name }: any) => !name.startsWith('dmq-'))
+      return { id, job, deliveryCount, reason, key, value, own }
+    })
+  return { ...read, dead }
+}
+
 /** A direct queue with jobs in every state, of senders, of a Kafka producer and of cron. */
 export const directJobs: Subject = {
   name: 'a direct queue',
@@ -78,6 +92,7 @@ export const directJobs: Subject = {
       configs: await configsOf(scene, 'images'),
     }
   },
+  comparable: withDeadJobs,
   async use(scene) {
     await using connection = connectTo(scene)
     const images = connection.queue<string>('images')

@@ -5,7 +5,7 @@ import { type NewChild, Reject, WaitFor } from '../../../src/clients/queue-libra
 import { JOBS_HAVE_CHILDREN } from '../../../src/shared/metadata/features.ts'
 import { Application } from '../../bullmq/application.ts'
 import { until, within } from '../../harness/until.ts'
-import { DIRECT, jobsOf, QUIETLY, reaches } from './direct-jobs.ts'
+import { DIRECT, jobsOf, QUIETLY, reaches, withDeadJobs } from './direct-jobs.ts'
 import { configsOf, connectTo, take } from './jobs.ts'
 import type { Scene, Subject } from './scene.ts'
 import { errorOf } from './tracked-jobs.ts'
@@ -89,6 +89,7 @@ export const flows: Subject = {
       configs: await configsOf(scene, 'payouts', 'transfers'),
     }
   },
+  comparable: withDeadJobs,
   async use(scene) {
     await using connection = connectTo(scene)
     const payouts = connection.queue<string>('payouts')

@@ -23,8 +23,12 @@ export function testDataOf(name: string): void {
     const { level, savedAt, metadata, contents } = recordedOf(name)
     const release = () => ({ program: main, level, shiftMs: savedAt - Date.now() })
     const assertSame = (read: Record<string, unknown>): void => {
-      for (const [subject, actual] of Object.entries(read))
-        assert.deepEqual({ [subject]: cutTo(contents[subject], actual) }, { [subject]: contents[subject] })
+      for (const subject of Object.keys(read)) {
+        const { comparable } =
+          subjectsAt(level, { withBackups: true }).find(one => one.name === subject) ?? {}
+        const [expected, actual] = [contents[subject], read[subject]].map(comparable ?? (same => same))
+        assert.deepEqual({ [subject]: cutTo(expected, actual) }, { [subject]: expected })
+      }
     }
 
     test('is small, and all of it is read here', () => {
@@ -48,7 +52,7 @@ export function testDataOf(name: string): void {
           await scene.dmq('features', 'upgrade', '--timeout', '2m')
           await scene.cluster.ready()
         }
-        const early = subjectsAt(level, { withBackups: signal === 'SIGTERM' }).filter(one => !one.needsCursor)
+        const early = subjectsAt(level, { withBackups: signal === 'SIGTERM' }).filter(one => !one.rests)
         assertSame(await contentsOf(scene, early))
 
         await scene.dmq('features', 'upgrade', '--timeout', '2m')

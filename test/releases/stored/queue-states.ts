@@ -7,7 +7,7 @@ import { until } from '../../harness/until.ts'
 import { DIRECT, QUIETLY } from './direct-jobs.ts'
 import { acknowledge, configsOf, connectTo, HOUR_MS, take } from './jobs.ts'
 import { produce } from './records.ts'
-import type { Scene, Subject } from './scene.ts'
+import { resting, type Scene, type Subject } from './scene.ts'
 
 export const LEVEL_OF_0_8 = 21
 const PATIENTLY = ['--timeout', '2m']
@@ -351,9 +351,9 @@ const backlogs: Subject = {
 export const QUEUE_STATES = [
   furtherQueues,
   mixedOrder,
-  lastAttempts,
-  deadLetters,
+  resting(lastAttempts),
+  resting(deadLetters),
   plainJobs,
-  { ...switched, needsCursor: true as const },
-  { ...backlogs, needsCursor: true as const },
+  resting(switched),
+  resting(backlogs),
 ]

@@ -17,15 +17,21 @@ export type Subject = {
   readonly name: string
   /** The level of the first release that stores it. */
   readonly since: number
-  /** True: it has jobs in the topic of a direct queue, which are seen only when the level is raised. */
-  readonly needsCursor?: true
+  /** True: it has a direct queue, which rests until the level is raised. */
+  readonly rests?: true
   write(scene: Scene): Promise<void>
   /** Changes nothing. Later releases may add fields to what it returns. */
   read(scene: Scene): Promise<unknown>
+  /** Leaves out, of what any release has read, that which the changelog says has changed. */
+  comparable?(read: any): unknown
   /** In the place of `read` for a restored backup, if the restore itself changes something. */
   readRestored?(scene: Scene): Promise<unknown>
   /** Shows that what is stored still works. It may change anything of its own. */
   use?(scene: Scene): Promise<void>
+}
+
+export function resting(subject: Subject): Subject {
+  return { ...subject, rests: true }
 }
 
 export function environmentOf({ program, shiftMs }: Release): NodeJS.ProcessEnv {

@@ -5,13 +5,13 @@ import { bullMqFlows, flows } from './flows.ts'
 import { jobControl, jobs } from './jobs.ts'
 import { QUEUE_STATES } from './queue-states.ts'
 import { groupsAndRecords, tiers, transactionalIds } from './records.ts'
-import type { Scene, Subject } from './scene.ts'
+import { resting, type Scene, type Subject } from './scene.ts'
 import { schemas } from './schemas.ts'
 import { shareGroups } from './share-groups.ts'
 import { settings, topics } from './topics.ts'
 import { trackedJobs } from './tracked-jobs.ts'
 
-const OF_DIRECT_QUEUES = [directJobs, fairKeys, flows, bullMqFlows]
+const OF_DIRECT_QUEUES = [directJobs, fairKeys, flows, bullMqFlows].map(resting)
 /** In the order in which they are written. Whatever a release learns to store gets a subject here. */
 const LIVE = [
   topics,

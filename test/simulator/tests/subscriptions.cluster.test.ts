@@ -3,7 +3,11 @@ import { test } from 'node:test'
 import { assertSound } from './sound.ts'
 
 /** For more: npm run simulate -- --brokers 4 --subscriptions. */
-test('a subscription: in seed 5, each event is one job, also in a topic that is cut or made again', async () => {
-  const { counts } = await assertSound({ seed: 5, brokers: 4, features: ['subscriptions'] })
-  assert.ok(counts.eventsRun! > 0 && counts.eventsOfNewTopics! > 0 && counts.eventsBehindCuts! > 0)
-})
+for (const [seed, counter, topic] of [
+  [8, 'eventsOfNewTopics', 'made again'],
+  [9, 'eventsBehindCuts', 'cut'],
+] as const)
+  test(`a subscription: in seed ${seed}, each event is one job, also in a topic that is ${topic}`, async () => {
+    const { counts } = await assertSound({ seed, brokers: 4, features: ['subscriptions'] })
+    assert.ok(counts.eventsRun! > 0 && counts[counter]! > 0)
+  })

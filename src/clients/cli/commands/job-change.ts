@@ -15,7 +15,7 @@ import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { stayingDeadLines, UNCHANGED } from '../queues/queue-texts.ts'
 import type { Session } from '../session.ts'
-import { jobCommand, whichOf } from './job-show.ts'
+import { jobCommand, typedJob, whichOf } from './job-show.ts'
 
 type Action = 'retry' | 'remove'
 type Flags = DeadFilter & { readonly state?: StateFilter; readonly dryRun?: boolean; readonly yes?: boolean }
@@ -24,7 +24,7 @@ export function retryCommand(group: Command): void {
   const description =
     'run a job now that is dead, retrying or scheduled, or the failed descendants of a parent; or all dead and retrying jobs that match'
   const examples = ['emails --state retrying', "emails --state dead --reason 'timed out' --dry-run"]
-  matchOptions(jobCommand(group, 'retry', description, '[job]', ...examples))
+  matchOptions(jobCommand(group, 'retry', description, ...examples))
     .option('--dry-run', 'count the jobs that match, and change nothing')
     .action(
       onQueue<Flags>((session, groupId, flags, command) => change('retry', session, groupId, flags, command)),
@@ -34,9 +34,7 @@ export function retryCommand(group: Command): void {
 export function removeCommand(group: Command): void {
   const description =
     'delete a job with its descendants, whatever its state; or all jobs that match, with --yes'
-  matchOptions(
-    jobCommand(group, 'remove', description, '[job]', 'emails --state scheduled --name reminder --yes'),
-  )
+  matchOptions(jobCommand(group, 'remove', description, 'emails --state scheduled --name reminder --yes'))
     .option('--yes', 'remove the jobs that match; without it they are only counted')
     .action(
       onQueue<Flags>((session, groupId, flags, command) =>
@@ -77,7 +75,7 @@ async function change(
   const { state, dryRun, yes } = flags
   const filter = filterIn(flags)
   const isOfMany = (state ?? filter) !== undefined
-  if (isOfMany === (command.args[1] !== undefined))
+  if (isOfMany === (typedJob(command) !== undefined))
     command.error(
       'error: give either one job, or --state, --name, --search, --reason or --where for all that match',
     )
@@ -136,7 +134,7 @@ async function changeOne(
   const changed = await client.call(route, { params: { groupId }, body: whichOf(command) })
   const { job, isChanged } = changed
   const what = isChanged ? textOf(job) : `is ${phaseOf(job)}, so there is nothing to ${action}`
-  print(changed, () => `job ${printable(command.args[1]!)} ${what}`)
+  print(changed, () => `job ${printable(typedJob(command))} ${what}`)
 }
 
 function retriedText({ state, status }: FoundJob): string {

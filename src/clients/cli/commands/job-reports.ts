@@ -17,10 +17,13 @@ type EventsFlags = { readonly after?: string; readonly follow: boolean }
 
 export function logCommand(group: Command): void {
   queueCommand(group, 'log', 'print the lines that a tracked job has logged', 'reports may')
-    .argument('<id>')
+    .argument('[id]')
+    .option('--run <runId>', 'in the place of its id: one very job, if several have had that id')
     .action(
-      onQueue(async (session, queue, _flags, { args: [, id] }) => {
-        const { log } = await statusOf(session, queue, id!, true)
+      onQueue<{ readonly run?: string }>(async (session, queue, { run }, command) => {
+        const [, id] = command.args
+        if ((id === undefined) === !run) command.error('error: give either an id, or a run id with --run')
+        const { log } = await statusOf(session, queue, id ?? { runId: run! }, true)
         session.print(log, () => log!.map(line => printable(line)).join('\n'))
       }),
     )
@@ -42,17 +45,20 @@ export function eventsCommand(group: Command): void {
 export async function statusOf(
   { client }: Session,
   groupId: string,
-  id: string,
+  job: string | { readonly runId: string },
   withLog = false,
 ): Promise<{ readonly status: JobStatus; readonly log: string[] | undefined }> {
   const { jobs, log } = await client.call(routes.readTrackedJobs, {
     params: { groupId },
-    body: { ids: [id], ...(withLog && { log: { id } }) },
+    body:
+      typeof job === 'string'
+        ? { ids: [job], ...(withLog && { log: { id: job } }) }
+        : { runIds: [job.runId], ...(withLog && { log: job }) },
   })
   if (jobs[0] == null)
     throw new RequestFailed(
       'UNKNOWN_JOB',
-      `the queue ${groupId} has no tracked job ${JSON.stringify(id)}: it was sent without tracking, or is no longer kept`,
+      `the queue ${groupId} has no tracked job ${JSON.stringify(typeof job === 'string' ? job : job.runId)}: it was sent without tracking, or is no longer kept`,
     )
   // An operator gets statuses without what is in them.
   if (withLog && log === undefined)
@@ -84,7 +90,8 @@ async function followEvents(session: Session, groupId: string, flags: EventsFlag
   for (let { after } = flags, count = 1; flags.follow || count > 0; ) {
     const { events, next, hasGap } = await read({ after, waitMs: flags.follow ? WAIT_MS : 0 })
     if (hasGap) session.note('EVENTS_MISSED', 'events before the next one are no longer kept')
-    for (const event of events) session.printLine(event, () => eventText(event))
+    for (const event of events)
+      session.printLine(event, () => eventText(event.givenId ? { ...event, id: event.givenId } : event))
     after = next
     count = events.length
   }

@@ -14,7 +14,6 @@ export function jobCommand(
   group: Command,
   name: string,
   description: string,
-  argument: '<job>' | '[job]',
   ...examples: string[]
 ): Command {
   return queueCommand(
@@ -25,25 +24,30 @@ export function jobCommand(
     'emails 0:250',
     ...examples,
   )
-    .argument(argument, 'its id, or its partition and offset such as 0:250')
+    .argument('[job]', 'its id, or its partition and offset such as 0:250')
+    .option('--run <runId>', 'in the place of its id: one very job, if several have had that id')
     .option('--id', 'it is an id, though it looks like a partition and an offset')
 }
 
 export function whichOf(command: Command): WhichJob {
-  const job = command.args[1]!
+  const job = command.args[1]
+  const runId: string | undefined = command.opts().run
+  if (job === undefined ? !runId : runId !== undefined)
+    command.error('error: give either a job, or its run id with --run')
+  if (job === undefined) return { runId: runId! }
   const [, partition, offset] = /^(\d{1,7}):(\d{1,15})$/.exec(job) ?? []
   return offset === undefined || command.opts().id === true
     ? { id: job }
     : { partition: Number(partition), offset: Number(offset) }
 }
 
+/** Returns the job as it was typed. */
+export function typedJob(command: Command): string {
+  return command.args[1] ?? command.opts().run
+}
+
 export function showCommand(group: Command): void {
-  jobCommand(
-    group,
-    'show',
-    'find a job, and show its state, attempts, failures, result and flow',
-    '<job>',
-  ).action(
+  jobCommand(group, 'show', 'find a job, and show its state, attempts, failures, result and flow').action(
     onQueue(async (session, groupId, _flags, command) => {
       const found = await findJobs(
         { ...session, client: session.verbatim },
@@ -78,6 +82,6 @@ export async function findJobs(
   const taken = found.isIdTaken ? '. A unique job has taken that id, and its record is gone' : ''
   throw new RequestFailed(
     found.mayHaveMissed ? 'SEARCH_INCOMPLETE' : 'UNKNOWN_JOB',
-    `the queue ${typedName(command)} has no job ${JSON.stringify(command.args[1])}${how}${taken}`,
+    `the queue ${typedName(command)} has no job ${JSON.stringify(typedJob(command))}${how}${taken}`,
   )
 }

@@ -21,7 +21,6 @@ export function waitCommand(group: Command): void {
     group,
     'wait',
     'wait until a job has finished, and print its result; fails if the job is dead',
-    '<job>',
     'reports may --wait 10m',
   )
     .option(
@@ -45,7 +44,11 @@ async function waitForJob(session: Session, groupId: string, command: Command, e
     if (status !== undefined && watch === undefined) {
       // The job may have ended before its events are followed, so it is looked up once more.
       watch = await watchEvents(session, groupId)
-      which = { id: status.id }
+      if (which.runId === undefined)
+        which =
+          which.id === undefined && status.runId
+            ? { runId: status.runId }
+            : { id: status.givenId ?? status.id }
       continue
     }
     if (phase === 'done')

@@ -50,6 +50,7 @@ type CreateFlags = Omit<CreateQueueBody, 'name'> & {
   readonly fromGroup?: string
   readonly lock?: number
   readonly history?: number
+  readonly deadAge?: number
   readonly jobSize?: number
   readonly backoffFirst?: number
   readonly backoffMax?: number
@@ -61,10 +62,10 @@ function create(group: Command): void {
     group,
     'create',
     'create a queue, or change the given settings of an existing one',
-    'emails --direct',
-    'webhooks --direct --attempts 10 --backoff-max 1h --order key',
-    'crm --direct --rate 100/1m --max-running 5',
-    'exports --direct --fair --rate-per-key 10/s',
+    'emails',
+    'webhooks --attempts 10 --backoff-max 1h --order key',
+    'crm --rate 100/1m --max-running 5',
+    'exports --fair --rate-per-key 10/s',
     'invoices --topic orders --from latest',
     `thumbnails --topic uploads --where 'type = "image"' --key-by tenant --fair`,
   )
@@ -96,7 +97,7 @@ function create(group: Command): void {
     )
     .option(
       '--attempts <n>',
-      'maximum attempts before a job goes to the dead-letter queue (default: 5)',
+      'the attempts of a job before it is dead (default: 20; 5 with --no-direct)',
       wholeNumber,
     )
     .option(
@@ -114,29 +115,36 @@ function create(group: Command): void {
     .option('--backoff-first <duration>', 'the first retry delay (default: 2s)', duration)
     .option(
       '--backoff-max <duration>',
-      'the maximum retry delay (default: 1m, or the first if that is longer)',
+      'the maximum retry delay (default: 5m, or the first if that is longer; 1m with --no-direct)',
       duration,
     )
     .addOption(new Option('--order <order>', 'key: one job at a time for each key').choices(['none', 'key']))
     .option(
       '--direct',
-      'give each job a status, as results, priorities, flows and fairness need. Records of the topic become jobs; sent jobs do not enter it',
+      'switch a queue whose jobs are records of its topic. A new queue is direct without this',
     )
     .option(
       '--no-direct',
-      'send jobs through the topic (the default, unless it has --topic, --where or --key-by). A direct queue stays one',
+      "send the jobs of a new queue through its topic, where Kafka's consumers see them. They have fewer features",
     )
-    .option('--fair', "in a direct queue: keys share the workers' slots")
+    .option('--fair', "keys share the workers' slots")
     .option('--no-fair', 'jobs begin in their order, whatever their keys (the default)')
     .option('--track', 'give each job a status, with its progress and result')
     .option('--no-track', 'track only the jobs that ask for it (the default)')
+    .option('--history-max <n>', 'how many completed jobs are kept (default: 100000)', wholeNumber)
+    .option('--dead-max <n>', 'how many dead jobs are kept (default, or 0: all)', wholeNumber)
     .option(
-      '--history-max <n>',
-      'how many completed tracked jobs are kept, and how many failed ones (default: 100000)',
-      wholeNumber,
+      '--dead-age <duration>',
+      'how long a dead job is kept (default, or 0s: until it is retried or removed)',
+      duration,
     )
+    .option(
+      '--dead-holds-key',
+      'under order by key, no job begins behind a dead one with its key (the default)',
+    )
+    .option('--no-dead-holds-key', 'the later jobs of a key run although one is dead')
     .option('--usual-dead <n>', 'up to this number of dead jobs raise no alert (default: 0)', wholeNumber)
-    .option('--history <duration>', 'how long a finished tracked job is kept (default: 7d)', duration)
+    .option('--history <duration>', 'how long a completed job is kept (default: 7d)', duration)
     .option('--job-size <size>', 'the largest job or result, up to 8MiB (default: about 1MiB)', text =>
       amount(text, 'bytes'),
     )
@@ -169,6 +177,9 @@ function create(group: Command): void {
           direct: flags.direct,
           historyMax: flags.historyMax,
           historyMs: flags.history,
+          deadMax: flags.deadMax,
+          deadMs: flags.deadAge,
+          deadHoldsKey: flags.deadHoldsKey,
           usualDead: flags.usualDead,
           jobBytesMax: flags.jobSize,
           config,
@@ -180,12 +191,17 @@ function create(group: Command): void {
             config: configTexts(topicConfig ?? {}),
           }).catch(unlessUnknownTopic)
         const created = await client.call(routes.createQueue, { body })
-        if (flags.direct === true && created.topic === name && !created.createdTopics.includes(created.topic))
+        if (
+          created.isDirect &&
+          (created.isNew || flags.direct) &&
+          created.topic === name &&
+          !created.createdTopics.includes(created.topic)
+        )
           note(
             'QUEUE_IS_DIRECT',
             `consumer groups and other queues of the topic ${created.topic} see only what Kafka producers write there, and no job that is sent to this queue. ${commandLine('explain queue', [name])} names them`,
           )
-        print(created, () => createdText(created, flags.track === true || flags.direct === true))
+        print(created, () => createdText(created, flags.track === true || created.isDirect === true))
       }),
     )
 }

@@ -32,7 +32,7 @@ async function queuePartOf({ client }: Session, name: string): Promise<string | 
     (await client.call(routes.describeTopic, { params: { name } }).catch(nullIfRefused)) ?? {}
   const target = queueTopicOf({ name, config })
   if (target !== null) return `the jobs, results and repeating jobs of the queue on ${target}`
-  if (config[TAKES_DEAD_LETTERS] === 'true') return 'the dead jobs of a queue'
+  if (config[TAKES_DEAD_LETTERS] === 'true') return 'the dead letters of a queue'
   if (config[RETENTION_WAITS_FOR]) return `jobs of the queue ${config[RETENTION_WAITS_FOR]}`
   const { queues = [] } = (await client.call(routes.listQueues).catch(nullIfRefused)) ?? {}
   const readers = queues.filter(({ topics, unread }) => unread !== undefined && topics.includes(name))

@@ -65,6 +65,7 @@ function jobText(
           ? 'completed'
           : (STATES[state] ?? state),
     ],
+    ['holds its key', status?.holdsKey ? 'until it is retried or removed' : null],
     ['parent', status?.parent ? `${status.parent.id} in ${status.parent.queue}` : null],
     ['priority', status?.priority || null],
     ['at', offset === null || partition === NO_PARTITION ? null : `${partition}:${offset}`],
@@ -123,6 +124,8 @@ const COLUMNS: Readonly<Record<string, (job: FoundJob) => string | number | null
   // Who may not see an id can name the job by its position.
   ID: ({ id, partition, offset }) =>
     cell(id, ID_LENGTH) ?? (offset === null ? null : `${partition}:${offset}`),
+  // Only where another job has its id.
+  'RUN ID': ({ status }) => (status?.givenId === undefined ? null : cell(status.runId, 2 * ID_LENGTH)),
   NAME: ({ name }) => cell(name, 30),
   STATE: phaseOf,
   PRIORITY: ({ status }) => status?.priority || null,

@@ -180,6 +180,12 @@ function settingsOf({ settings, tracked, isBullmq, usualDead }: QueueView): [str
         ? `${settings.historyMax} jobs, for ${durationText(settings.historyMs!)}`
         : null,
     ],
+    ['dead jobs kept', settings.deadMax],
+    ['dead jobs kept for', settings.deadMs === undefined ? null : durationText(settings.deadMs)],
+    [
+      'a dead job',
+      settings.deadHoldsKey === undefined ? null : `${settings.deadHoldsKey ? 'holds' : 'frees'} its key`,
+    ],
     ['usual dead', usualDead ?? null],
     ['limits', settings.areLimitsPinned ? 'pinned: createQueue leaves them alone' : null],
   ]

@@ -1,10 +1,11 @@
+import { NEW_QUEUE } from '../../../shared/base/queue-ranges.ts'
 import { idRuleOf } from '../../../shared/protocol/rest/tracked-id-rule.ts'
 import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { invalid } from '../errors.ts'
 import type { SendOptions } from '../types.ts'
 
-/** Those of a queue that was given no others. */
-const BACKOFF = { firstMs: 2_000, maxMs: 60_000 }
+/** Those of a new queue that was given no others. */
+const BACKOFF = { firstMs: NEW_QUEUE.backoffMs, maxMs: NEW_QUEUE.backoffMaxMs }
 const ASKING: readonly (keyof SendOptions)[] = [
   'name',
   'priority',

@@ -13,11 +13,15 @@ const ENDS: readonly string[] = ['completed', 'failed', 'removed']
 
 type Waiter = {
   readonly id: string
+  /** With it, no other job with the id counts. */
+  readonly runId?: string
   readonly signal: AbortSignal | undefined
   readonly resolve: (json: string | null) => void
   readonly reject: (error: unknown) => void
   /** All that is left of a job that was not to be kept. */
   end?: JobEvent
+  /** The id under which its status was last found. */
+  row?: string
   hasHadStatus?: true
   hasHadGap?: true
 }
@@ -42,9 +46,10 @@ export class Results {
   }
 
   /** Resolves with the JSON of the result; null: the handler has returned none. */
-  wait(id: string, signal: AbortSignal | undefined): Promise<string | null> {
+  wait(job: Pick<Waiter, 'id' | 'runId'>, signal: AbortSignal | undefined): Promise<string | null> {
     return new Promise((resolve, reject) => {
-      const waiter = { id, signal, resolve, reject }
+      const { id } = job
+      const waiter = { ...job, signal, resolve, reject }
       this.#waiters.set(id, (this.#waiters.get(id) ?? new Set()).add(waiter))
       if (this.#following === null) void this.#follow()
       this.#check([id])
@@ -70,13 +75,15 @@ export class Results {
           following.cursor === undefined ? undefined : signal,
         )
         following.cursor = next
-        const ends = events.filter(({ event, id }) => ENDS.includes(event) && this.#waiters.has(id ?? ''))
-        for (const end of ends) for (const waiter of this.#waiters.get(end.id!)!) waiter.end = end
+        const ends = events.filter(one => ENDS.includes(one.event) && this.#waiters.has(idOf(one)))
+        for (const end of ends)
+          for (const waiter of this.#waiters.get(idOf(end))!)
+            if (end.id === (waiter.row ?? waiter.id)) waiter.end = end
         if (hasGap)
           for (const all of this.#waiters.values()) for (const waiter of all) waiter.hasHadGap = true
         const checksAll = hasGap || performance.now() > checkedAt + RECHECK_MS
         if (checksAll) checkedAt = performance.now()
-        this.#check(checksAll ? this.#waiters.keys() : ends.map(({ id }) => id!))
+        this.#check(checksAll ? this.#waiters.keys() : ends.map(idOf))
       }
     } catch (error) {
       if (!signal.aborted) this.failAll(error)
@@ -95,7 +102,8 @@ export class Results {
     try {
       for (await nextTurn(); this.#unchecked.size > 0 && this.#following?.cursor !== undefined; ) {
         const ids = firstOf(this.#unchecked, TRACKED_LIMITS.page)
-        const waiters = ids.map(id => [...(this.#waiters.get(id) ?? [])])
+        const all = ids.map(id => [...(this.#waiters.get(id) ?? [])])
+        const waiters = all.map(some => some.filter(({ runId }) => runId === undefined))
         for (const id of ids) this.#unchecked.delete(id)
         const { jobs, tracksAll } = await throughOutages(
           () => this.#calls.read({ ids }),
@@ -107,15 +115,30 @@ export class Results {
             if (status === null)
               void this.#withoutStatus(waiter, tracksAll).catch(error => this.#end(waiter, error))
             else this.#withStatus(waiter, status)
+        await this.#checkRuns(all.flat().filter(({ runId }) => runId !== undefined))
       }
     } finally {
       this.#isChecking = false
     }
   }
 
+  async #checkRuns(waiters: readonly Waiter[]): Promise<void> {
+    for (let next = 0; next < waiters.length && this.#following !== null; ) {
+      const runIds = waiters.slice(next, next + TRACKED_LIMITS.page).map(({ runId }) => runId!)
+      const { jobs } = await throughOutages(() => this.#calls.read({ runIds }), this.#following.hangUp.signal)
+      for (const status of jobs) {
+        const waiter = waiters[next++]!
+        waiter.hasHadStatus = true
+        if (status === null) void this.#withoutStatus(waiter, false).catch(error => this.#end(waiter, error))
+        else this.#withStatus(waiter, status)
+      }
+    }
+  }
+
   #withStatus(waiter: Waiter, status: JobStatus): void {
     const { state, failures } = status
     waiter.hasHadStatus = true
+    waiter.row = status.id
     if (state === 'completed') this.#end(waiter, resultOf(waiter.id, status))
     else if (state === 'failed') this.#end(waiter, failure(waiter.id, failures.at(-1)?.reason))
   }
@@ -128,7 +151,7 @@ export class Results {
     if (tracksAll && waiter.end === undefined && (await this.#calls.read({ ids: [id] })).jobs[0] != null)
       return this.#check([id])
     // The event of its end may still be on its way.
-    const late = waiter.end === undefined ? await this.#lateEnd(id) : undefined
+    const late = waiter.end === undefined ? await this.#lateEnd(waiter.row ?? id) : undefined
     const end = waiter.end ?? late
     if (end?.event === 'completed') return this.#end(waiter, resultOf(id, end))
     if (end?.event === 'failed') return this.#end(waiter, failure(id, end.reason))
@@ -183,6 +206,10 @@ export class Results {
     this.#following?.hangUp.abort()
     this.#following = null
   }
+}
+
+function idOf({ id = '', givenId = id }: JobEvent): string {
+  return givenId
 }
 
 function resultOf(

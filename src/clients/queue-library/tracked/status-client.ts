@@ -1,7 +1,7 @@
-import { checked, checkedName } from '../checks.ts'
-import { QueueError } from '../errors.ts'
+import { checked, checkedName, shown } from '../checks.ts'
+import { invalid, QueueError } from '../errors.ts'
 import { parsed } from '../job-value.ts'
-import type { EventOptions, JobEvent, WaitOptions } from '../types.ts'
+import type { EventOptions, JobEvent, OneRun, WaitOptions } from '../types.ts'
 import { Results } from './results.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 
@@ -16,12 +16,24 @@ export class StatusClient {
     this.#results = new Results(calls, isUnfinished)
   }
 
-  async log(id: string): Promise<string[]> {
-    return (await this.calls.read({ log: { id: checkedName('the id', id) } })).log ?? []
+  async log(which: string | OneRun): Promise<string[]> {
+    const log = typeof which === 'object' ? { runId: runIdIn(which) } : { id: checkedName('the id', which) }
+    return (await this.calls.read({ log })).log ?? []
   }
 
-  async result(id: string, options: WaitOptions): Promise<unknown> {
-    return parsed(await this.#results.wait(checkedName('the id', id), checked('result', options).signal))
+  async result(which: string | OneRun, options: WaitOptions): Promise<unknown> {
+    const { signal } = checked('result', options)
+    if (typeof which !== 'object')
+      return parsed(await this.#results.wait({ id: checkedName('the id', which) }, signal))
+    const runId = runIdIn(which)
+    // Events name a job by its id.
+    const [status] = (await this.calls.read({ runIds: [runId] })).jobs
+    if (status == null)
+      throw new QueueError(
+        'UNKNOWN_JOB',
+        `no job has the run id ${shown(runId)}; it may be finished and no longer kept`,
+      )
+    return parsed(await this.#results.wait({ id: status.givenId ?? status.id, runId }, signal))
   }
 
   async events(options: EventOptions): Promise<AsyncIterable<JobEvent>> {
@@ -37,10 +49,11 @@ export class StatusClient {
       )
       if (answer === null) return
       if (answer.hasGap) yield { event: 'gap', cursor: after, at: Date.now() }
-      for (const { progress, result, fields: _, attemptsMax: __, ...event } of answer.events) {
+      for (const { progress, result, givenId, fields: _, attemptsMax: __, ...event } of answer.events) {
         if (signal.aborted) return
         yield {
           ...event,
+          ...(givenId !== undefined && { id: givenId }),
           ...(progress !== undefined && { progress: parsed(progress) }),
           ...(result !== undefined && { result: parsed(result) }),
         }
@@ -68,4 +81,9 @@ export class StatusClient {
     this.#closed.abort()
     this.#results.failAll(new QueueError('CLOSED', 'the connection was closed before the job had a result'))
   }
+}
+
+function runIdIn(which: OneRun | null): string {
+  if (typeof which?.runId === 'string' && which.runId !== '') return which.runId
+  throw invalid(`the job is ${shown(which)}; expected its id, or { runId }`)
 }

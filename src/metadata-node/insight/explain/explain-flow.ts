@@ -79,7 +79,7 @@ export function unsentFlows(queue: QueueRow): Finding[] {
       })
     return finding('FLOW_WAITS', `flows wait for the queue ${other}: ${untold}`, {
       because: [finding('CHILD_WAITS', reason)],
-      remedy: advice`they go on when it is served: ${dmq('explain queue', [other])}. If it was deleted: ${dmq('queue create', [other], { '--direct': true })}`,
+      remedy: advice`they go on when it is served: ${dmq('explain queue', [other])}. If it was deleted: ${dmq('queue create', [other])}`,
     })
   })
 }

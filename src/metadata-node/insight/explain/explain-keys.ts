@@ -18,8 +18,35 @@ const RETRYING_MIN = 10
 export type KnownKeys = Readonly<Record<(typeof KEY_ORDERS)[number], KeyList>>
 
 export function keyFindings(queue: QueueRow, known: KnownKeys): Finding[] {
-  return [failingKeys, fullKeys, heldKeys, backlogs, waitingSends].flatMap(
+  return [keysOfDeadJobs, failingKeys, fullKeys, heldKeys, backlogs, waitingSends].flatMap(
     findingOf => findingOf(queue, known) ?? [],
+  )
+}
+
+/** For the findings of the whole cluster, which name no key. */
+export function holdingDeadJobs(queue: QueueRow): Finding[] {
+  const { heldByDead = 0 } = queue.ofStatuses?.keys ?? {}
+  if (heldByDead === 0) return []
+  return [
+    finding(
+      'KEYS_HELD_BY_DEAD_JOBS',
+      `${shownName(queue)} has ${many(heldByDead, 'key')} that a dead job holds`,
+    ),
+  ]
+}
+
+function keysOfDeadJobs(queue: QueueRow, { dead }: KnownKeys): Finding | null {
+  if (dead.total === 0) return null
+  const { runId = 'RUN_ID' } = dead.keys[0]?.heldBy ?? {}
+  const jobsText = ({ blocked, heldBy }: KeyView): string =>
+    `${many(blocked, 'job')} behind ${heldBy ? `the dead job ${contentText(heldBy.id)}, whose run id is ${contentText(heldBy.runId)}` : 'it'}`
+  return finding(
+    'KEYS_HELD_BY_DEAD_JOBS',
+    `${shownName(queue)} has ${many(dead.total, 'key')} that a dead job holds`,
+    {
+      because: toldOf('KEYS_HELD_BY_DEAD_JOBS', dead.keys, jobsText),
+      remedy: advice`when the cause is fixed, ${command('queue redrive', queue)} runs them in their order. To go on without one: ${command('job remove', queue, [], { '--run': runId })}`,
+    },
   )
 }
 
@@ -68,7 +95,7 @@ function backlogs(queue: QueueRow, { largest, oldest }: KnownKeys): Finding | nu
   const keys = [
     ...largest.keys.filter(one => one.available + one.blocked >= BLOCKED_MIN),
     ...oldest.keys.filter(one => one.oldestMs > LATE_MS),
-  ].filter(one => !isHeld(one))
+  ].filter(one => !isHeld(one) && one.limitedBy !== 'dead')
   if (keys.length === 0) return null
   return finding('KEY_BACKLOG', `${shownName(queue)} has a backlog`, {
     because: toldOf('KEY_BACKLOG', keys, backlogText),

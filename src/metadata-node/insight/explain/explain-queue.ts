@@ -239,11 +239,11 @@ export function fullSchedule({ schedule, tracked, ofStatuses }: QueueRow): Findi
   ]
 }
 
-export function droppedHistory(queue: QueueRow): Finding[] {
+function droppedHistory(queue: QueueRow): Finding[] {
   const name = shownName(queue)
-  const { completed = 0, failed = 0 } = queue.tracked?.droppedEarly ?? {}
-  if (completed + failed === 0) return []
-  const what = `the queue ${name} has lost history to make room on its node: it has dropped ${many(failed, 'failed job')} and ${many(completed, 'completed job')} early`
+  const { completed = 0 } = queue.tracked?.droppedEarly ?? {}
+  if (completed === 0) return []
+  const what = `the queue ${name} has lost history to make room on its node: it has dropped ${many(completed, 'completed job')} early`
   const remedy = 'let workers catch up with the queues of that node, or give it more --memory'
   return [finding('HISTORY_DROPPED', what, { remedy })]
 }
@@ -427,7 +427,14 @@ export function unwrittenLetters(queue: QueueRow, fault: string | null): Finding
 function letters({ queue, image }: KnownQueue): Finding[] {
   const { letterTopic, letterFault } = queue
   const fault = (letterTopic === null ? null : letterTopicFault(image, letterTopic)) ?? letterFault
-  return [...unwrittenLetters(queue, fault), ...deadJobs(queue)]
+  return [...unwrittenLetters(queue, fault), ...deadJobs(queue), ...unreadDeadJobs(queue)]
+}
+
+function unreadDeadJobs(queue: QueueRow): Finding[] {
+  const { lacksDead } = queue.ofStatuses ?? {}
+  if (lacksDead === undefined) return []
+  const what = `some dead letters in ${queue.letterTopic} are not among the dead jobs of ${shownName(queue)} yet: ${lacksDead}`
+  return [finding('DEAD_JOBS_UNREAD', what)]
 }
 
 export function deadJobs(queue: QueueRow): Finding[] {

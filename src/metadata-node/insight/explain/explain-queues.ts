@@ -5,10 +5,10 @@ import type { RankedFinding, State } from '../../../shared/protocol/rest/overvie
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { advice, dmq } from './advice.ts'
 import { PARENT_LATE_MS, unsentFlows, waitingParent } from './explain-flow.ts'
+import { holdingDeadJobs } from './explain-keys.ts'
 import {
   blockedForLong,
   deadJobs,
-  droppedHistory,
   fullSchedule,
   hungJob,
   lagging,
@@ -37,6 +37,7 @@ type Trouble = {
 
 const TROUBLES: readonly Trouble[] = [
   { ofMany: 'wait for jobs that run long', find: queue => hungJob(queue, QUEUE_LAG_MS) },
+  { ofMany: 'have keys that dead jobs hold', find: holdingDeadJobs },
   {
     ofMany: 'have keys that do not move',
     find: queue =>
@@ -53,10 +54,6 @@ const TROUBLES: readonly Trouble[] = [
   { ofMany: 'are late with their scheduled jobs', find: lateSchedule },
   { ofMany: 'are full, and refuse new jobs', find: fullSchedule },
   { ofMany: 'are only partly promoted', find: partlyPromoted },
-  {
-    ofMany: 'have lost history',
-    find: queue => (queue.tracked?.droppedEarly?.failed ? droppedHistory(queue) : []),
-  },
   { ofMany: 'are paused', state: 'MOVING', hasOwnRemedy: true, find: paused },
   // Dead jobs may lie for days, and must not hide what is wrong with another queue.
   { ofMany: 'have dead jobs', hasOwnRemedy: true, find: deadJobs },

@@ -63,6 +63,8 @@ export type FindingCode =
   | 'TOPIC_IS_COPY'
   | 'KEY_BLOCKS'
   | 'KEYS_HELD'
+  | 'KEYS_HELD_BY_DEAD_JOBS'
+  | 'DEAD_JOBS_UNREAD'
   | 'KEY_BACKLOG'
   | 'KEYS_FAIL'
   | 'KEYS_FULL'

@@ -177,6 +177,7 @@ function answerOf({ cluster }: Image, name: string, { plan, isNew }: Creation) {
   const created: CreatedQueue = { name, topic, letterTopic, scheduleTopic, isNew, createdTopics, ...retries }
   return new Answer(isNew ? 201 : 200, {
     ...created,
+    isDirect: rules.isDirect,
     ...(keptLimits.length > 0 && { keptLimits }),
     ...(plan.groupConfig[OF_BULLMQ] === 'true' && { isMarkedBullmq: true }),
   })

@@ -70,7 +70,11 @@ function refusalIn(error: unknown): DmqError {
 async function knownKeysOf(context: Context, queue: QueueView, caller: Caller): Promise<KnownKeys> {
   const none = { keys: [], total: 0 }
   const first = async (by: (typeof KEY_ORDERS)[number]): Promise<KeyList> => {
-    if (queue.ofStatuses?.keys === undefined || queue.lag + (queue.schedule?.count ?? 0) === 0) return none
+    if (
+      queue.ofStatuses?.keys === undefined ||
+      (by !== 'dead' && queue.lag + (queue.schedule?.count ?? 0) === 0)
+    )
+      return none
     const query = { by, limit: KEYS_TOLD }
     const request = requestOf(routes.listKeysAtStorage, { params: { groupId: queue.name }, query })
     return (await askAbout(context, queue.name, request, caller).catch(nullIfRefused)) ?? none
@@ -81,6 +85,7 @@ async function knownKeysOf(context: Context, queue: QueueView, caller: Caller): 
     failures: queue.waiting === 0 ? none : await first('failures'),
     full: await first('full'),
     settings: await first('settings'),
+    dead: queue.ofStatuses?.keys?.heldByDead ? await first('dead') : none,
   }
 }
 

@@ -1,5 +1,6 @@
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
+import { NEW_QUEUE } from '../../../shared/base/queue-ranges.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
@@ -60,6 +61,8 @@ import {
 const NAME_LENGTH_MAX = 200
 const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
+const ATTEMPTS = 'share.delivery.count.limit'
+const BACKOFF_MAX = 'share.release.backoff.max.ms'
 const JOB_BYTES = 'max.message.bytes'
 /** Room for the headers that a dead letter has beyond its job. */
 const LETTER_EXTRA_BYTES = 16 * 1024
@@ -110,9 +113,9 @@ export function planQueue(
   const maySubscribe = isFresh && hasCursors
   const selects = Boolean(body.where || body.keyBy) || (isFresh && needsCursor(body.from))
   if (selects) requireSupport(image.cluster, QUEUES_SUBSCRIBE, 'where, keyBy and this from need')
-  const isDirectByDefault = maySubscribe && (selects || topic !== name) && body.config?.[DIRECT] === undefined
-  const direct =
-    body.direct === 'ifNew' ? isNew || undefined : (body.direct ?? (isDirectByDefault || undefined))
+  const isDirectByDefault =
+    (maySubscribe || (body.direct === 'ifNew' && isNew)) && body.config?.[DIRECT] === undefined
+  const direct = typeof body.direct === 'boolean' ? body.direct : isDirectByDefault || undefined
   const asked = changesIn(before, givenConfig(image, body, direct))
   const pinned: readonly string[] = before[LIMITS_PINNED] === 'true' ? Object.values(LIMIT_CONFIGS) : []
   const keptLimits = pinned.filter(key => key in asked)
@@ -125,6 +128,14 @@ export function planQueue(
   const subscribes = after[DIRECT] === 'true' && (topic === name || maySubscribe || FROM in before)
   if (subscribes && hasCursors && before[DIRECT] !== 'true')
     after[FROM] = fromText(isFresh ? startOf(body, now) : 'shareGroup', now)
+  if (isFresh && subscribes && hasCursors && !body.isBullmq) Object.assign(after, usualRetries(image, after))
+  // A stored default must not cut a first backoff that is given.
+  if (
+    body.backoffMs !== undefined &&
+    !(BACKOFF_MAX in givenConfig(image, body)) &&
+    after[BACKOFF_MAX] === `${NEW_QUEUE.backoffMaxMs}`
+  )
+    after[BACKOFF_MAX] = `${Math.max(NEW_QUEUE.backoffMaxMs, body.backoffMs)}`
   checkSelection(after)
   // Until the queue is direct, a delayed job can still be sent, which the filter would take for an event.
   if (after[WHERE] && !isFresh && before[DIRECT] !== 'true' && subscribes)
@@ -340,6 +351,19 @@ function usualConfig(name: string, prefix: string): Config {
   }
 }
 
+/** They are stored, so a queue keeps them if a later release has others. Attempts that somebody has chosen also limit the stalls. */
+function usualRetries({ cluster }: Image, given: Config): Config {
+  const hasAttempts = ATTEMPTS in given || `group.${ATTEMPTS}` in (cluster.config ?? {})
+  return {
+    [BACKOFF_MAX]: `${NEW_QUEUE.backoffMaxMs}`,
+    ...(!hasAttempts && {
+      [ATTEMPTS]: `${NEW_QUEUE.attempts}`,
+      'dmq.share.stalls.max': `${NEW_QUEUE.stallsMax}`,
+    }),
+    ...given,
+  }
+}
+
 function givenConfig({ cluster }: Image, body: CreateQueueBody, direct?: boolean): Config {
   const settings = Object.entries({
     'share.delivery.count.limit': body.attempts,
@@ -352,6 +376,9 @@ function givenConfig({ cluster }: Image, body: CreateQueueBody, direct?: boolean
     [DIRECT]: direct,
     'dmq.share.history.max': body.historyMax,
     'dmq.share.history.ms': body.historyMs,
+    'dmq.share.dead.max': body.deadMax,
+    'dmq.share.dead.ms': body.deadMs,
+    'dmq.share.dead.holds.key': body.deadHoldsKey,
     'dmq.share.dead.usual': body.usualDead,
     [LIMIT_CONFIGS.rate]: body.rate,
     [LIMIT_CONFIGS.burst]: body.burst,

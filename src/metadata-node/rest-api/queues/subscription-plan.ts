@@ -38,7 +38,7 @@ export function checkTopicIsMeant(image: Image, body: CreateQueueBody, letterTop
   const isBullmq = body.isBullmq ?? (track === true && attempts === BULLMQ_DELIVERIES)
   if (!isBullmq || topic !== undefined || direct === false || image.topic(name) === undefined) return
   if ([scheduleNameOf(name), letterTopic].every(part => image.topic(part) !== undefined)) return
-  const command = commandLine('queue create', [name], { '--direct': true, '--attempts': BULLMQ_DELIVERIES })
+  const command = commandLine('queue create', [name], { '--attempts': BULLMQ_DELIVERIES })
   throw new DmqError(
     'TOPIC_ALREADY_EXISTS',
     `the Kafka topic ${name} exists, and a queue with that name would run its events. Give the queue another name, or a prefix. If the events are meant to be its jobs: ${command}`,

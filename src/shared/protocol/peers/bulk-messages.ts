@@ -69,6 +69,7 @@ export const changeMany = toSchedule(
     tally: Tally,
     left: number,
     spared: number,
+    idTaken: number,
     relatives: Type.Array(Relatives),
     followUps: Type.Array(FollowUp),
     leftLetters: Type.Array(LeftLetter),

@@ -28,6 +28,7 @@ export const listOldRecords = binaryMessage({
         next: i64,
         end: i64,
         running: i32,
+        dying: i32,
         removed: list(i64),
         listedEnd: i64,
         records: list(

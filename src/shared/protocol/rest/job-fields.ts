@@ -27,3 +27,4 @@ export const Fields = Type.Record(Type.String(), Type.String(), {
   description:
     'texts of the client, which the cluster only keeps. Those that are given replace the stored ones',
 })
+export const RunId = nonEmpty('names one job, whichever has its id now', 1_100)

@@ -44,14 +44,14 @@ export const SetKeyBody = object('what is left out stays', {
 })
 export type SetKeyBody = Static<typeof SetKeyBody>
 
-export const KEY_ORDERS = ['largest', 'oldest', 'failures', 'full', 'settings'] as const
+export const KEY_ORDERS = ['largest', 'oldest', 'failures', 'full', 'settings', 'dead'] as const
 export const KeysAsked = Type.Object({
   key: Type.Optional(Key),
   keySha256: KeySha256,
   by: Type.Optional(
     oneOf(
       KEY_ORDERS,
-      'largest: all keys with unfinished or dead jobs. oldest: those with waiting jobs. failures: by their retrying and dead jobs. full: those whose sends are refused. settings: those that are paused or held, or have their own settings. Left out: largest',
+      'largest: all keys with unfinished or dead jobs. oldest: those with waiting jobs. failures: by their retrying and dead jobs. full: those whose sends are refused. settings: those that are paused or held, or have their own settings. dead: those that a dead job holds. Left out: largest',
     ),
   ),
   search: Type.Optional(
@@ -73,7 +73,7 @@ export const KeyView = Type.Object({
   running: count('jobs that a worker holds'),
   retrying: count('jobs in a backoff'),
   blocked: count('jobs that wait for this key, or for their children'),
-  dead: Type.Optional(count('dead jobs whose statuses are kept')),
+  dead: Type.Optional(count('dead jobs')),
   completed: Type.Optional(count('completed jobs that are kept. Only a single key has it')),
   isFull: flag('true: its sends are refused with KEY_IS_FULL'),
   lastFailure: Type.Optional(
@@ -85,6 +85,15 @@ export const KeyView = Type.Object({
       },
     ),
   ),
+  heldBy: Type.Optional(
+    Type.Object(
+      {
+        id: Type.String({ description: 'as it was sent' }),
+        runId: Type.String({ description: 'names this very job' }),
+      },
+      { description: "the dead job that holds it. It needs READ on the queue's schedule" },
+    ),
+  ),
   warning: Type.Optional(
     Type.String({ description: 'after a change: why a setting that was given has no effect' }),
   ),
@@ -92,7 +101,7 @@ export const KeyView = Type.Object({
   limitedBy: Nullable(
     Type.Enum([...KEY_STOPS], {
       description:
-        'why none of its jobs may begin now. backoff: under order by key, an earlier job is in one',
+        'why none of its jobs may begin now. backoff: under order by key, an earlier job is in one. dead: one is dead',
     }),
   ),
   until: Nullable(count('epoch milliseconds at which its hold ends, or its rate lets a job begin')),

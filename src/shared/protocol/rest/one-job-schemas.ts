@@ -1,6 +1,6 @@
 import Type, { type Static } from 'typebox'
 import { closed, described, Nullable } from './fields.ts'
-import { flag, nonEmpty, oneOf, positive, whole } from './job-fields.ts'
+import { flag, nonEmpty, oneOf, positive, RunId, whole } from './job-fields.ts'
 import { OUTCOMES_MAX } from './job-limits.ts'
 import { PHASES, STATE_FILTERS } from './job-phases.ts'
 import { Before, DeadFilter, LISTED_MAX, ShownRecord } from './letter-schemas.ts'
@@ -15,6 +15,7 @@ const Time = (description: string) =>
 
 const which = {
   id: Type.Optional(nonEmpty('what its send has returned', 10_000)),
+  runId: Type.Optional(RunId),
   partition: Type.Optional(
     Type.Integer({
       minimum: -1,
@@ -23,22 +24,21 @@ const which = {
   ),
   offset: Type.Optional(whole('the offset of its record, with partition')),
   before: Before,
+  first: flag(
+    'true: of several jobs with the id it takes the first, which is an unfinished one if there is any',
+  ),
 }
 
 export const WhichJob = Type.Object(which, closed)
 export type WhichJob = Static<typeof WhichJob>
-export const FindJobQuery = Type.Object(
-  {
-    ...NameQuery.properties,
-    ...which,
-    first: flag('true: the search ends at the first job with the id that it finds'),
-  },
-  closed,
-)
+export const FindJobQuery = Type.Object({ ...NameQuery.properties, ...which }, closed)
 export type FindJobQuery = Static<typeof FindJobQuery>
 
 export const FoundJob = Type.Object({
   id: Nullable(Type.String({ description: 'null: its record is not shown' })),
+  runId: Type.Optional(
+    Type.String({ description: 'names this very job. Only one with a status has it, if its id is shown' }),
+  ),
   name: Type.Optional(
     Nullable(Type.String({ description: 'as it was sent; null: it has none, or is not shown' })),
   ),

@@ -97,14 +97,14 @@ export function figuresOf(
   | Age
 > {
   const { unsent = 0, limitedUntil = null } = tracked ?? {}
-  const { oldestAvailableMs = 0, direct, keys } = ofStatuses ?? {}
+  const { oldestAvailableMs = 0, direct, keys, lacksDead } = ofStatuses ?? {}
   const { dying = 0, finished = 0, failed = 0 } = direct ?? {}
   const sum = (name: keyof JobCounts | 'finished' | 'failed' | 'unread'): number =>
     partitions.reduce((all, one) => all + (one[name] ?? 0), 0)
   const oldest = (name: Age): number => partitions.reduce((most, one) => Math.max(most, one[name] ?? 0), 0)
   return {
     topics: [...new Set(partitions.map(({ topic }) => topic))],
-    isComplete: partitions.every(({ end }) => end !== null),
+    isComplete: partitions.every(({ end }) => end !== null) && lacksDead === undefined,
     letterFault:
       partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? direct?.letterFault ?? null,
     dying: sum('dying') + dying,

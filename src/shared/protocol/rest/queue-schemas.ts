@@ -45,7 +45,7 @@ export const CreateQueueBody = Type.Object(
     where: OfEvents('only the events that match become jobs, such as type = "uploaded". Empty: all'),
     keyBy: OfEvents("the field of an event's value that is the key of its job. Empty: the record's key"),
     attempts: Type.Optional(
-      positive('the maximum attempts before a job goes to the dead-letter queue. Left out: 5', 1_000),
+      positive('the attempts of a job before it is dead. Left out: 20 in a direct queue, and else 5', 1_000),
     ),
     lockMs: Type.Optional(
       Type.Integer({
@@ -60,7 +60,10 @@ export const CreateQueueBody = Type.Object(
     ),
     backoffMs: Type.Optional(whole('the first retry delay. Left out: 2 s', BACKOFF_MS_MAX)),
     backoffMaxMs: Type.Optional(
-      whole('the maximum retry delay. Left out: 1 min, or backoffMs if that is longer', BACKOFF_MS_MAX),
+      whole(
+        'the maximum retry delay. Left out: 5 min in a direct queue and else 1 min, or backoffMs if that is longer',
+        BACKOFF_MS_MAX,
+      ),
     ),
     order: Type.Optional(oneOf(['none', 'key'], 'key: one job at a time for each key')),
     ...limits,
@@ -69,11 +72,18 @@ export const CreateQueueBody = Type.Object(
     direct: Type.Optional(
       Type.Union([Type.Boolean(), Type.Literal('ifNew')], {
         description:
-          "true: the leader of its schedule hands out the jobs, which takes two commits for each. All are tracked, and Kafka's consumers do not see those that are added there. It needs metadata.version 20. ifNew: only if the cluster has that, and neither the queue nor its topic exists. Left out: true for a new queue with another topic, where or keyBy",
+          "Left out, or ifNew: a new queue is direct, and an existing one stays as it is. true also switches an existing one. false: the jobs of a new queue are records of its topic, which Kafka's consumers see",
       }),
     ),
     isBullmq: flag(
       "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on. With true, a new topic has one partition, and a new queue is refused beside a topic of its name, unless `topic` names it or `direct` is false",
+    ),
+    deadMax: Type.Optional(whole('how many dead jobs a direct queue keeps. Left out or 0: all')),
+    deadMs: Type.Optional(
+      whole('how long a direct queue keeps a dead job. Left out or 0: until it is retried or removed'),
+    ),
+    deadHoldsKey: flag(
+      'false: under order by key, the later jobs of a key run although one is dead. Left out: true',
     ),
     usualDead: Type.Optional(
       Type.Integer({
@@ -84,11 +94,11 @@ export const CreateQueueBody = Type.Object(
     historyMax: Type.Optional(
       Type.Integer({
         minimum: 0,
-        description: 'how many completed tracked jobs are kept, and how many failed ones. Left out: 100,000',
+        description: 'how many completed jobs are kept. Left out: 100,000',
       }),
     ),
     historyMs: Type.Optional(
-      Type.Integer({ minimum: 0, description: 'how long a finished tracked job is kept. Left out: 7 days' }),
+      Type.Integer({ minimum: 0, description: 'how long a completed job is kept. Left out: 7 days' }),
     ),
     jobBytesMax: Type.Optional(
       positive(
@@ -111,6 +121,7 @@ export const CreatedQueue = Type.Object({
   ),
   scheduleTopic: Type.String({ description: 'the topic that holds its delayed, unique and repeating jobs' }),
   isNew: Type.Boolean({ description: 'false: its share group was there already' }),
+  isDirect: flag('false: its jobs are records of its topic'),
   createdTopics: Type.Array(Type.String(), { description: 'the topics that this request has created' }),
   keptLimits: Type.Optional(
     Type.Array(Type.String(), {

@@ -131,6 +131,7 @@ export const KeyCounts = Type.Object(
     held: count('those of them whose key is paused, held, or at its rate'),
     oldestBlockedMs: count('the age of the oldest of the others; 0: there is none'),
     heldKeys: Type.Optional(count('the keys of the held jobs')),
+    heldByDead: Type.Optional(count('dead jobs that hold their keys. Left out: none')),
     oldestHeldMs: Type.Optional(
       count(
         'the age of the oldest job whose key is paused, or the time for which holds have let a key begin no new job',
@@ -153,6 +154,12 @@ export const StatusCounts = Type.Object(
   {
     retrying: count('in a backoff'),
     dead: count('that have failed, and have no dead letter'),
+    lacksDead: Type.Optional(
+      Type.String({
+        description: 'why some dead letters of an older release are not among its dead jobs yet',
+      }),
+    ),
+    deadMs: Type.Optional(count('how long a dead job is kept. Left out: no age ends it')),
     cancelled: Type.Optional(count('those of the dead whose flows are cancelled; left out: none')),
     oldestAvailableMs: count('how long the oldest has been available; 0: there is none'),
     nextRuns: Type.Object(
@@ -296,10 +303,11 @@ export const QueueView = Type.Object({
         keyBy: Type.Optional(
           Type.String({ description: 'the field of an event that is the key of its job' }),
         ),
-        historyMax: Type.Optional(
-          Type.Integer({ description: 'how many completed tracked jobs are kept, and how many failed ones' }),
-        ),
-        historyMs: Type.Optional(Type.Integer({ description: 'how long a finished tracked job is kept' })),
+        historyMax: Type.Optional(Type.Integer({ description: 'how many completed jobs are kept' })),
+        historyMs: Type.Optional(Type.Integer({ description: 'how long a completed job is kept' })),
+        deadMax: Type.Optional(count('how many dead jobs are kept. Left out: all')),
+        deadMs: Type.Optional(count('how long a dead job is kept. Left out: until it is retried or removed')),
+        deadHoldsKey: Type.Optional(Type.Boolean({ description: 'whether a dead job holds its key' })),
       },
       { description: 'null: the caller may not see the configs of the group' },
     ),

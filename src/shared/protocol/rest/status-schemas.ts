@@ -43,7 +43,11 @@ export const Failure = Type.Object({
 })
 
 export const JobStatus = Type.Object({
-  id: Type.String({ description: 'of the job' }),
+  id: Type.String({ description: 'by which this job is read and changed' }),
+  givenId: optional(
+    Type.String({ description: 'the id with which it was sent, if another job has that now' }),
+  ),
+  holdsKey: optional(Type.Boolean({ description: 'true: it is dead, and no job with its key begins' })),
   name: Nullable(Type.String({ description: 'as it was sent' })),
   state: State,
   priority: Priority,

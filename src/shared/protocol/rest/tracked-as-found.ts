@@ -44,7 +44,8 @@ export function foundJobOf({ data, ...status }: JobStatus, now: number): AnyJob 
   const isBlocked = status.children?.isWaiting || status.waitsForKey
   const phase = isBlocked ? 'blocked' : isInBackoff ? 'retrying' : PHASE_OF[status.state]
   return {
-    id: status.id,
+    id: status.givenId ?? status.id,
+    ...(status.runId !== undefined && { runId: status.runId }),
     phase,
     partition: status.position?.partition ?? null,
     offset: status.position?.offset ?? null,

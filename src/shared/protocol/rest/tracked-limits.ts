@@ -93,4 +93,4 @@ export function unstoredResultReason(why: string): string {
   return `the handler has returned, but its result cannot be stored: ${why}`
 }
 
-export const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff'] as const
+export const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff', 'dead'] as const

@@ -2,7 +2,18 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
-import { AnyState, Fields, flag, NoteName, object, optional, positive, time, whole } from './job-fields.ts'
+import {
+  AnyState,
+  Fields,
+  flag,
+  NoteName,
+  object,
+  optional,
+  positive,
+  RunId,
+  time,
+  whole,
+} from './job-fields.ts'
 import { JobStatus, Priority, Result, ResultError, TrackedId } from './status-schemas.ts'
 import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
 
@@ -15,6 +26,7 @@ const span = {
 export const ReadBody = Type.Object(
   {
     ids: optional(Type.Array(TrackedId, { maxItems: LIMITS.page, description: 'these jobs' })),
+    runIds: optional(Type.Array(RunId, { maxItems: LIMITS.page, description: 'and then these' })),
     page: optional(
       object('the jobs of a state, in the order in which they run or have finished', {
         state: AnyState,
@@ -26,7 +38,12 @@ export const ReadBody = Type.Object(
       Type.Array(Priority, { maxItems: LIMITS.page, description: 'counts the jobs that wait with each' }),
     ),
     dueBy: optional(time('counts the delayed jobs that are due by then')),
-    log: optional(object('the whole log of a job', { id: TrackedId })),
+    log: optional(
+      object('the whole log of the job with this id or run id', {
+        id: optional(TrackedId),
+        runId: optional(RunId),
+      }),
+    ),
     notes: optional(Type.Array(NoteName, { maxItems: LIMITS.notesAtOnce, description: 'these notes' })),
     sortedNotes: optional(object('the notes with a sortKey', span)),
     metrics: optional(
@@ -66,10 +83,10 @@ export const TrackedSummary = Type.Object(
     ),
     droppedEarly: optional(
       object(
-        'finished jobs that were dropped because their node lacked room. Left out: none in the last hour',
+        'completed jobs that were dropped because their node lacked room. Left out: none in the last hour',
         {
           completed: whole('completed jobs'),
-          failed: whole('failed jobs'),
+          failed: whole('always 0'),
         },
       ),
     ),
@@ -137,6 +154,9 @@ export const JobEvent = Type.Object({
       'added, delayed, waiting-children, waiting, active, progress, stalled, completed, failed, removed, duplicated, drained, or one that a client has published',
   }),
   id: optional(Type.String({ description: 'of the job' })),
+  givenId: optional(
+    Type.String({ description: 'the id with which it was sent, if another job has that now' }),
+  ),
   name: optional(Type.String({ description: 'of a job that is added' })),
   from: optional(AnyState),
   dueAt: optional(time('of a delayed job')),

@@ -94,7 +94,12 @@ export function visibleQueue(access: Access, queue: QueueView): QueueView {
   const settings = access.sees(onGroup('DESCRIBE_CONFIGS', queue.name)) ? queue.settings : null
   const { dead } = queue.phases
   const phases = { ...sumOfCounts(phasesOfRecords(partitions), phasesInSchedule(queue)), dead }
-  return visibleQueueRow(access, { ...queue, ...figuresOf(partitions, queue), phases, partitions, settings })
+  // The jobs in its own log belong to no partition, so their figures go with the last visible one.
+  const figures = {
+    ...figuresOf(partitions, queue),
+    ...(partitions.length === 0 && { topics: queue.topics }),
+  }
+  return visibleQueueRow(access, { ...queue, ...figures, phases, partitions, settings })
 }
 
 export function visibleTransaction(access: Access, transaction: TransactionView): TransactionView {

@@ -4,10 +4,12 @@ import type { Boundary, Relatives, Tally, Wanted } from '../../../shared/protoco
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import type { ChangeError } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { move } from '../job-store/changes/changes.ts'
 import { carryOut, leaveLetter } from '../job-store/changes/steps.ts'
 import { isAwaited } from '../job-store/changes/tell-parent.ts'
+import type { Move } from '../job-store/effects.ts'
 import { type JobTest, jobTestOf, searchedIn } from '../job-store/job-filter.ts'
 import type { Store } from '../job-store/store.ts'
 import type { OpenTransaction, StoredNote, Transaction } from '../job-store/transaction.ts'
@@ -35,6 +37,7 @@ type Walk = {
   readonly size: number
   next: number
   spared: number
+  idTaken: number
   /** Of a dry run. The others store theirs with the changes that it counts. */
   readonly tally: Tally
   readonly relatives: Relatives[]
@@ -50,13 +53,14 @@ type Run = Step & {
 export class BulkChanges {
   readonly walks: Walks<Walk>
   readonly #store: Store
-  readonly #betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
 
-  /** `betweenLetters`: runs work while no dead letter is on its way. */
-  constructor(store: Store, betweenLetters: <T>(work: () => Promise<T>) => Promise<T>) {
+  constructor(store: Store) {
     this.#store = store
     this.walks = new Walks(store.broker.clock, REST_MS, () => store.table.size)
-    this.#betweenLetters = betweenLetters
+  }
+
+  follow(move: Move): void {
+    for (const { selection } of this.walks.all) selection.follow(move)
   }
 
   async step(step: Step): Promise<Stepped> {
@@ -74,9 +78,7 @@ export class BulkChanges {
     try {
       for (let goesOn = step.boundary !== undefined; goesOn; ) {
         // The other queues of the node have their turn during the commit.
-        await store.committed(() =>
-          this.#betweenLetters(() => store.writeMany(transaction => this.#takeSome(transaction, run))),
-        )
+        await store.committed(() => store.writeMany(transaction => this.#takeSome(transaction, run)))
         const leftovers = stepped.followUps.length + stepped.leftLetters.length
         goesOn = walk.next < stopAt.job && clock.monotonic() < stopAt.ms && leftovers < STEP.leftovers
       }
@@ -86,7 +88,13 @@ export class BulkChanges {
       throw error
     }
     if (walk.next === walk.size) this.walks.delete(step.id)
-    return { ...stepped, left: walk.size - walk.next, spared: walk.spared, relatives: walk.relatives }
+    return {
+      ...stepped,
+      left: walk.size - walk.next,
+      spared: walk.spared,
+      idTaken: walk.idTaken,
+      relatives: walk.relatives,
+    }
   }
 
   /** In a transaction, so that the table has all requests that have come before. */
@@ -101,6 +109,7 @@ export class BulkChanges {
       tally: step.tally,
       left: 0,
       spared: 0,
+      idTaken: 0,
       relatives: [],
       followUps: [],
       leftLetters: [],
@@ -120,7 +129,7 @@ export class BulkChanges {
       // A backoff ends without a new row.
       since: droppedBefore === undefined ? adoptedSince : undefined,
     })
-    return { selection, size: selection.size, next: 0, spared: 0, tally: {}, relatives: [] }
+    return { selection, size: selection.size, next: 0, spared: 0, idTaken: 0, tally: {}, relatives: [] }
   }
 
   async #takeSome(transaction: OpenTransaction, run: Run): Promise<void> {
@@ -138,7 +147,10 @@ export class BulkChanges {
       )
       if (!transaction.keepIfItFits(savepoint)) {
         if (!transaction.isEmpty) break
-      } else if (met === 'spared') walk.spared += 1
+        continue
+      }
+      for (const move of transaction.effects.of('move', savepoint.effects)) walk.selection.follow(move)
+      if (met === 'spared' || met === 'idTaken') walk[met] += 1
       else if (met !== undefined) {
         if (met.countsAs !== null) tally[met.countsAs] = (tally[met.countsAs] ?? 0) + 1
         if (run.wanted.action !== 'retry') noteRelatives(walk.relatives, met.status)
@@ -169,18 +181,19 @@ type Taken = { readonly status: Status; readonly countsAs: Phase | null; readonl
 /** It counts nothing itself: a change that does not fit into its transaction is undone, and made again in the next one. */
 function take(
   transaction: Transaction,
-  { id, part }: Selected,
+  { id, part, movedTo }: Selected,
   run: Run,
   level = 0,
-): Taken | 'spared' | undefined {
+): Taken | 'spared' | 'idTaken' | undefined {
   const { store } = transaction
   const { wanted, boundary, test } = run
-  const status = transaction.statusAt(store.table.get(id))
+  const status =
+    movedTo === undefined ? transaction.statusAt(store.table.get(id)) : transaction.status(movedTo)
   if (status === undefined) return
   const phase = phaseOfStatus(status, transaction.now, part.waitsForKey === true)
   const verdict = verdictOn(status, phase, wanted, {
     boundary,
-    hasLetterTopic: store.rules.letterTopic !== null,
+    hasLetterTopic: store.countsByLetters,
   })
   if (verdict === 'left' || !matches(transaction, status, test)) return
   if (verdict === 'spared') return verdict
@@ -193,8 +206,13 @@ function take(
   const ancestor = parent && take(transaction, parent, run, level + 1)
   if (typeof ancestor === 'object') return ancestor
 
-  const isChanged = run.isDryRun || change(transaction, status, wanted)
-  return { status, countsAs: isChanged && verdict === 'taken' ? phase : null, isAncestor: level > 0 }
+  const error = run.isDryRun ? undefined : change(transaction, status, wanted)
+  if (error?.code === 'JOB_ID_TAKEN') return 'idTaken'
+  return {
+    status,
+    countsAs: error === undefined && verdict === 'taken' ? phase : null,
+    isAncestor: level > 0,
+  }
 }
 
 function unfinishedParentOf(store: Store, status: Status): Selected | undefined {
@@ -211,12 +229,12 @@ function matches(transaction: Transaction, status: Status, test: JobTest | null)
   return test(searchedIn(status, transaction.record(status.dataAt)))
 }
 
-function change(transaction: Transaction, status: Status, wanted: Wanted): boolean {
+function change(transaction: Transaction, status: Status, wanted: Wanted): ChangeError | undefined {
   const { length } = transaction.effects
-  let isChanged = true
+  let error: ChangeError | undefined
   if (wanted.action === 'retry') {
     const resets = status.list === 'failed' ? ['attempts' as const] : []
-    isChanged = move(transaction, status, { id: status.id, resets }).error === undefined
+    error = move(transaction, status, { id: status.id, resets }).error
   } else {
     leaveLetter(transaction, status)
     const isPurge = wanted.action === 'purge' && wanted.filter === undefined
@@ -224,7 +242,7 @@ function change(transaction: Transaction, status: Status, wanted: Wanted): boole
   }
   // The caller would search the whole dead-letter queue for a letter that is not there.
   if (!isLettered(status, wanted)) transaction.effects.take('leftLetter', length)
-  return isChanged
+  return error
 }
 
 /** A job that was sent since the purge began keeps its id. */
@@ -235,5 +253,5 @@ function freeId(transaction: Transaction, { id }: Selected, { boundary, isDryRun
   const note: StoredNote = JSON.parse(record.value.toString())
   if (note.addedAt === undefined || note.expiresAt === null) return
   const holder = transaction.status(note.value)
-  if (holder === undefined || wasThereAt(holder, boundary.offset)) transaction.setNote(note.name, null)
+  if (holder === undefined || wasThereAt(holder, boundary)) transaction.setNote(note.name, null)
 }

@@ -5,6 +5,7 @@ import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/messa
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ListedStatus } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
+import type { Move } from '../job-store/effects.ts'
 import { listedOf } from '../job-store/reads/phases.ts'
 import { LISTED_BYTES } from '../job-store/reads/views.ts'
 import type { Store } from '../job-store/store.ts'
@@ -39,6 +40,10 @@ export class Lists {
     this.walks = new Walks(store.broker.clock, LIST_REST_MS, () => store.table.size)
   }
 
+  follow(move: Move): void {
+    for (const { selected } of this.walks.all) selected?.selection.follow(move)
+  }
+
   compare({ id, page, asked, shown }: Asked<typeof messages.compareListed>): boolean[] | 'lost' {
     const list = this.#listOf({ id, page })
     if (list === null) return 'lost'
@@ -57,8 +62,10 @@ export class Lists {
     let next = asked.from ?? 0
     const end = Math.min(selection.size, next + ROWS_MAX)
     for (let bytes = 0; next < end && jobs.length < asked.limit && bytes < LISTED_BYTES; ) {
-      const row = store.table.get(selection.at(next++).id)
-      const status = await store.statusAt(row && store.table.get(row.id))
+      const { id, movedTo } = selection.at(next++)
+      const status = await store.statusAt(
+        movedTo === undefined ? store.table.get(id) : store.rowOf('status', movedTo),
+      )
       if (status === undefined) continue
       jobs.push(await listedOf(store, status, asked.valueBytes, `${next}`))
       bytes += JSON.stringify(jobs.at(-1)).length

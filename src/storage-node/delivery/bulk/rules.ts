@@ -29,9 +29,9 @@ export function phaseOfStatus(status: Status, now: number, waitsForKey: boolean)
   }
 }
 
-/** New data moves `dataAt` too, so a job with a revision counts as old. To take one that was sent meanwhile is allowed, and to leave an old one is not. */
-export function wasThereAt({ dataAt, revision }: Status, offset: number): boolean {
-  return dataAt < offset || revision > 0
+/** New data moves `dataAt` too. So a job without a serial counts as old if it has a revision: to take a new one is allowed, and to leave an old one is not. */
+export function wasThereAt({ serial, dataAt, revision }: Status, { offset, sequence }: Boundary): boolean {
+  return serial === undefined ? dataAt < offset || revision > 0 : serial <= sequence
 }
 
 /** `spared`: a job scheduler of BullMQ would end without this job; in a retry, it is cancelled. `uncounted`: the caller counts its record or its dead letter. */
@@ -47,7 +47,7 @@ export function verdictOn(
   { boundary, hasLetterTopic }: Circumstances,
 ): Verdict {
   const { action, phases, takesQueued, takesLettered, adoptedSince, droppedBefore } = wanted
-  if (!phases.includes(phase) || !wasThereAt(status, boundary.offset)) return 'left'
+  if (!phases.includes(phase) || !wasThereAt(status, boundary)) return 'left'
   if (isInQueue(status) && !takesQueued && adoptedSince === undefined) return 'left'
   if (action === 'retry' && isCancelled(status)) return 'spared'
   // A job that has failed again since its retry would be retried for ever.

@@ -3,8 +3,10 @@ import type { IdHash } from '../../queues/due-table.ts'
 import { NO_KEY } from '../../queues/keys/lane.ts'
 import type { DelayedPart, List, RowTest } from '../../queues/table/status-table.ts'
 import { hasMark, MARKS } from '../../queues/table/turn.ts'
+import type { Move } from '../job-store/effects.ts'
 import { areKeysKnown } from '../job-store/older-rows.ts'
 import type { Store } from '../job-store/store.ts'
+import { hashOf } from '../schedule/tracked-keys.ts'
 
 /** Up to so many jobs are found faster by their key than in a walk through all. */
 const SMALL_KEY = 5_000
@@ -16,7 +18,8 @@ export type Part = {
   readonly waitsForKey?: boolean
 }
 
-export type Selected = { readonly id: IdHash; readonly part: Part }
+/** `movedTo`: the row that the job has now, if that is another. */
+export type Selected = { readonly id: IdHash; readonly part: Part; readonly movedTo?: string | undefined }
 
 /**
  * The ids of some rows at one moment. Whoever walks through it meets each of those jobs once, however they move between the lists.
@@ -25,6 +28,11 @@ export type Selected = { readonly id: IdHash; readonly part: Part }
 export class Selection {
   readonly size: number
   readonly #parts: readonly { readonly part: Part; readonly ids: Float64Array }[]
+
+  /** From the first half of the hash of a selected row to the row that its job has now, and back. */
+  readonly #movedTo = new Map<number, string>()
+  readonly #origins = new Map<string, number>()
+  readonly #followed = new WeakSet<Move>()
 
   /** `since`: only the rows that were written from this offset on. */
   constructor(
@@ -59,10 +67,23 @@ export class Selection {
     this.size = size
   }
 
+  /** To be called for each job that leaves its row for another, in their order. A second call with the same move does nothing. */
+  follow(move: Move): void {
+    if (this.#followed.has(move)) return
+    this.#followed.add(move)
+    const [from] = hashOf('status', move.from)
+    // A row whose first job has left has a newer one.
+    const origin = this.#origins.get(move.from) ?? (this.#movedTo.has(from) ? undefined : from)
+    if (origin === undefined) return
+    this.#origins.delete(move.from)
+    this.#origins.set(move.to, origin)
+    this.#movedTo.set(origin, move.to)
+  }
+
   at(index: number): Selected {
     let at = 2 * index
     for (const { part, ids } of this.#parts) {
-      if (at < ids.length) return { id: [ids[at]!, ids[at + 1]!], part }
+      if (at < ids.length) return { id: [ids[at]!, ids[at + 1]!], part, movedTo: this.#movedTo.get(ids[at]!) }
       at -= ids.length
     }
     throw new RangeError(`a selection of ${this.size} jobs has none at ${index}`)
@@ -116,8 +137,8 @@ function runnableParts({ keys: { lanes } }: Store, hasAvailable: boolean, hasBlo
   return lists.map(list => ({ list, isWanted, waitsForKey: hasBlocked }))
 }
 
-function deadPart({ rules }: Store, { hasLettered, lettersSince = 0 }: Meant): Part {
-  if (hasLettered || rules.letterTopic === null) return { list: 'failed' }
+function deadPart(store: Store, { hasLettered, lettersSince = 0 }: Meant): Part {
+  if (hasLettered || !store.countsByLetters) return { list: 'failed' }
   return {
     list: 'failed',
     isWanted: (_keyHash, failedAt, turn) =>

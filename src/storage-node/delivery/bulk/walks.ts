@@ -29,6 +29,10 @@ export class Walks<Walk extends { readonly size: number }> {
     return walk
   }
 
+  get all(): Iterable<Walk> {
+    return this.#all.values().map(({ walk }) => walk)
+  }
+
   delete(id: string): void {
     this.#all.delete(id)
   }

@@ -16,6 +16,7 @@ import {
   dealt,
 } from '../../queues/tracked/direct-limits.ts'
 import { suspectLimitOf } from '../../queues/tracked/direct-steps.ts'
+import { givenIdOf } from '../../queues/tracked/names.ts'
 import { isFailedByChild } from '../../queues/tracked/parent-steps.ts'
 import { isInQueue, isRunnable, isUnsent, type Status } from '../../queues/tracked/status.ts'
 import { renew } from '../job-store/changes/end-attempt.ts'
@@ -280,7 +281,7 @@ export class Assigner {
     }
     const data = transaction.record(status.dataAt)
     if (data === null || (status.dueAt ?? 0) > now) {
-      setAside(transaction, status, data)
+      putOff(transaction, status, data)
       return 'cannotRun'
     }
     const isFirst = taken.jobs.length === 0
@@ -401,7 +402,7 @@ function moreRunning({ latest, store, effects }: OpenTransaction): number {
 }
 
 /** For a job that cannot run: its data is gone, or it is in a backoff that the topic has kept. */
-function setAside(transaction: Transaction, status: Status, data: KeyAndValue | null): void {
+function putOff(transaction: Transaction, status: Status, data: KeyAndValue | null): void {
   if (data !== null || !isUnsent(status))
     carryOut(transaction, status, { type: 'move', dueAt: data === null ? undefined : status.dueAt })
   else carryOut(transaction, status, { type: 'fail', reason: 'its data was deleted from the schedule' })
@@ -413,6 +414,6 @@ function headersOf(status: Status, { headers = [] }: KeyAndValue): Taken['jobs']
       .filter(({ name }) => name !== SCHEDULE_HEADERS.key)
       .map(({ name, value }) => ({ name, value: contentOf(value) })),
     ...jobHeadersOf(status),
-    { name: SCHEDULE_HEADERS.id, value: status.id },
+    { name: SCHEDULE_HEADERS.id, value: givenIdOf(status) },
   ]
 }

@@ -1,11 +1,10 @@
-import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
 import type { Row } from '../../queues/table/status-table.ts'
 import { isLetterDue, MARKS } from '../../queues/table/turn.ts'
+import { runIdOfJob } from '../../queues/tracked/names.ts'
 import type { Finished, Status } from '../../queues/tracked/status.ts'
-import { idsForLetter } from '../job-store/changes/set-aside.ts'
-import { forget, strandLetter } from '../job-store/changes/steps.ts'
+import { jobOf } from '../job-store/find-job.ts'
 import { recordOfJob } from '../job-store/job-record.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -16,7 +15,7 @@ const RETRY_MS = 250
 const ROWS_AT_ONCE = 1_000
 
 /**
- * Writes the dead letters of a direct queue. The failed status says that its letter is due, and is kept until that is committed. So a
+ * Writes the dead letters of a direct queue, which are copies for outside readers. The failed status says that its letter is due, and is kept until that is committed. So a
  * crash gives two letters, and never none.
  */
 export class DirectLetters {
@@ -25,12 +24,11 @@ export class DirectLetters {
   error: string | null = null
   readonly #store: Store
   readonly #letters: DeadLetters
-  readonly #turns = new Semaphore(1)
 
   constructor(store: Store, letters: DeadLetters) {
     this.#store = store
     this.#letters = letters
-    this.routine = store.routine(store.broker.clock, () => this.#turns.run(() => this.#writeSome()))
+    this.routine = store.routine(store.broker.clock, () => this.#writeSome())
     this.written()
   }
 
@@ -41,11 +39,6 @@ export class DirectLetters {
   /** Called after each transaction. */
   written(): void {
     if (this.count > 0 && this.error === null) this.routine.runWithin(0)
-  }
-
-  /** For a request that may retry or remove a failed job. A letter that is on its way would come after that, and bring the job back. */
-  between<T>(request: () => Promise<T>): Promise<T> {
-    return this.#turns.isFree ? request() : this.#turns.run(request)
   }
 
   /** Returns the rows whose letters are due, the oldest first. They are among the newest failed jobs. */
@@ -98,10 +91,6 @@ export class DirectLetters {
     await store.writeEach(dead, (transaction, written) => {
       const status = stillFailed(transaction, written)
       if (status === undefined) return
-      if (status.formerId !== undefined && !status.keepsFlow) {
-        strandLetter(transaction, status)
-        return forget(transaction, status)
-      }
       transaction.put({
         ...status,
         isLetterDue: undefined,
@@ -127,11 +116,8 @@ export class DirectLetters {
   }
 }
 
-/** A new job may have taken its id while its dead letter was on its way. Under its new id it would get a second one. */
+/** It may have been retried, and have died again, while its dead letter was on its way. */
 function stillFailed(transaction: Transaction, before: Status): Finished | undefined {
-  for (const id of [before.id, ...idsForLetter(before)]) {
-    const status = transaction.status(id)
-    if (status?.list === 'failed' && status.turn === before.turn) return status
-  }
-  return undefined
+  const status = jobOf(transaction, { id: before.id, runId: runIdOfJob(before) })
+  return status?.list === 'failed' && status.turn === before.turn ? status : undefined
 }

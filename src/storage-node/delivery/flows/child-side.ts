@@ -5,6 +5,7 @@ import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.t
 import type { ChangeError } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { ChildOrder, Link, Parent, Probe } from '../../queues/tracked/family.ts'
 import { isAddedAgain, mayAdopt, PROBE_HOPS_MAX } from '../../queues/tracked/family.ts'
+import { givenIdOf } from '../../queues/tracked/names.ts'
 import { hasLostChildren } from '../../queues/tracked/parent-steps.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import { isFinished } from '../../queues/tracked/status.ts'
@@ -13,21 +14,16 @@ import type { ChangeContext } from '../job-store/changes/children.ts'
 import { attach, cancel, reachFor } from '../job-store/changes/children.ts'
 import type { StoredReport } from '../job-store/changes/flow-rows.ts'
 import { dropReport, giveOrder, putReport, report, reportName } from '../job-store/changes/flow-rows.ts'
-import { carryOut, leaveLetter } from '../job-store/changes/steps.ts'
+import { takeBack } from '../job-store/changes/set-aside.ts'
+import { carryOut, isRefusal, leaveLetter } from '../job-store/changes/steps.ts'
 import { reportState } from '../job-store/changes/tell-parent.ts'
+import { childOf } from '../job-store/find-job.ts'
+import { asideIdOf } from '../job-store/job-id.ts'
 import type { Transaction } from '../job-store/transaction.ts'
 import { parentOf } from './settle-link.ts'
 
 type Add = Extract<FlowItem, { readonly type: 'add' }>
 type Order = Extract<FlowItem, { readonly type: ChildOrder }>
-
-export function isChildOf(
-  status: Status | undefined,
-  queue: string,
-  token: string,
-): status is Status & { readonly parent: Parent } {
-  return status?.parent?.token === token && status.parent.queue === queue
-}
 
 export function takeChild(
   transaction: Transaction,
@@ -37,12 +33,17 @@ export function takeChild(
 ): FlowResult {
   const { id, jobs } = item
   const parent: Parent = { ...item.parent, queue: from }
-  const known = transaction.status(id)
-  if (isChildOf(known, from, parent.token)) return meetAgain(transaction, known, parent)
-  const other: Status | undefined = known
+  const known = childOf(transaction, id, parent)
+  if (known !== undefined) return meetAgain(transaction, known, parent)
+  const runId = jobs?.[0]?.past?.runId
+  const other =
+    (runId === undefined ? undefined : transaction.status(asideIdOf(runId))) ?? transaction.status(id)
   // A link of the parent that is gone may still be on its way, and must not take the child back.
-  if (other !== undefined && !item.isOrphan && isAddedAgain(other.parent, parent))
+  if (other !== undefined && !item.isOrphan && isAddedAgain(other.parent, parent)) {
+    // Its aliases go with its row.
+    transaction.delete(other.id)
     return meetAgain(transaction, { ...other, parent }, parent, true)
+  }
 
   // A report counts as its job, which need not be kept.
   const reported = transaction.row<StoredReport>('report', reportName({ parent, id }))
@@ -54,7 +55,7 @@ export function takeChild(
   if (jobs === undefined) return 'missing'
 
   const [{ adopts, ...job }, ...descendants] = jobs as [Descendant, ...Descendant[]]
-  if (other !== undefined && adopts !== undefined && mayAdopt(other, adopts.link))
+  if (other?.id === id && adopts !== undefined && mayAdopt(other, adopts.link))
     return adopt(transaction, { ...other, parent }, job.bullmqQueue, descendants, context)
   const { error, duplicateOf } = add(transaction, { ...job, descendants }, context, parent)
   if (error === undefined && duplicateOf === undefined) {
@@ -101,7 +102,8 @@ function resultFor({ code, message }: ChangeError): FlowResult {
 export function passUp(transaction: Transaction, link: Link, probe: Probe): 'done' {
   const status = parentOf(transaction, link)
   if (status?.parent === undefined) return 'done'
-  const { id, parent } = status
+  const { parent } = status
+  const id = givenIdOf(status)
   if (probe.queue === transaction.store.queue && probe.id === id && probe.token === parent.token) {
     transaction.put({ ...status, parent: undefined })
     report(transaction, {
@@ -124,10 +126,13 @@ function meetAgain(
 ): 'done' {
   const status = isRetry ? { ...before, parent } : before
   if (isRetry && (status.list === 'failed' || status.list === 'blocked') && !hasLostChildren(status)) {
-    leaveLetter(transaction, status)
-    const attempts = status.list === 'failed' ? 0 : status.attempts
-    carryOut(transaction, { ...status, attempts }, { type: 'move', dueAt: undefined })
-    return 'done'
+    const job = takeBack(transaction, status)
+    if (!isRefusal(job)) {
+      leaveLetter(transaction, status)
+      const attempts = status.list === 'failed' ? 0 : status.attempts
+      carryOut(transaction, { ...job, attempts }, { type: 'move', dueAt: undefined })
+      return 'done'
+    }
   }
   if (isRetry) transaction.put(status)
   if (isFinished(status)) reportState(transaction, status, resultOfJob(transaction, status))
@@ -143,8 +148,8 @@ export function takeOrder(
   from: string,
   { type, id, token, round = 0, reach }: Order,
 ): FlowResult {
-  const known = transaction.status(id)
-  if (!isChildOf(known, from, token)) {
+  const known = childOf(transaction, id, { queue: from, token })
+  if (known === undefined) {
     const name = reportName({ parent: { queue: from, token }, id })
     return transaction.row('report', name) === undefined ? 'missing' : 'done'
   }

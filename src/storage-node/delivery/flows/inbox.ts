@@ -11,9 +11,10 @@ import { asNewParent } from '../job-store/changes/children.ts'
 import type { MarkerVerdicts } from '../job-store/changes/plain-ids.ts'
 import { NO_VERDICTS } from '../job-store/changes/plain-ids.ts'
 import { tooLarge } from '../job-store/changes/requests.ts'
+import { childOf } from '../job-store/find-job.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Transaction } from '../job-store/transaction.ts'
-import { isChildOf, takeChild, takeOrder } from './child-side.ts'
+import { takeChild, takeOrder } from './child-side.ts'
 import type { Staging } from './staging.ts'
 import type { IsConfirmed } from './take-report.ts'
 import { takeReport } from './take-report.ts'
@@ -32,8 +33,6 @@ export type InboxParts = {
   readonly staging: Staging
   readonly isConfirmed: IsConfirmed
   readonly judgeMarkers: (changes: readonly Change[]) => Promise<MarkerVerdicts>
-  /** Runs what may retry or remove a failed job. */
-  readonly betweenLetters: <T>(work: () => Promise<T>) => Promise<T>
   readonly dropLetters: (all: readonly LeftLetter[]) => Promise<void>
 }
 
@@ -46,16 +45,12 @@ export class Inbox {
   }
 
   async take(request: Carried): Promise<CarryResponse> {
-    const { store, betweenLetters, dropLetters } = this.#parts
+    const { store, dropLetters } = this.#parts
 
     const results = new Map<FlowItem, FlowResult>()
     const left: LeftLetter[] = []
-    const work = (): Promise<void> => this.#takeAll(request, results, left)
-    const mayTouchFailed = request.items.some(
-      item => item.type !== 'report' && (item.type !== 'add' || item.parent.round > 0),
-    )
     const known = await store.committed(async () => {
-      await (mayTouchFailed ? betweenLetters(work) : work())
+      await this.#takeAll(request, results, left)
       return store.valueAt<Session>(store.rowOf('session', sessionName(request)))
     })
     if (left.length > 0) await dropLetters(left)
@@ -115,7 +110,7 @@ export class Inbox {
       small = []
       const above = (item as Item<'add'>).parent
       const parent = (transaction: Transaction): NewParent | undefined =>
-        isChildOf(transaction.status(item.id), from, above.token)
+        childOf(transaction, item.id, { queue: from, token: above.token })
           ? undefined
           : asNewParent(item.id, job!, branchBelow(above))
       await staging.with({ descendants, parent, spareRows: spareRowsOfParents(store) }, staged =>

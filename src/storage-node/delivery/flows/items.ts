@@ -2,7 +2,7 @@
 
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
-import { runIdOfJob } from '../../queues/tracked/run-id.ts'
+import { runIdOfJob } from '../../queues/tracked/names.ts'
 import { isCancelled } from '../../queues/tracked/status.ts'
 import { withRunId } from '../job-store/changes/child-run-id.ts'
 import type { StoredLink, StoredReport } from '../job-store/changes/flow-rows.ts'

@@ -7,6 +7,7 @@ import { isCancelled, type Status } from '../../queues/tracked/status.ts'
 import type { StoredLink } from '../job-store/changes/flow-rows.ts'
 import { dropLink, linkName, putLink, withoutJobs, withResult } from '../job-store/changes/flow-rows.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
+import { jobWithFamily } from '../job-store/find-job.ts'
 import type { Reader } from '../job-store/reader.ts'
 import type { Transaction } from '../job-store/transaction.ts'
 
@@ -15,10 +16,9 @@ export type Word = Report & {
   readonly takesParent?: boolean | undefined
 }
 
-/** Undefined: it is gone, or another job has its id. */
+/** Undefined: it is gone. */
 export function parentOf(reader: Reader, link: Pick<Link, 'parentId' | 'family'>): Status | undefined {
-  const found = reader.status(link.parentId)
-  return found?.children?.number === link.family ? found : undefined
+  return jobWithFamily(reader, link.parentId, link.family)
 }
 
 /** The link must be confirmed. It is changed also if its parent is gone, or a later leader would add its child again. */

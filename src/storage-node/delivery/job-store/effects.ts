@@ -25,6 +25,9 @@ export type Outgoing = {
   readonly isNew: boolean
 }
 
+/** A job has left one row for another. */
+export type Move = { readonly from: string; readonly to: string }
+
 export type EffectTypes = {
   /** What the topic of the queue has to hear after the commit. */
   followUp: FollowUp
@@ -32,10 +35,9 @@ export type EffectTypes = {
   withdrawnRun: string
   /** The id of a job whose record a worker has begun. */
   begunOnTopic: string
-  /** The dead letter of a job that a user has retried or removed. The request drops it. */
+  /** The dead letter of a job on a topic that a user has retried or removed. The request drops it. */
   leftLetter: LeftLetter
-  /** A dead letter that the leader drops itself, since no request waits for that. */
-  strandedLetter: LeftLetter
+  move: Move
   /** Finished jobs that are to go now. */
   trim: Trim
   directEnd: DirectEnd

@@ -60,15 +60,16 @@ function hasText({ id, name, position, reason, key, value, headers }: Searched, 
 export function searchedIn(
   {
     id,
+    formerId = id,
     name,
     position,
     failures,
     postponed,
-  }: Pick<Status, 'id' | 'name' | 'position' | 'failures' | 'postponed'>,
+  }: Pick<Status, 'id' | 'formerId' | 'name' | 'position' | 'failures' | 'postponed'>,
   data: KeyAndValue | null,
 ): Searched {
   return {
-    id,
+    id: formerId,
     name: name ?? null,
     position: position ?? { partition: null, offset: null },
     reason: lastSetbackOf({ failures, postponed })?.reason ?? '',

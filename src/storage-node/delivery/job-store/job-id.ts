@@ -1,7 +1,9 @@
 import { firstCharacters } from '../../../shared/base/characters.ts'
+import { fingerprint } from '../../../shared/io/fingerprint.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
+import { ASIDE_PREFIX } from '../../queues/tracked/names.ts'
 import { idBeside } from '../../queues/tracked/status.ts'
 
 export type Headers = readonly { readonly name: string; readonly value: unknown }[]
@@ -30,4 +32,13 @@ export function jobNameOf(headers: Headers): string | null {
 /** True if a status with `id` can be that of the record with `recordId` at this position. */
 export function isStatusIdOf(id: string, recordId: string, position: Position): boolean {
   return id === recordId || id === idBeside(recordId, position)
+}
+
+/** Leaves room for the prefix and a fingerprint within the longest id. */
+const RUN_ID_KEPT = 400
+
+/** Returns the name of the row of a job that is set aside. */
+export function asideIdOf(runId: string): string {
+  if (runId.length <= RUN_ID_KEPT) return `${ASIDE_PREFIX}${runId}`
+  return `${ASIDE_PREFIX}${runId.slice(0, RUN_ID_KEPT).toWellFormed()}~${fingerprint(runId)}`
 }

@@ -16,7 +16,7 @@ import {
   RUN_HEADER,
 } from '../../../shared/protocol/rest/tracked-limits.ts'
 import type { Position } from '../../queues/tracked/attempt.ts'
-import { runIdOfJob } from '../../queues/tracked/run-id.ts'
+import { givenIdOf, runIdOfJob } from '../../queues/tracked/names.ts'
 import { isInFlow, type Status } from '../../queues/tracked/status.ts'
 import { keyError } from './changes/add.ts'
 import type { Headers } from './job-id.ts'
@@ -96,7 +96,7 @@ export function asRedriven(header: Buffer): Buffer {
 
 /** The record has all of the job, for consumer groups and for its dead letter. */
 export function recordOfJob(status: Status, data: KeyAndValue): KeyAndValue {
-  const { id, run, addedAt, revision, isNew } = status
+  const { run, addedAt, revision, isNew } = status
   const own = [
     {
       name: RUN_HEADER,
@@ -104,7 +104,7 @@ export function recordOfJob(status: Status, data: KeyAndValue): KeyAndValue {
     },
     ...jobHeadersOf(status),
     ...(status.list === 'failed' && isInFlow(status) ? [{ name: FLOW_HEADER, value: 'true' }] : []),
-    { name: SCHEDULE_HEADERS.id, value: status.formerId ?? id },
+    { name: SCHEDULE_HEADERS.id, value: givenIdOf(status) },
   ]
   return {
     key: headerIn(data, SCHEDULE_HEADERS.key),

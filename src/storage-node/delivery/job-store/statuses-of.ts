@@ -1,3 +1,4 @@
+import { DEAD_JOBS_ARE_ROWS, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -23,4 +24,9 @@ function scheduleOf(image: Image, queue: string): Topic | null {
 /** Returns the schedule of a direct queue. Null: it is none, or its schedule cannot serve. */
 export function directScheduleOf(image: Image, queue: string): Topic | null {
   return shareRulesOf(image.cluster, queue).isDirect ? statusesOf(image, queue) : null
+}
+
+/** A node of release 0.8 could not read what this one stores of a direct queue. So that rests until no such node can come back. */
+export function awaitsUpgrade({ cluster }: Pick<Image, 'cluster'>, queue: string): boolean {
+  return !supports(cluster, DEAD_JOBS_ARE_ROWS) && shareRulesOf(cluster, queue).isDirect
 }

@@ -22,6 +22,7 @@ import { Overlap } from './overlap.ts'
 import type { NoPromise, Operation } from './reader.ts'
 import { Reader } from './reader.ts'
 import type { RecentRecords } from './recent-records.ts'
+import { awaitsUpgrade } from './statuses-of.ts'
 import type { OpenTransaction, Written } from './transaction.ts'
 import { Transaction } from './transaction.ts'
 
@@ -59,6 +60,7 @@ type Facts = {
   readonly target: Topic | undefined
   readonly source: Topic | undefined
   readonly rules: ShareRules
+  readonly awaitsUpgrade: boolean
   readonly batchBytesMax: number
   readonly jobBytesMax: number
   readonly resultBytesMax: number | undefined
@@ -122,6 +124,7 @@ export class Store {
       target: image.topic(topicOfQueue(image, queue)),
       source: subscribedTopicOf(image, queue),
       rules: shareRulesOf(image.cluster, queue),
+      awaitsUpgrade: awaitsUpgrade(image, queue),
       batchBytesMax,
       jobBytesMax: jobBytesMaxOf(clusterView, queue),
       resultBytesMax: resultBytesMaxOf(clusterView, queue),
@@ -145,6 +148,11 @@ export class Store {
 
   get rules(): ShareRules {
     return this.#facts.rules
+  }
+
+  /** True: a dead letter stands for its job. In a direct queue it is only a copy. */
+  get countsByLetters(): boolean {
+    return !this.rules.isDirect && this.rules.letterTopic !== null
   }
 
   get batchBytesMax(): number {
@@ -300,7 +308,7 @@ export class Store {
 
   /** Adds the works that join to the first one. Resolves with whether its commit should overlap with the next transaction. */
   async #writeTogether(works: Work[]): Promise<boolean> {
-    if (!this.isCommitting) throw new NotLeaderOrNotReady()
+    if (!this.isCommitting || this.#facts.awaitsUpgrade) throw new NotLeaderOrNotReady()
     this.schedule.followStart()
     const transaction = new Transaction(this, this.#counters ?? (await this.counters()))
     let isStored = false

@@ -9,6 +9,7 @@ import type { IdHash } from '../../queues/due-table.ts'
 import type { List, Placing, Row } from '../../queues/table/status-table.ts'
 import { MARKS, placingOfJob, turnOf } from '../../queues/table/turn.ts'
 import { type DirectState, NO_DIRECT_STATE } from '../../queues/tracked/direct-limits.ts'
+import { ALIAS, aliasesOf } from '../../queues/tracked/names.ts'
 import type { Status } from '../../queues/tracked/status.ts'
 import type { Moment } from '../../queues/tracked/step.ts'
 import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
@@ -43,6 +44,8 @@ const ROW_OVERHEAD = RECORD_OVERHEAD + 96
 /** `resultAt`: the offset of a result that has its own record. */
 export type NewEvent = Omit<JobEvent, 'cursor' | 'at'> & { readonly resultAt?: number }
 export type StoredEvents = { readonly at: number; readonly events: readonly NewEvent[] }
+export type Alias = { readonly id: string }
+
 export type StoredNote = {
   readonly name: string
   readonly value: string
@@ -82,7 +85,7 @@ export type Savepoint = {
 /** A transaction between its operations. Only those can read, so no read is left without its retry. */
 export type OpenTransaction = Omit<
   Transaction,
-  'run' | 'recordAt' | 'valueAt' | 'row' | 'text' | 'status' | 'statusAt' | 'record' | 'note'
+  'run' | 'recordAt' | 'valueAt' | 'row' | 'text' | 'status' | 'statusAt' | 'record' | 'note' | 'delete'
 > & {
   run<T>(operation: Operation<Transaction, T>): Soon<T>
 }
@@ -250,6 +253,11 @@ export class Transaction extends Reader {
     return { now: this.now, sequence, run: runOf(this.counters, sequence), rules: this.store.rules }
   }
 
+  /** Returns the serial of a job whose first step comes next. Undefined: a node of an older release may have to read it. */
+  get nextSerial(): number | undefined {
+    return this.store.rules.isDirect ? this.counters.lastTurn + 1 : undefined
+  }
+
   // Statuses.
 
   /** Those that it has changed. Null: it is removed. */
@@ -271,9 +279,20 @@ export class Transaction extends Reader {
   put(status: Status): void {
     this.#setStatus(status.id, status)
     this.#estimate(status)
+    for (const alias of aliasesOf(status)) this.#putAlias(alias, status)
+  }
+
+  #putAlias(alias: string, { id, formerId, addedAt }: Status): void {
+    // A node of an older release may still lead a queue that is not direct.
+    if (!this.store.rules.isDirect) return
+    if (!this.hasChanged('alias', alias) && this.store.rowOf('alias', alias) !== undefined) return
+    const sortKey = alias === ALIAS.namesake(id) ? hashOf('status', formerId)[0] : 0
+    this.setRow('alias', alias, { id } satisfies Alias, { list: 'aliases', sortKey, turn: turnOf(addedAt) })
   }
 
   delete(id: string): void {
+    const status = this.status(id)
+    for (const alias of status === undefined ? [] : aliasesOf(status)) this.deleteRow('alias', alias)
     this.#setStatus(id, null)
   }
 
@@ -360,10 +379,12 @@ export class Transaction extends Reader {
   }
 
   /** Returns the index of the event among those of this transaction. */
-  emit(event: NewEvent): number {
-    this.#estimate(event)
+  emit(event: NewEvent, job?: Pick<Status, 'formerId'>): number {
+    const givenId = job?.formerId
+    const stored = givenId === undefined ? event : { ...event, givenId }
+    this.#estimate(stored)
     this.#bytes += 1
-    return this.#events.push(event) - 1
+    return this.#events.push(stored) - 1
   }
 
   tellIfDrained(): void {

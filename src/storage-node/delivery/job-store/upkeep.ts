@@ -11,6 +11,7 @@ import type { JobHistory } from './history.ts'
 import { markOldRows } from './older-rows.ts'
 import type { Store } from './store.ts'
 import { EVENTS_MS } from './transaction.ts'
+import { hasReached } from './version.ts'
 
 const UPKEEP_MS = 1_000
 const AT_ONCE = 2_000
@@ -31,7 +32,8 @@ export async function keepUp(store: Store, history: JobHistory): Promise<number>
   await history.trimAsAsked()
   for (let hasMore = true; hasMore; ) {
     hasMore = await expire(store)
-    hasMore = (await history.expire()) || hasMore
+    // Until then the rows lack the marks of the jobs that must stay.
+    if (!store.rules.isDirect || hasReached(store, 'rows')) hasMore = (await history.expire()) || hasMore
   }
   store.keys.dropIfUnused()
   if (store.schedule.isWritable) await markOldRows(store)

@@ -77,12 +77,17 @@ export const LEADER_CALLS = {
   }),
 
   // Operators.
-  list: call(messages.listStatuses, ({ store }, request) => listStatuses(store, request)),
+  list: call(messages.listStatuses, async ({ store, migration }, request) => {
+    const isOfDead = 'phase' in request.which ? request.which.phase === 'dead' : !('ids' in request.which)
+    const lacksJobs = isOfDead && !(await migration.isWhole())
+    return { ...(await listStatuses(store, request)), ...(lacksJobs && { lacksJobs }) }
+  }),
   listUnfinished: call(messages.listUnfinishedStatuses, ({ lists }, asked) => lists.page(asked)),
   compareListed: call(messages.compareListed, async ({ lists }, asked) => lists.compare(asked)),
   /** Its caller sees to the follow-ups and the dead letters. */
-  changeMany: call(messages.changeMany, async ({ store, bulkChanges, onTopic }, step) => {
+  changeMany: call(messages.changeMany, async ({ store, bulkChanges, migration, onTopic }, step) => {
     const { wanted } = step
+    if (step.boundary === undefined && wanted.phases.includes('dead')) await migration.requireDeadJobs()
     const work = (): Promise<Stepped> => bulkChanges.step(step)
     if (onTopic === null) return work()
     const stepped = await (wanted.dropsRecords ? onTopic.reconciler.duringPurge(step, work) : work())

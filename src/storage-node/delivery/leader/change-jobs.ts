@@ -12,7 +12,7 @@ import type { TakeRequest } from '../direct/assigner.ts'
 import { withStagedLinks } from '../flows/staging.ts'
 import { IdsChanged } from '../job-store/changes/plain-ids.ts'
 import type { ChangeRequest } from '../job-store/changes/requests.ts'
-import { applyRequest, mayJoin, mayTouchFailed } from '../job-store/changes/requests.ts'
+import { applyRequest, mayJoin } from '../job-store/changes/requests.ts'
 import { ALONE } from '../job-store/store.ts'
 import type { OpenTransaction } from '../job-store/transaction.ts'
 import type { JobLeader } from './job-leader.ts'
@@ -75,12 +75,10 @@ async function make(
       taking = direct.takeWith(transaction, { take: body.changes[takeAt]!.take!, ...asker })
     return changed
   }
-  const write = (): Promise<Changed> =>
-    withStagedLinks(flows.staging, request, part =>
-      store.writeMany(transaction => work(transaction, part), mayJoin(part)),
-    )
+  const changed = await withStagedLinks(flows.staging, request, part =>
+    store.writeMany(transaction => work(transaction, part), mayJoin(part)),
+  )
 
-  const changed = await (mayTouchFailed(body) ? direct.letters.between(write) : write())
   onTopic?.lastEnds.add(changed.followUps)
   for (const [i, { error }] of changed.results.entries())
     if (error !== undefined) direct.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
@@ -95,7 +93,7 @@ async function make(
   }
 }
 
-/** A flow that cannot fit even when all finished jobs have given way is refused, and must not cost the queue its dead jobs first. */
+/** A flow that cannot fit even when all finished jobs have given way is refused, and must not cost the queue its history first. */
 function rowsThatMayFit({ store, freeableRows }: JobLeader, changes: readonly Change[]): number {
   const most = store.passingRows() + freeableRows()
   return changes.map(rowsOfChange).reduce((sum, rows) => sum + (rows <= most ? rows : 0), 0)

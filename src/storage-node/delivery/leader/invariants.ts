@@ -8,10 +8,13 @@ import { LISTS, type StatusTable } from '../../queues/table/status-table.ts'
 import { hasMark, MARKS } from '../../queues/table/turn.ts'
 import type { Family } from '../../queues/tracked/family.ts'
 import { CHILD_STATES } from '../../queues/tracked/family.ts'
-import { isJobList } from '../../queues/tracked/status.ts'
+import { aliasesOf } from '../../queues/tracked/names.ts'
+import { isFinished, isJobList } from '../../queues/tracked/status.ts'
 import type { HeldLocks } from '../direct/held-locks.ts'
 import type { Store } from '../job-store/store.ts'
 import type { Written } from '../job-store/transaction.ts'
+import { unfinishedRowOf } from '../schedule/id-holders.ts'
+import { sumOf } from '../subscription/cursor.ts'
 
 type Counted = 'waiting' | 'retrying' | 'scheduled' | 'parents'
 
@@ -47,6 +50,7 @@ export class Invariants {
     if (schedule.held.start > 0) return
     if (this.#locks.isLoaded) checkLocks(this.#store, this.#locks)
     this.#checkLinks(written)
+    checkNames(this.#store, written)
   }
 
   #checkCapacity({ newRows }: Written): void {
@@ -59,9 +63,8 @@ export class Invariants {
   }
 
   #checkLinks({ statuses }: Written): void {
-    // The reports of its children find no parent that is set aside, so that is counted again when it comes back.
     for (const [id, status] of statuses)
-      if (status?.children === undefined || status.formerId !== undefined) this.#families.delete(id)
+      if (status?.children === undefined) this.#families.delete(id)
       else this.#families.set(id, status.children)
     for (const [id, family] of this.#families) {
       const links = countLinks(this.#store.table, family.number)
@@ -71,6 +74,21 @@ export class Invariants {
           `the job ${id} counts ${family[state]} ${state} children, and has ${links[state]} such links`,
         )
     }
+  }
+}
+
+function checkNames(store: Store, { statuses }: Written): void {
+  for (const status of store.rules.isDirect ? statuses.values() : []) {
+    if (status === null) continue
+    const { id, successor, isSuccessor, formerId } = status
+    for (const alias of aliasesOf(status))
+      assert(store.rowOf('alias', alias) !== undefined, `the job ${id} lacks its alias ${alias}`)
+    assert(
+      successor === undefined || !isFinished(status),
+      `the job ${id} has ended, and keeps its successor waiting`,
+    )
+    if (isSuccessor)
+      assert(unfinishedRowOf(store.table, formerId!) !== undefined, `the successor ${id} waits for no job`)
   }
 }
 
@@ -100,6 +118,10 @@ function checkLanes(table: StatusTable, lanes: KeyLanes, dropped: number): void 
       byKey.get(keyHash)![name] += 1
       return true
     })
+  assert(
+    sumOf(Array.from(lanes.all, ({ holders }) => holders)) === table.countMarked('failed', MARKS.holdsKey),
+    'each dead job that holds its key has a lane',
+  )
   for (const keyHash of byKey.keys())
     assert(lanes.get(keyHash) !== undefined, `the key ${keyHash} has jobs, and no lane`)
 

@@ -21,6 +21,8 @@ import type { StoreParts } from '../job-store/store.ts'
 import { Store } from '../job-store/store.ts'
 import type { Written } from '../job-store/transaction.ts'
 import { keepUp, upkeepMsOf } from '../job-store/upkeep.ts'
+import { Migration } from '../migration/migration.ts'
+import type { OldLetters } from '../migration/old-letters.ts'
 import { OnTopic } from '../on-topic/on-topic.ts'
 import type { Markers } from '../schedule/markers.ts'
 import type { Routine } from '../schedule/routine.ts'
@@ -32,13 +34,14 @@ import { PresentClients } from './presence.ts'
 export type JobLeaderParts = Omit<StoreParts, 'beforeAppend' | 'written'> & {
   readonly writer: TargetWriter
   readonly markers: Markers
+  readonly oldLetters: OldLetters
   readonly checksInvariants?: boolean | undefined
   readonly times: TimesByQueue
   readonly direct: Omit<DirectParts, 'times' | 'freeCapacity'>
   readonly flows: Pick<FlowsParts, 'carry' | 'flush' | 'askForCapacity'>
   /** Drops finished jobs of this node's queues until this one has capacity for so many rows, if that can be done. */
   readonly freeCapacity: (rows: number) => Promise<void>
-  /** The most that this can free on the node beyond `passingRows`: dead jobs and markers. */
+  /** The most that this can free on the node beyond `passingRows`: its markers. */
   readonly freeableRows: () => number
   /** Both tell a queue what no request waits for. */
   readonly followUp: (queue: string, all: readonly FollowUp[]) => void
@@ -53,6 +56,7 @@ export class JobLeader {
   readonly bulkChanges: BulkChanges
   readonly lists: Lists
   readonly history: JobHistory
+  readonly migration: Migration
   readonly jobSchedulers: JobSchedulers
   readonly present = new PresentClients()
   readonly freeCapacity: JobLeaderParts['freeCapacity']
@@ -83,16 +87,15 @@ export class JobLeader {
       freeCapacity: parts.freeCapacity,
       times: this.#times,
     })
-    const betweenLetters = <T>(work: () => Promise<T>): Promise<T> => this.direct.letters.between(work)
     this.flows = new Flows(store, {
       ...parts.flows,
       judgeMarkers: async changes => this.verdictsFor(changes),
-      betweenLetters,
       dropLetters: all => parts.dropLetters(store.queue, all),
     })
-    this.bulkChanges = new BulkChanges(store, betweenLetters)
+    this.bulkChanges = new BulkChanges(store)
     this.lists = new Lists(store)
-    this.history = new JobHistory(store, () => this.flows.ordersDone())
+    this.migration = new Migration(store, parts)
+    this.history = new JobHistory(store, () => this.flows.ordersDone(), this.migration)
     this.jobSchedulers = new JobSchedulers(store)
     this.promotion = new Promotion(store, () => this.onTopic?.dispatch())
     this.#upkeep = store.routine(parts.broker.expiryClock, () => {
@@ -131,6 +134,7 @@ export class JobLeader {
 
   metadataChanged(): void {
     this.direct.subscription.metadataChanged()
+    this.migration.metadataChanged()
     const before = this.#rules
     this.#rules = this.store.rules
     if (before === this.#rules) return
@@ -147,17 +151,18 @@ export class JobLeader {
     const { store } = this
     const { effects, hasEvents } = written
     const followUps = effects.of('followUp')
-    const strandedLetters = effects.of('strandedLetter')
-    if (hasEvents || followUps.length + strandedLetters.length > 0)
+    if (hasEvents || followUps.length > 0)
       store.schedule.held.whenCommitted(store.schedule.held.end, isCommitted =>
         // Not within the commit.
         queueMicrotask(() => {
           if (isCommitted && followUps.length > 0) this.#parts.followUp(store.queue, followUps)
-          if (isCommitted && strandedLetters.length > 0)
-            void this.#parts.dropLetters(store.queue, strandedLetters)
           if (hasEvents) this.#wakeReaders()
         }),
       )
+    for (const move of effects.of('move')) {
+      this.bulkChanges.follow(move)
+      this.lists.follow(move)
+    }
     this.history.written(written)
     this.direct.written(written)
     this.flows.written(written)

@@ -1,9 +1,12 @@
 import { nextTurn } from '../../../shared/io/in-steps.ts'
+import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 import { addDueRuns } from '../job-store/changes/record-jobs.ts'
 import { CANNOT_COMMIT } from '../job-store/promotion.ts'
 import { Markers } from '../schedule/markers.ts'
 import { unlessNotReady } from '../schedule/not-ready.ts'
+import type { Named } from '../schedule/repeating-jobs.ts'
 import { RepeatingJobs } from '../schedule/repeating-jobs.ts'
 import { type DueRun, Rounds } from '../schedule/rounds.ts'
 import { LOOK_MS, Routine } from '../schedule/routine.ts'
@@ -83,6 +86,17 @@ export class LedSchedule {
   metadataChanged(): void {
     const leader = this.#tracked ?? (this.schedule.isOurs ? this.trackedIfAny : null)
     leader?.metadataChanged()
+  }
+
+  /** Resolves when the run is a job of its direct queue, or its caller would take the run before for it. */
+  async runNow(named: Named, requestId: string): Promise<RepeatResult> {
+    const result = await this.repeating.runNow(named, requestId)
+    if (!this.schedule.isSubscribed || (result !== 'changed' && result !== 'unchanged')) return result
+    await this.#deliveries.run()
+    const [repeat] = await Array.fromAsync(
+      this.repeating.list({ name: named.name, queue: named.queue ?? undefined }, -1),
+    )
+    return repeat === null || repeat?.state.extra?.isPending ? UNKNOWN : result
   }
 
   async #addRuns(runs: readonly DueRun[]): Promise<string | null> {

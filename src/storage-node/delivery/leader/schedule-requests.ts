@@ -111,12 +111,13 @@ function namedIn({
 }
 
 function changeRepeat(
-  { repeating }: LedSchedule,
+  led: LedSchedule,
   { change, ...request }: RequestIn<typeof messages.changeRepeat>,
   capacityOf: () => number,
 ): Promise<RepeatResult> {
+  const { repeating } = led
   if (change.action === 'stop') return repeating.stop(namedIn(request))
-  if (change.action === 'runNow') return repeating.runNow(namedIn(request), change.requestId)
+  if (change.action === 'runNow') return led.runNow(namedIn(request), change.requestId)
   const { timing, overlap, queue, value, headers } = change
   const record = {
     value: bytesOf(value),

@@ -5,8 +5,9 @@ import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import type { StatusTable } from '../../queues/table/status-table.ts'
 import { countRunnable } from '../direct/next-jobs.ts'
+import { countEvictable } from '../job-store/history.ts'
 import { RecentRecords } from '../job-store/recent-records.ts'
-import { evictionsOf, failedRowsMaxOf, type History } from '../schedule/history-rules.ts'
+import { evictionsOf, type History } from '../schedule/history-rules.ts'
 import { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { ReadCaches } from '../schedule/single-records.ts'
 import { roomLeft } from '../schedule/unique-rules.ts'
@@ -22,12 +23,12 @@ const QUICK_SEARCH_IDS = 1_000
 /** What all schedules of a node get in the same way. */
 type Wiring = Pick<
   LedScheduleParts,
-  'broker' | 'target' | 'followUp' | 'dropLetters' | 'times' | 'direct' | 'flows'
+  'broker' | 'target' | 'followUp' | 'dropLetters' | 'oldLetters' | 'times' | 'direct' | 'flows'
 >
 
 export type SchedulesParts = Wiring & {
-  /** Called when finished jobs of a queue were dropped to make room. */
-  readonly onEviction?: ((queue: string, state: 'completed' | 'failed', count: number) => void) | undefined
+  /** Called when completed jobs of a queue were dropped to make room. */
+  readonly onEviction?: ((queue: string, count: number) => void) | undefined
   readonly budgets: {
     readonly scheduledMax: number
     readonly jobBatchBytes: number
@@ -120,9 +121,9 @@ export class Schedules {
   /** Resolves with the number of jobs that have given way. */
   async #evict(lacking: () => number): Promise<number> {
     let all = 0
-    for (const { owner, list, count } of evictionsOf([...this.all].map(historyOf), this.jobsMax)) {
-      const dropped = (await owner.led.trackedIfAny?.history.evict(list, count, lacking)) ?? 0
-      if (dropped > 0) this.#parts.onEviction?.(owner.led.schedule.targetName, list, dropped)
+    for (const { owner, count } of evictionsOf([...this.all].map(historyOf), this.jobsMax)) {
+      const dropped = (await owner.led.trackedIfAny?.history.evict(count, lacking)) ?? 0
+      if (dropped > 0) this.#parts.onEviction?.(owner.led.schedule.targetName, dropped)
       all += dropped
     }
     return all
@@ -152,11 +153,7 @@ export class Schedules {
       checksInvariants: budgets.checksInvariants,
       recent: this.#recent,
       freeCapacity: rows => this.freeCapacity(schedule, rows),
-      freeableRows: () =>
-        [...this.all].reduce(
-          (sum, one) => sum + one.schedule.markers,
-          failedRowsMaxOf([...this.all].map(historyOf), this.jobsMax),
-        ),
+      freeableRows: () => [...this.all].reduce((sum, one) => sum + one.schedule.markers, 0),
       isCapacityShort: () => this.capacity < this.jobsMax / 2,
     })
     this.#led.set(held.topicId, led)
@@ -212,14 +209,11 @@ function historyOf(led: LedSchedule): History & { readonly led: LedSchedule } {
   return {
     led,
     size,
-    completed: tracked.table.count('completed'),
-    failed: tracked.table.count('failed'),
-    links: tracked.table.count('links'),
-    extraFailed: led.trackedIfAny?.history.extraFailed ?? 0,
+    completed: countEvictable(tracked.table),
   }
 }
 
 function passingRowsOf(table: StatusTable): number {
-  const parents = table.count('completed') + table.count('blocked')
+  const parents = countEvictable(table) + table.count('blocked')
   return countRunnable(table) + table.count('retrying') + parents + (parents > 0 ? table.count('links') : 0)
 }

@@ -92,12 +92,13 @@ async function trackedJobs(
   limit: number,
 ): Promise<ShownSchedule['jobs']> {
   if (id === null && limit === 0) return []
-  const which = id === null ? { phase: 'scheduled' as const, after: null, limit } : { ids: [id.toString()] }
+  const which =
+    id === null ? { phase: 'scheduled' as const, after: null, limit } : { sentAs: id.toString(), max: 2 }
   const { jobs } = await listStatuses(tracked.store, { which, valueBytes: Number.MAX_SAFE_INTEGER })
   return jobs
     .filter(({ status }) => anyStateOf(status) === 'delayed' && status.starts === 0)
     .map(({ status, record: { key, value, headers } }) => ({
-      id: Buffer.from(status.id),
+      id: Buffer.from(status.givenId ?? status.id),
       dueAt: status.dueAt!,
       scheduledAt: status.addedAt,
       key: bytesOf(key),

@@ -8,7 +8,9 @@ import type { JobLeader } from './job-leader.ts'
 
 /** For those who watch a queue. It may lack a commit. Throws `NotLeaderOrNotReady`. */
 export async function summaryOf(leader: JobLeader): Promise<Summary> {
-  const { store, history } = leader
+  const { store, history, migration } = leader
+  await migration.isWhole()
+  const { lack: lacksDead } = migration
   const { table } = store
   // Read before the jobs, so that an event which becomes one meanwhile is counted twice, and not never.
   const cursor = await leader.direct.subscription.facts()
@@ -27,7 +29,13 @@ export async function summaryOf(leader: JobLeader): Promise<Summary> {
     ...(cursor && { cursor }),
     ...(windowMax !== undefined && { windowMax }),
     ...(droppedEarly && { droppedEarly }),
-    ofStatuses: { ...ofStatuses, ...(direct && { direct: direct.counts }), ...(flows && { flows }) },
+    ofStatuses: {
+      ...ofStatuses,
+      ...(direct && { direct: direct.counts }),
+      ...(flows && { flows }),
+      ...(lacksDead !== null && { lacksDead }),
+      ...(history.deadMs > 0 && { deadMs: history.deadMs }),
+    },
     ...(direct && { direct: { workers: direct.workers, dyingJobs: direct.dyingJobs } }),
   }
 }

@@ -1,4 +1,8 @@
 import type { EndSignal } from '../../../shared/base/end-signal.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
+import { DEAD_JOBS_ARE_ROWS, supports } from '../../../shared/metadata/features.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -7,6 +11,7 @@ import type { EventsAnswer } from '../../../shared/protocol/rest/tracked-read-sc
 import type { ChangesBody } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
+import { awaitsUpgrade } from '../job-store/statuses-of.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
 import { type Acknowledgement, GIVE_BACK_TIMEOUT_MS, type Leaders } from '../workers/leaders.ts'
 import { WaitingLine } from '../workers/waiting-line.ts'
@@ -18,6 +23,19 @@ import type { Schedules } from './schedules.ts'
 const POLL_MS = 1_000
 
 type Calls = typeof LEADER_CALLS
+
+/** Lists write nothing, and the nodes themselves make the others. */
+const CALLS_AT_ANY_LEVEL: readonly (keyof Calls)[] = [
+  'list',
+  'listUnfinished',
+  'compareListed',
+  'cursor',
+  'wake',
+  'giveBack',
+  'carryFlows',
+  'flushFlows',
+  'holdKeyCapacity',
+]
 export type LeaderRequest<Name extends keyof Calls> = Omit<Parameters<Calls[Name]['serve']>[1], 'topicId'>
 type ResponseOf<Name extends keyof Calls> = Awaited<ReturnType<Calls[Name]['serve']>>
 type AnyCall = LeaderCall<{ readonly topicId: string }, unknown>
@@ -69,6 +87,7 @@ export class TrackedClient {
     const { peerClient, clusterView, clock } = this.#broker
     const call = LEADER_CALLS[name] as unknown as AnyCall
     const request = { topicId, ...asked }
+    if (!CALLS_AT_ANY_LEVEL.includes(name)) requireUpgrade(clusterView.image, topicId)
     // Most calls are at the leader, and its first answer is their last.
     const isHere = peerClient.leaderOf({ topicId, partition: 0 }) === clusterView.brokerId
     const began = clock.monotonic()
@@ -181,4 +200,14 @@ export class TrackedClient {
     this.#isStopped = true
     for (const line of this.#readers.values()) line.wakeAll()
   }
+}
+
+function requireUpgrade(image: Image, scheduleId: string): void {
+  if (supports(image.cluster, DEAD_JOBS_ARE_ROWS)) return
+  const queue = scheduleTargetOf(image.topicById(scheduleId) ?? { config: {} })
+  if (queue !== null && awaitsUpgrade(image, queue))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the queue ${queue} rests until metadata.version is ${DEAD_JOBS_ARE_ROWS}, and keeps its jobs. When all nodes have this release, run: dmq features upgrade`,
+    )
 }

@@ -3,7 +3,7 @@
 import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Placing } from '../../queues/table/status-table.ts'
 import { isAt, type Position } from '../../queues/tracked/attempt.ts'
 import {
   type Active,
@@ -14,6 +14,7 @@ import {
   type Queued,
   type Status,
 } from '../../queues/tracked/status.ts'
+import { mayBeId } from '../job-store/changes/record-jobs.ts'
 import { idAside, replace } from '../job-store/changes/set-aside.ts'
 import { carryOut } from '../job-store/changes/steps.ts'
 import { isKnownRun } from '../job-store/counters.ts'
@@ -39,9 +40,15 @@ export function noteSpent(transaction: OpenTransaction, { position }: Queued | A
   transaction.setRow('intake', spentName(position), {}, SPENT)
 }
 
-export async function forgetSpent(store: Store): Promise<void> {
+export function forgetSpent(store: Store): Promise<void> {
+  return deleteRowsAt(store, SPENT)
+}
+
+export async function deleteRowsAt(
+  store: Store,
+  { list, sortKey }: Pick<Placing, 'list' | 'sortKey'>,
+): Promise<void> {
   const { table } = store
-  const { list, sortKey } = SPENT
   const rows = table.slice(list, table.countUpTo(list, sortKey - 1), table.countUpTo(list, sortKey))
   await store.writeEach(rows, (transaction, { offset }) => {
     const record = transaction.recordAt(offset)
@@ -115,11 +122,11 @@ function retry(transaction: Transaction, status: Status): void {
   carryOut(transaction, { ...status, attempts: 0 }, { type: 'move', dueAt: undefined })
 }
 
-/** Only a completed job gives its id up. */
+/** Only a finished job gives its id up. */
 function freeIdOf(transaction: Transaction, id: string, position: Position): string {
-  const holder = id.length > TRACKED_LIMITS.idLength ? null : transaction.status(id)
-  if (holder?.list === 'completed') replace(transaction, holder)
-  if (holder === undefined || holder?.list === 'completed') return id
+  const holder = mayBeId(id) ? transaction.status(id) : null
+  if (holder != null && isFinished(holder)) replace(transaction, holder)
+  if (holder === undefined || (holder !== null && isFinished(holder))) return id
   let aside = idAside(id, position)
   while (transaction.status(aside) !== undefined)
     aside = `${idAside(id, position)}.${transaction.count('lastTurn')}`

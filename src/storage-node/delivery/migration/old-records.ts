@@ -108,6 +108,12 @@ export async function runsOnTopic(store: Store, topic: Topic): Promise<boolean> 
   return all?.some(({ running }) => running > 0) ?? true
 }
 
+/** Resolves with false once the group writes no further dead letter. Throws a `DmqError` if that is not known now. */
+export async function mayDieOnTopic(store: Store, topic: Topic): Promise<boolean> {
+  const all = await askAll(store, topic, { max: 0, forgets: false })
+  return all.some(({ running, dying }) => running + dying > 0)
+}
+
 /** Frees what only the take-over has needed. The cursor must be committed behind all old records. */
 export async function endTakeOver(store: Store, topic: Topic): Promise<void> {
   await askAll(store, topic, { max: 0, forgets: true })

@@ -18,7 +18,15 @@ export type Unfinished = OldPartition['records'][number]
 const INTAKE_WORKER = '(the intake of the direct queue)'
 /** A schedule that has lost everything gets only so many records of a partition again. Those before have begun, and may be the work of weeks. */
 const RECENT_MAX = 1_000
-const NOT_BEGUN: OldPartition = { next: 0, end: 0, running: 0, removed: [], listedEnd: 0, records: [] }
+const NOT_BEGUN: OldPartition = {
+  next: 0,
+  end: 0,
+  running: 0,
+  dying: 0,
+  removed: [],
+  listedEnd: 0,
+  records: [],
+}
 const NOT_KNOWN: OldPartition = { ...NOT_BEGUN, next: -1 }
 
 export function serveOldRecords(delivery: Delivery): void {
@@ -53,6 +61,7 @@ function answerOf(
     next,
     end: log.end,
     running: state.jobs.values().reduce((sum, job) => sum + Number(job.state === 'acquired'), 0),
+    dying: partition.dead.size,
     removed: [...removed],
     listedEnd: offsets[request.max] ?? Math.max(next, from),
     records: offsets.slice(0, request.max).map(offset => unfinishedOf(offset, state.jobs.get(offset))),

@@ -29,6 +29,7 @@ const LAST_RUN_UNKNOWN = 'no leader says whether the last run of a repeating job
 /** A job that goes into its queue without passing a topic. `record`: as a target would get it. */
 export type DueRun = {
   readonly record: KeyAndValue
+  readonly isRepeating: boolean
   readonly isCurrent: () => boolean
   /** Returns the record that takes its place in the schedule. */
   readonly successorAt: (position: Delivered) => KeyAndValue
@@ -151,6 +152,7 @@ export class Rounds {
   #runOf(job: ReadyJob): DueRun {
     return {
       record: job.record,
+      isRepeating: job.state?.kind === 'repeat',
       isCurrent: () => this.#schedule.isCurrent(job),
       successorAt: position => this.#successorOf(job, position),
     }

@@ -1,10 +1,12 @@
 // Stores the job of an event. It is never a duplicate, and replaces nothing: the cursor has decided that it is new.
 
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import { NAME_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { partsIdOf } from '../../queues/tracked/names.ts'
 import { firstAvailableAt, isUnsent, type Status } from '../../queues/tracked/status.ts'
-import { dataOfRecord, factsOfRecord } from '../job-store/changes/record-jobs.ts'
-import { carryOut } from '../job-store/changes/steps.ts'
+import { dataOfRecord, factsOfRecord, mayBeId } from '../job-store/changes/record-jobs.ts'
+import { carryOut, keyHashOf } from '../job-store/changes/steps.ts'
 import { type JobTest, searchedIn } from '../job-store/job-filter.ts'
 import { headerText } from '../job-store/job-id.ts'
 import type { Transaction } from '../job-store/transaction.ts'
@@ -51,14 +53,13 @@ export function addEvent(
 /** The id of a delayed record names its job, unless another has it. Any producer may have copied that header. */
 function freeIdOf(transaction: Transaction, { headers }: EventJob, runId: string): string {
   const given = headerText(headers, SCHEDULE_HEADERS.id)
-  if (given && given.length <= TRACKED_LIMITS.idLength && transaction.status(given) === undefined)
-    return given
+  if (given !== undefined && mayBeId(given) && transaction.status(given) === undefined) return given
   let id = runId
   while (transaction.status(id) !== undefined) id = `${runId}~${transaction.count('lastTurn')}`
   return id
 }
 
-/** A dead letter without the bytes would come back as a tombstone. */
+/** A dead letter without the bytes would pass for that of a tombstone. */
 function fail(transaction: Transaction, status: Status, reason: string): void {
   carryOut(transaction, status, { type: 'fail', reason, wantsLetter: status.undecoded !== 'lost' })
 }
@@ -80,8 +81,8 @@ export function storeRetried(transaction: Transaction, status: Status, job: Even
   if (job === null) carryOut(transaction, status, { type: 'remove', isSilent: false, as: 'lost' })
   else if (job.fault !== undefined) fail(transaction, status, job.fault)
   else {
-    const { keyHash, dataAt } = factsOfRecord(transaction, status.id, job, status.addedAt)
-    transaction.put({ ...status, keyHash, dataAt, undecoded: undefined })
+    const dataAt = transaction.addPart('data', partsIdOf(status), dataOfRecord(job))
+    transaction.put({ ...status, keyHash: keyHashOf(contentOf(job.key)), dataAt, undecoded: undefined })
   }
   return false
 }

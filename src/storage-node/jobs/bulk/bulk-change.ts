@@ -101,7 +101,13 @@ async function begin(bulk: Bulk): Promise<number> {
   cursor.scheduleEnd = facts.leader?.end ?? -1
   const selected = await selectStatuses(bulk, facts)
   // After the selection, so a job whose dead letter is written in between is in one of the two. One that is retried and dies again is in neither.
-  if (action === 'retry' && phases.includes('dead') && !isDryRun && topics.letters !== null)
+  if (
+    action === 'retry' &&
+    phases.includes('dead') &&
+    !isDryRun &&
+    topics.letters !== null &&
+    !topics.isDirect
+  )
     cursor.redrive = await firstRedrivePlace(access, topics)
   // The jobs that earlier stages make due get records, and may fail before the stage of the topic.
   if (action === 'retry' && phases.includes('retrying') && !bulk.sources.topic.isSubscribed)

@@ -1,4 +1,4 @@
-// The stage for the dead jobs that have a dead letter.
+// The stage for the dead jobs on a topic that have a dead letter.
 
 import { redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -13,7 +13,7 @@ import { type Bulk, count, PAGE, type Stage } from './bulk.ts'
 
 export const changeLetters: Stage = async bulk => {
   const { action, phases, dropsRanges, isDryRun, topics } = bulk
-  if (!phases.includes('dead')) return true
+  if (!phases.includes('dead') || topics.isDirect) return true
   if (dropsRanges) return dropAll(bulk)
   if (topics.letters === null) return true
   return action === 'retry' && !isDryRun

@@ -81,6 +81,7 @@ export const changeAdopted: Stage = async bulk => {
 
 /** The jobs that have died during a purge of dead jobs have just lost their dead letters, but for those that died in the last moment. */
 export const purgeLateDead: Stage = async bulk =>
+  bulk.topics.isDirect ||
   !(bulk.dropsRanges && bulk.phases.includes('dead')) ||
   selectAndStep(bulk, { ...wantedOf(bulk), phases: ['dead'] }, true)
 
@@ -140,7 +141,7 @@ async function step(bulk: Bulk, wanted: Wanted, dropsLetters = !bulk.dropsRanges
   const place = cursor.leader!
   const schedule = statusesOf(access.node.image, topics.queue)
   if (schedule === null) throw new DmqError('UNKNOWN_GROUP', `the schedule of ${topics.queue} was deleted`)
-  const { tally, left, spared, relatives, followUps, leftLetters } = await ask(bulk, schedule, {
+  const { tally, left, spared, idTaken, relatives, followUps, leftLetters } = await ask(bulk, schedule, {
     ...place,
     wanted,
     isDryRun,
@@ -162,6 +163,7 @@ async function step(bulk: Bulk, wanted: Wanted, dropsLetters = !bulk.dropsRanges
   place.tally = tally
   if (left > 0) return false
   done.spared += spared
+  if (idTaken > 0) done.staysDead = { deleted: 0, unusable: 0, idTaken, stalled: null }
   delete cursor.leader
   return true
 }

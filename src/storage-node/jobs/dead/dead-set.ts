@@ -17,6 +17,7 @@ import { bulkOf } from '../bulk/bulk-change.ts'
 import { changeStatuses, scheduleFactsOf, selectStatuses } from '../bulk/statuses.ts'
 import { searchedOf } from '../searched.ts'
 import type { OpenQueue, SourcePage } from '../source.ts'
+import { deadJobsAsLetters } from './as-letters.ts'
 import { deathsIn, listDead, searchDead } from './dead-jobs.ts'
 import { letterTestOf, letterView } from './letter.ts'
 import { ReasonTally } from './reasons.ts'
@@ -36,7 +37,7 @@ export class DeadSet {
 
   /** A queue that is not BullMQ's must not depend on its schedule. */
   async #hasStatuses(): Promise<boolean> {
-    return (await this.#open.sources.statuses.count()).phases.dead !== 0
+    return this.#open.topics.isDirect || (await this.#open.sources.statuses.count()).phases.dead !== 0
   }
 
   /** `after` empty: from the newest on. */
@@ -57,19 +58,21 @@ export class DeadSet {
   async letters(query: LettersQuery & { readonly limit: number }): Promise<LetterList> {
     const { access, topics } = this.#open
     const { queue, letters } = topics
-    if (letters === null) return { letters: [], hasMore: false }
     const { newestFirst = false, before, partition, from, limit } = query
     const filter = jobTestOf(query)
-    if (!newestFirst && before === undefined && filter === null) {
-      const page = { partition, from: from ?? 0, limit }
-      const { jobs, hasMore } = await access.jobs.queues.jobsIn(redriveGroupOf(queue), letters.name, page)
-      return { letters: jobs.flatMap(job => letterView(queue, job) ?? []), hasMore }
-    }
-    if ((from ?? partition) !== undefined)
+    const isOldestFirst = !newestFirst && before === undefined && filter === null
+    if (!isOldestFirst && (from ?? partition) !== undefined)
       throw new DmqError(
         'INVALID_REQUEST',
         'from and partition list the oldest dead jobs first. With newestFirst or a filter, page with before',
       )
+    if (letters === null) return { letters: [], hasMore: false }
+    if (topics.isDirect) return deadJobsAsLetters(this.#open, query, isOldestFirst)
+    if (isOldestFirst) {
+      const page = { partition, from: from ?? 0, limit }
+      const { jobs, hasMore } = await access.jobs.queues.jobsIn(redriveGroupOf(queue), letters.name, page)
+      return { letters: jobs.flatMap(job => letterView(queue, job) ?? []), hasMore }
+    }
     return listDead(
       access,
       { queue, letterTopic: letters.name, isWanted: letterTestOf(filter), before },
@@ -90,7 +93,7 @@ export class DeadSet {
       for (const { job } of page.jobs) tally.add(job.reason ?? '', job.diedAt!)
       after = page.next
     }
-    if (letters === null) return tally.counts(null)
+    if (letters === null || topics.isDirect) return tally.counts(null)
 
     const search = await searchDead(access, {
       queue,
@@ -107,20 +110,27 @@ export class DeadSet {
     const { access, topics } = this.#open
     const { filter, drop = false, next } = asked
     const hasStatuses = next === undefined ? await this.#hasStatuses() : next.statuses !== undefined
-    if (!hasStatuses) return new Redrive(access, topics.queue, asked).step()
+    if (!hasStatuses && !topics.isDirect) return new Redrive(access, topics.queue, asked).step()
 
     const bulk = bulkOf(this.#open, { action: drop ? 'remove' : 'retry', phases: ['dead'], filter })
     const { cursor, done } = bulk
     const leader = leaderPlaceIn(next?.statuses ?? '')
     if (leader === null) await selectStatuses(bulk, await scheduleFactsOf(bulk))
     else cursor.leader = leader
-    const { statuses: _, ...place } = next ?? (await firstRedrivePlace(access, topics))
+    const { statuses: _, ...place } =
+      next ?? (await firstRedrivePlace(access, topics.isDirect ? { ...topics, letters: null } : topics))
     await changeStatuses(bulk)
     return {
       ...NOTHING_REDRIVEN,
       [drop ? 'dropped' : 'reopened']: done.tally.dead ?? 0,
       ...(done.spared > 0 && { cancelled: done.spared }),
-      next: cursor.leader === undefined ? place : { ...place, statuses: textOf(cursor.leader) },
+      ...(done.staysDead && { idTaken: done.staysDead.idTaken }),
+      next:
+        cursor.leader === undefined
+          ? topics.isDirect
+            ? null
+            : place
+          : { ...place, statuses: textOf(cursor.leader) },
     }
   }
 }

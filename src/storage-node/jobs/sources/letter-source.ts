@@ -61,7 +61,7 @@ type LetterSearch = {
 /** `lettersOfDying`: the dead letters that are not counted here, since their jobs still wait for them in another source. */
 export type LetterFacts = { readonly lettersOfDying: number }
 
-/** The dead jobs that have a dead letter. */
+/** The dead jobs of a queue on a topic that have a dead letter. */
 export class LetterSource implements JobSource {
   readonly #records: RecordAccess
   readonly #topics: QueueTopics
@@ -74,7 +74,7 @@ export class LetterSource implements JobSource {
   async count(dyingJobs: readonly DyingJobs[]): Promise<Counted<LetterFacts>> {
     const { queue } = this.#topics
     const { letterTopic } = shareRulesOf(this.#records.broker.clusterView.image.cluster, queue)
-    if (letterTopic === null) return { phases: NO_COUNTS, lettersOfDying: 0 }
+    if (letterTopic === null || this.#topics.isDirect) return { phases: NO_COUNTS, lettersOfDying: 0 }
     const counted = await this.#records.jobs.queues.countLetters(queue, letterTopic)
     const count = counted && (await this.#countOwn(letterTopic, counted))
     if (counted === null || count === null) return { phases: { ...NO_COUNTS, dead: null }, lettersOfDying: 0 }
@@ -108,7 +108,7 @@ export class LetterSource implements JobSource {
   async list(request: PageRequest): Promise<SourcePage> {
     const { queue, letters: source } = this.#topics
     const { phase, after, limit, filter } = request
-    if (source === null || phase !== 'dead') return NO_JOBS
+    if (source === null || phase !== 'dead' || this.#topics.isDirect) return NO_JOBS
     const asked = {
       queue,
       letterTopic: source.name,

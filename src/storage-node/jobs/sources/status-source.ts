@@ -1,5 +1,6 @@
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
-import { nullIfRefused } from '../../../shared/base/errors.ts'
+import { commandLine } from '../../../shared/base/command-line.ts'
+import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -35,6 +36,7 @@ import type { JobAccess } from '../record-access.ts'
 import {
   type Acted,
   type Counted,
+  FOUND_MAX,
   type Found,
   type JobSource,
   NO_JOBS,
@@ -77,9 +79,13 @@ export class StatusSource implements JobSource {
     const { queue } = this.#topics
     const facts = await this.#withExpiredLetters(await this.facts())
     const phases = phasesInSchedule(facts)
-    // A failed job of BullMQ has only its status, so without the statuses the dead letters tell nothing.
-    const isBullmq = isQueueOfBullmq(queue, shareRulesOf(this.#access.node.image.cluster, queue))
-    return { ...facts, phases: isBullmq && phases.completed === null ? { ...phases, dead: null } : phases }
+    // A failed job of BullMQ has only its status too, so without the statuses the dead letters tell nothing.
+    const hasOnlyStatuses =
+      this.#topics.isDirect || isQueueOfBullmq(queue, shareRulesOf(this.#access.node.image.cluster, queue))
+    return {
+      ...facts,
+      phases: hasOnlyStatuses && phases.completed === null ? { ...phases, dead: null } : phases,
+    }
   }
 
   facts(): Promise<ScheduleFacts> {
@@ -106,14 +112,18 @@ export class StatusSource implements JobSource {
   }
 
   #expiredLetters(schedule: Topic): Promise<ExpiredLetters | null> {
+    if (this.#topics.isDirect) return Promise.resolve(null)
     this.#expired ??= expiredLettersOf(this.#access, this.#topics.queue, schedule).catch(nullIfRefused)
     return this.#expired
   }
 
-  async list(request: PageRequest): Promise<SourcePage> {
+  /** `fromSequence`: finished jobs come oldest first, from this sequence number on. */
+  async list(request: PageRequest, fromSequence?: number): Promise<SourcePage> {
     const { phase, after, limit } = request
     const keyHash = request.filter?.keyHash
-    const schedule = this.#topics.schedule && this.#schedule
+    // Dead jobs are for those who may know of the dead letters.
+    const isOfDead = phase === 'dead' && this.#topics.isDirect && this.#topics.letters !== null
+    const schedule = isOfDead || this.#topics.schedule !== null ? this.#schedule : null
     if (schedule === null) return NO_JOBS
     const expired = phase === 'dead' ? await this.#expiredLetters(schedule) : null
     const which = {
@@ -122,11 +132,13 @@ export class StatusSource implements JobSource {
       limit,
       ...(keyHash !== undefined && { keyHash }),
       ...(expired !== null && { lettersSince: expired.since }),
+      ...(fromSequence !== undefined && { fromSequence }),
     }
     const listed = await this.#askToList(schedule, which, valueBytesFor(request))
     return {
       jobs: listed.jobs.map(one => ({ ...this.listedOf(schedule, one), cursor: one.cursor })),
       next: listed.next,
+      isComplete: listed.lacksJobs !== true,
     }
   }
 
@@ -195,8 +207,8 @@ export class StatusSource implements JobSource {
 
   async find(which: FindJobQuery, schedule = this.#schedule): Promise<Found[]> {
     const { id } = which
-    if (schedule !== null && which.partition === NO_PARTITION)
-      return this.#findDirect(schedule, which.offset!)
+    // A worker names a job of a direct queue by the position that it has got with it.
+    if (which.partition === NO_PARTITION) return this.#findAll({ directOffset: which.offset! })
     if (schedule === null || id === undefined || id === '' || id.length > TRACKED_LIMITS.idLength) return []
     const reading = this.#access.jobs.tracked.ask('read', schedule, { body: { ids: [id], withData: true } })
     const [status] = (await served(schedule, reading)).jobs
@@ -207,18 +219,35 @@ export class StatusSource implements JobSource {
     ]
   }
 
-  /** A worker names a job of a direct queue by the position that it has got with it. */
-  async #findDirect(schedule: Topic, directOffset: number): Promise<Found[]> {
-    const listed = await this.#askToList(schedule, { directOffset }, VALUE_BYTES.found)
-    return listed.jobs.map(one => this.listedOf(schedule, one))
+  async #findAll(which: LeaderRequest<'list'>['which']): Promise<Found[]> {
+    const schedule = this.#schedule
+    if (schedule === null) return []
+    const { jobs, lacksJobs } = await this.#askToList(schedule, which, VALUE_BYTES.found)
+    if (jobs.length === 0 && lacksJobs)
+      throw new DmqError(
+        'SEARCH_INCOMPLETE',
+        `the job may be among the dead letters that ${this.#topics.queue} is still making jobs of. Try again; ${commandLine('explain queue', [this.#topics.queue])} says more`,
+      )
+    return jobs.map(one => this.listedOf(schedule, one))
   }
 
-  /** Finds the first job of an event in a queue with a cursor. Its position is its run id, and its id unless it has asked for one. */
-  async ofEvent(position: Position): Promise<Found | undefined> {
-    const runId = `${position.partition}-${position.offset}`
-    const withId = async (id: string | undefined): Promise<Found | undefined> =>
-      id === undefined ? id : (await this.find({ id })).find(({ job }) => job.status!.runId === runId)
-    return (await withId(runId)) ?? withId(await this.#others.topic.idGivenAt(position))
+  ofRun(runId: string): Promise<Found[]> {
+    return this.#findAll({ runId })
+  }
+
+  /** Finds the job that has an id, and then the newest others that were sent with it. */
+  sentAs(id: string): Promise<Found[]> {
+    return this.#findAll({ sentAs: id, max: FOUND_MAX })
+  }
+
+  /** Finds the first job of an event. Its position is its run id, unless it was sent before its queue had a cursor. */
+  async ofEvent(position: Position): Promise<Found[]> {
+    const own = await this.ofRun(`${position.partition}-${position.offset}`)
+    const id = own.length > 0 ? undefined : await this.#others.topic.idGivenAt(position)
+    if (id === undefined) return own
+    const isMeant = ({ job, listed }: Found): boolean =>
+      isAt(position, listed!.origin) || isAt(position, job.status!.position ?? undefined)
+    return (await this.sentAs(id)).filter(isMeant).slice(0, 1)
   }
 
   /** Finds the job that a finished record has begun. A direct queue accepts a record when it takes it in, and a retry is another record. */
@@ -291,6 +320,7 @@ export class StatusSource implements JobSource {
 
   async act(found: Found, action: JobAction, reach?: Reach): Promise<Acted> {
     const { job } = found
+    if (this.#topics.isDirect) return this.#actAtLeader(job, action, reach)
     const { id } = job.status!
     const { topic, letters } = this.#others
     const change = changeFor(job, action, reach !== undefined)
@@ -329,6 +359,25 @@ export class StatusSource implements JobSource {
     return 'changed'
   }
 
+  async #actAtLeader(job: AnyJob, action: JobAction, reach?: Reach): Promise<Acted> {
+    const change = changeFor(job, action, reach !== undefined)
+    if (change === null) return 'unchanged'
+    const schedule = this.#schedule!
+    const { tracked } = this.#access.jobs
+    const body = { changes: [change], client: { id: tracked.newCall(), request: 1 } }
+    const context = { by: 'command' as const, ...(Array.isArray(reach) && { reach }) }
+    const { results } = await served(
+      schedule,
+      tracked.change(schedule, this.#topics.queue, body, true, context),
+      'COMMIT_TIMEOUT',
+    )
+    const { error } = results[0]!
+    if (error === undefined) return 'changed'
+    // To look for its id again could find another job.
+    if (error.code === 'WRONG_JOB_STATE') return 'unchanged'
+    throw errorOf(error)
+  }
+
   /** The leader would refuse the removal too, but only after the dead letter is dropped. */
   async #requireReach(schedule: Topic, id: string, reach: readonly string[]): Promise<void> {
     const listed = await this.#askToList(schedule, { ids: [id] }, 0)
@@ -363,11 +412,13 @@ export class StatusSource implements JobSource {
 }
 
 function changeFor({ status }: AnyJob, action: 'retry' | 'remove', withDescendants: boolean): Change | null {
-  const { id, children } = status!
+  const { id, runId, children } = status!
+  const job = { id, ...(runId !== undefined && { runId }) }
   const from = anyStateOf(status!)
-  if (action === 'remove') return { remove: { id, evenIfActive: true, ...(children && { withDescendants }) } }
-  if (from === 'failed') return { move: { id, from: [from], resets: ['attempts'] } }
-  return from === 'delayed' || from === WAITING_CHILDREN ? { move: { id, from: [from] } } : null
+  if (action === 'remove')
+    return { remove: { ...job, evenIfActive: true, ...(children && { withDescendants }) } }
+  if (from === 'failed') return { move: { ...job, from: [from], resets: ['attempts'] } }
+  return from === 'delayed' || from === WAITING_CHILDREN ? { move: { ...job, from: [from] } } : null
 }
 
 function runHeaderOf({ record, phase }: AnyJob): string | undefined {

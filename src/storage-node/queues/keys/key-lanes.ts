@@ -50,6 +50,8 @@ export class Lane {
   retrying = 0
   scheduled = 0
   parents = 0
+  /** Its dead jobs that hold it. */
+  holders = 0
   /** Of its next job. */
   priority = 0
   sequence = 0
@@ -87,7 +89,7 @@ export class Lane {
 }
 
 /** The lists whose rows make up the lanes. */
-const COUNTED: Partial<Record<List, 'waiting' | 'running' | 'delayed' | 'parents' | 'own'>> = {
+const COUNTED: Partial<Record<List, 'waiting' | 'running' | 'delayed' | 'parents' | 'holders' | 'own'>> = {
   ready: 'waiting',
   waiting: 'waiting',
   prioritized: 'waiting',
@@ -95,6 +97,7 @@ const COUNTED: Partial<Record<List, 'waiting' | 'running' | 'delayed' | 'parents
   active: 'running',
   delayed: 'delayed',
   blocked: 'parents',
+  failed: 'holders',
   keyHolds: 'own',
   keyRates: 'own',
   keySettings: 'own',
@@ -226,7 +229,7 @@ export class KeyLanes implements Watcher {
       this.#hasBarrierLeft ||= by < 0
     }
     const kind = COUNTED[list]
-    if (kind === undefined) return
+    if (kind === undefined || (kind === 'holders' && !hasMark(turn, MARKS.holdsKey))) return
     const lane = this.#laneOf(keyHash)
     const now = this.#now()
     this.#count(lane, -1)
@@ -359,7 +362,7 @@ export class KeyLanes implements Watcher {
     lane.allowedAtUs = lane.storedAtUs && withinRate(rateOf(rules, lane), lane.storedAtUs, lane.storedSince)
     const stop = stopOf(rules, lane, now)
     // A rate holds its key until it has forgotten all starts. Before that, workers can still make up for their delay.
-    const isUntimed = stop === 'running' || stop === 'backoff'
+    const isUntimed = stop === 'running' || stop === 'backoff' || stop === 'dead'
     lane.wait?.holdUntil(
       isUntimed ? Number.POSITIVE_INFINITY : Math.max(lane.heldUntil, lane.allowedAtUs / 1_000),
       now,
@@ -382,7 +385,7 @@ export class KeyLanes implements Watcher {
       lane.wakesAt = wakesAt
       this.#wakes.add([wakesAt, lane.keyHash])
     }
-    if (lane.unfinished === 0 && !isTimed && lane.own === null) this.#emptied = lane
+    if (lane.unfinished + lane.holders === 0 && !isTimed && lane.own === null) this.#emptied = lane
   }
 }
 

@@ -6,11 +6,11 @@ import { type Share, scoreOf } from './slot-time.ts'
 
 export type KeyRules = Pick<
   ShareRules,
-  'isFair' | 'isOrdered' | 'runningPerKey' | 'ratePerKey' | 'jobsPerKey'
+  'isFair' | 'isOrdered' | 'deadHoldsKey' | 'runningPerKey' | 'ratePerKey' | 'jobsPerKey'
 >
 
-/** `backoff`: under order by key, an earlier job is in one. */
-export type KeyStop = 'paused' | 'hold' | 'rate' | 'running' | 'backoff'
+/** `backoff`: under order by key, an earlier job is in one. `dead`: an earlier job has died. */
+export type KeyStop = 'paused' | 'hold' | 'rate' | 'running' | 'backoff' | 'dead'
 
 /** A limit that is left out is that of the queue, and 0 is none. */
 export type OwnLimits = {
@@ -36,6 +36,7 @@ export type LaneState = {
   readonly keyHash: number
   readonly running: number
   readonly retrying: number
+  readonly holders: number
   readonly heldUntil: number
   readonly allowedAtUs: number
   readonly own: OwnLimits | null
@@ -69,6 +70,7 @@ export function freeSlotsOf(rules: KeyRules, { keyHash, running, own }: LaneStat
 /** Returns why none of its jobs may begin; null: one may. */
 export function stopOf(rules: KeyRules, lane: LaneState, now: number): KeyStop | null {
   if (lane.heldUntil > now) return lane.heldUntil === PAUSED ? 'paused' : 'hold'
+  if (rules.deadHoldsKey && lane.holders > 0) return 'dead'
   if (freeSlotsOf(rules, lane) === 0) return 'running'
   if (rules.isOrdered && lane.retrying > 0 && lane.keyHash !== NO_KEY) return 'backoff'
   const rate = rateOf(rules, lane)

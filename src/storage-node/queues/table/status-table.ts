@@ -31,6 +31,7 @@ export const LISTS = [
   'keyHolds',
   'keyRates',
   'keySettings',
+  'aliases',
 ] as const
 export type List = (typeof LISTS)[number]
 

@@ -2,6 +2,7 @@
 // sort key, and its fraction has *marks*, by which jobs are counted without reading their statuses. Only this folder can look into it.
 
 import {
+  hasChosenJobId,
   hasDeadLetter,
   isCancelled,
   isFinished,
@@ -13,29 +14,33 @@ import type { List, Placing, Row } from './status-table.ts'
 
 export const MARKS = {
   /** Delayed and failed jobs have it, unless release 0.6 has stored them. */
-  known: 4,
+  known: 8,
   /** A delayed job is in a backoff. */
-  retrying: 8,
+  retrying: 16,
   /** A failed job has no dead letter. Marks of different lists share their bits. */
-  noDeadLetter: 8,
+  noDeadLetter: 16,
   /** An active job has a direct lock. */
-  direct: 8,
+  direct: 16,
   /** A ready job has come from the topic. */
-  takenIn: 8,
+  takenIn: 16,
   /** A direct queue has yet to write the dead letter of a failed job. */
-  letterDue: 16,
+  letterDue: 32,
   /** A job scheduler of BullMQ waits for an unfinished job. */
-  nextRun: 16,
+  nextRun: 32,
   /** A link has an order for its child. */
-  hasOrder: 16,
+  hasOrder: 32,
   /** A note reserves the id of a unique job. Those that release 0.7 has stored lack it. */
-  reservesId: 4,
+  reservesId: 8,
   /** A failed job without a dead letter has one of these two, unless release 0.7 has stored it. That release rounds them away. */
-  cancelled: 1,
-  notCancelled: 2,
+  cancelled: 2,
+  notCancelled: 4,
+  /** A failed job holds its key. */
+  holdsKey: 1,
+  /** A completed job of BullMQ keeps its chosen id taken. */
+  keepsId: 1,
 } as const
 /** Each set of marks is less than this. */
-export const MARK_SETS = 32
+export const MARK_SETS = 64
 
 declare const PACKED: unique symbol
 export type Turn = { readonly [PACKED]: true }
@@ -87,9 +92,11 @@ function marksOfJob(status: Status): number {
   if (status.list === 'delayed') return MARKS.known | (status.starts > 0 ? MARKS.retrying : 0)
   if (status.list === 'active') return isLockedDirectly(status) ? MARKS.direct : 0
   if (status.list === 'ready') return status.origin === undefined ? 0 : MARKS.takenIn
+  if (status.list === 'completed') return hasChosenJobId(status) ? MARKS.keepsId : 0
   if (status.list !== 'failed') return 0
-  if (hasDeadLetter(status)) return MARKS.known | (status.isLetterDue ? MARKS.letterDue : 0)
-  return MARKS.known | MARKS.noDeadLetter | (isCancelled(status) ? MARKS.cancelled : MARKS.notCancelled)
+  const marks = MARKS.known | (status.holdsKey ? MARKS.holdsKey : 0)
+  if (hasDeadLetter(status)) return marks | (status.isLetterDue ? MARKS.letterDue : 0)
+  return marks | MARKS.noDeadLetter | (isCancelled(status) ? MARKS.cancelled : MARKS.notCancelled)
 }
 
 export function isLetterDue({ list, turn }: Row): boolean {

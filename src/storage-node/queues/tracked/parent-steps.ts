@@ -104,7 +104,12 @@ export function cancelled(status: Status, moment: Moment): Step {
   const children = status.children && { ...status.children, keepsLinks: true as const }
   const job = { ...status, children, worker: undefined }
   if (!isFinished(job)) return aborted(job, CANCELLED, false, moment)
-  return stepTo({ ...withFailure(job, CANCELLED, moment.now), position: undefined, isLetterDue: undefined })
+  return stepTo({
+    ...withFailure(job, CANCELLED, moment.now),
+    position: undefined,
+    isLetterDue: undefined,
+    holdsKey: undefined,
+  })
 }
 
 /** True if release 0.7 has cancelled this parent of BullMQ, and dropped links. A retry would run it without those children. */

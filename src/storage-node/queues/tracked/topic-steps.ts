@@ -40,8 +40,7 @@ export function begin(before: Status, { claim: locked, worker }: Begin, { now, s
     result: undefined,
     resultError: undefined,
     isLetterDue: undefined,
-    formerId: undefined,
-    keepsFlow: undefined,
+    holdsKey: undefined,
     dueAt: undefined,
     worker,
   }

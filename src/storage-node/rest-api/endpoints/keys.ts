@@ -27,7 +27,7 @@ function requireDirect(context: StorageContext, queue: string, what: string): To
 }
 
 /** For an operator who may not read the schedule: the reason of a failure may quote its job. */
-function withoutReason({ lastFailure: _, ...view }: KeyView): KeyView {
+function withoutReason({ lastFailure: _, heldBy: __, ...view }: KeyView): KeyView {
   return view
 }
 

@@ -27,7 +27,7 @@ export const handleShowOutcomes = storageEndpoint(routes.showOutcomesAtStorage, 
     return { partition, offset }
   })
   const jobs = await queue.outcomes(positions, query.since ?? 0)
-  const knownSince = await lettersKnownSince(context, topics.letters)
+  const knownSince = await lettersKnownSince(context, topics.isDirect ? null : topics.letters)
   const read = onTopic('READ', topics.letters?.name ?? '')
   if (jobs.every(({ reason }) => reason === null)) return { jobs, knownSince }
   if (!context.security.accessOf(caller).sees(read))

@@ -53,7 +53,7 @@ async function faultOf(
     if (statusesOf(node.image, queue) === null)
       return {
         code: 'UNKNOWN_GROUP',
-        message: `a job of the flow is for ${queue}, and there is no such queue, or it is a copy that is not promoted. Create it with: ${commandLine('queue create', [queue], { '--direct': true })}`,
+        message: `a job of the flow is for ${queue}, and there is no such queue, or it is a copy that is not promoted. Create it with: ${commandLine('queue create', [queue])}`,
       }
     if (directScheduleOf(node.image, queue) === null)
       return { code: 'QUEUE_IS_NOT_DIRECT', message: needsDirect(queue, 'a flow needs') }

@@ -97,7 +97,9 @@ export function listedJob(
   if (access.sees(onTopic('READ', source.name))) return job
   if (job.status === undefined) return { ...job, id: null }
   if (access.sees(onStatuses(access, 'READ', topics.queue))) return job
-  return { ...job, id: null, status: { ...job.status, id: '' } }
+  const { runId: _, ...bare } = job
+  const { givenId: __, ...status } = job.status
+  return { ...bare, id: null, status: { ...status, id: '' } }
 }
 
 /** An operator handles jobs without seeing what is in them. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RECORD_FATES } from '../../../../src/shared/protocol/peers/job-codes.ts'
-import { evictionsOf, failedRowsMaxOf } from '../../../../src/storage-node/delivery/schedule/history-rules.ts'
+import { evictionsOf } from '../../../../src/storage-node/delivery/schedule/history-rules.ts'
 import { ConsumerEnds } from '../../../../src/storage-node/queues/consumer-ends.ts'
 import { OffsetRanges, RANGES_MAX } from '../../../../src/storage-node/queues/offset-ranges.ts'
 import { findingOf } from '../../../../src/storage-node/queues/tracked/finding.ts'
@@ -41,44 +41,14 @@ test('ranges of offsets have what a set has, through cuts and copies, and forget
   assert.deepEqual([many.size, many.has(0), many.has(2)], [RANGES_MAX, false, true])
 })
 
-test('a full node drops history beyond a share first, and never the failed jobs within one', () => {
+test('a full node drops the completed jobs beyond a share first', () => {
   const all = [
-    { name: 'small', size: 50, completed: 30, failed: 20, extraFailed: 0, links: 0 },
-    { name: 'large', size: 150, completed: 10, failed: 90, extraFailed: 0, links: 0 },
-    { name: 'backlog', size: 100, completed: 0, failed: 5, extraFailed: 0, links: 0 },
+    { name: 'small', size: 50, completed: 30 },
+    { name: 'large', size: 150, completed: 70 },
+    { name: 'dead or waiting', size: 200, completed: 0 },
   ]
-  const evictions = () =>
-    evictionsOf(all, 300).map(({ owner, list, count }) => `${count} ${list} of ${owner.name}`)
-  const usual = ['10 completed of large', '40 failed of large', '30 completed of small']
-  assert.deepEqual(evictions(), usual)
-
-  all[1]!.links = 40
-  assert.deepEqual(evictions(), ['10 completed of large', '30 completed of small'])
-  all[1]!.links = 0
-
-  all[0]!.extraFailed = 7
-  all[1]!.extraFailed = 45
-  assert.deepEqual(evictions(), [...usual, '5 failed of large', '7 failed of small'])
-})
-
-test('no dead job gives way for links that may belong to completed parents', () => {
-  const listsOf = (completed: number) =>
-    evictionsOf([{ size: 150, completed, failed: 40, extraFailed: 0, links: 60 }], 100).map(
-      ({ list }) => list,
-    )
-  assert.deepEqual([listsOf(1), listsOf(0)], [['completed'], ['failed']])
-})
-
-test('dead jobs can free what is beyond the share of their queue, or beyond its history, and their links', () => {
-  const idle = { size: 0, completed: 0, failed: 0, extraFailed: 0, links: 0 }
-  const rowsOf = (own: object) => failedRowsMaxOf([idle, { ...idle, ...own }], 200)
   assert.deepEqual(
-    [
-      rowsOf({ size: 100, failed: 60, links: 40 }),
-      rowsOf({ size: 100, failed: 60, links: 40, extraFailed: 5 }),
-      rowsOf({ size: 150, failed: 110, completed: 10, links: 30 }),
-      rowsOf({ size: 150, failed: 7 }),
-    ],
-    [0, 45, 70, 7],
+    evictionsOf(all, 300).map(({ owner, count }) => `${count} of ${owner.name}`),
+    ['50 of large', '20 of large', '30 of small'],
   )
 })

@@ -97,6 +97,8 @@ export function QueuePage({
               ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
               ...(queue.oldestBlockedMs && { 'Oldest blocked': span(queue.oldestBlockedMs) }),
               ...limitFacts(queue.settings),
+              ...(queue.settings?.deadMax && { 'Dead jobs kept': count(queue.settings.deadMax) }),
+              ...(queue.settings?.deadMs && { 'Dead jobs kept for': span(queue.settings.deadMs) }),
               ...(queue.usualDead && { 'Usual dead jobs': count(queue.usualDead) }),
             }}
           />

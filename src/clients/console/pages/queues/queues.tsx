@@ -74,7 +74,7 @@ export function QueuesPage(): VNode {
           <p>
             {contains === '' ? 'There is no queue yet that you may see.' : 'No queue has this in its name.'}
           </p>
-          {contains === '' && <Command line="dmq queue create emails --direct" />}
+          {contains === '' && <Command line="dmq queue create emails" />}
         </Empty>
       )}
       {queues.length > 0 && (

@@ -15,6 +15,7 @@ function limitText({ limitedBy, until }: Pick<KeyView, 'limitedBy' | 'until'>): 
     rate: 'at its rate',
     running: 'at max running',
     backoff: 'waits for a retry',
+    dead: 'held by a dead job',
   }
   return limitedBy && texts[limitedBy]
 }
@@ -31,5 +32,6 @@ export const NO_KEYS: Readonly<Record<(typeof KEY_ORDERS)[number], string>> = {
   oldest: 'no job waits',
   failures: 'no job is retrying or dead',
   full: 'no key is full',
+  dead: 'no dead job holds a key',
   settings: 'no key is paused or held, or has its own settings',
 }

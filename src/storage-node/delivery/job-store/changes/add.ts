@@ -7,7 +7,7 @@ import { tooLargeFor } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Parent } from '../../../queues/tracked/family.ts'
 import { branchBelow } from '../../../queues/tracked/family.ts'
-import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
+import { ASIDE_PREFIX, partsIdOf, runIdOfJob } from '../../../queues/tracked/names.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { firstAvailableAt, isScheduled, stateOf } from '../../../queues/tracked/status.ts'
 import { idHash } from '../../schedule/id-hash.ts'
@@ -16,6 +16,7 @@ import { NotLeaderOrNotReady } from '../../schedule/not-ready.ts'
 import { runIdOf } from '../../schedule/run-id.ts'
 import { keyBytesOf } from '../../schedule/tracked-keys.ts'
 import { verdictOnId } from '../../schedule/unique-rules.ts'
+import { successorOf } from '../find-job.ts'
 import { sendError } from '../keys/key-cap.ts'
 import { isOwnHeader } from '../own-headers.ts'
 import type { Store } from '../store.ts'
@@ -25,7 +26,7 @@ import { descendantsError, withDescendants } from './children.ts'
 import type { MarkerVerdicts } from './plain-ids.ts'
 import { NO_VERDICTS, plainVerdictOf } from './plain-ids.ts'
 import { freeId } from './reservations.ts'
-import { replace } from './set-aside.ts'
+import { asAside, dropSuccessorOf, replace } from './set-aside.ts'
 import {
   byClusterClock,
   carryOut,
@@ -76,6 +77,11 @@ function formError(limits: QueueLimits, job: ChangeOf<'add'>, now: number): Chan
   // The dead letter of a tombstone comes back with its run id.
   if (job.value === null && job.past?.runId === undefined)
     return refusal('INVALID_REQUEST', 'the value is null; expected the job')
+  if (job.id?.startsWith(ASIDE_PREFIX))
+    return refusal(
+      'INVALID_REQUEST',
+      `the id begins with ${ASIDE_PREFIX}, as only the queue's own do; choose another`,
+    )
   if (job.descendants?.length && job.id === undefined)
     return refusal('INVALID_REQUEST', 'a job with children needs an id')
   if (job.reserves !== undefined && job.unless !== undefined)
@@ -114,7 +120,9 @@ export function add(
   let id = job.id?.toWellFormed() ?? `${number}`
   if (job.id === undefined) while (transaction.status(id) !== undefined) id = `${transaction.count('lastId')}`
   const known = job.id === undefined ? undefined : transaction.status(id)
-  if (known !== undefined && !isReplaced(known, job)) return duplicate(transaction, id, job)
+  const predecessor = known !== undefined && !isReplaced(known, job) ? known : undefined
+  if (predecessor !== undefined && !(parent === undefined && isDebounced(transaction, job)))
+    return duplicate(transaction, id, job)
   const isUnique = reserves !== undefined && reserves !== 'no'
   const heeded = isUnique ? reservationOf(id) : job.unless?.note
   const holder = heeded === undefined ? undefined : transaction.note(heeded)
@@ -124,8 +132,11 @@ export function add(
   const data = dataOfJob(job)
   const { name, priority = 0, addedAt = transaction.now, unless } = job
   const { attempts: attemptsMax, backoff, keepCompleted, keepFailed } = job
+  const { isDirect } = transaction.store.rules
   const status: Status = {
     id,
+    serial: transaction.nextSerial,
+    isUntilDone: (isDirect && reserves === 'untilDone') || undefined,
     name,
     keyHash: keyHashOf(job.key),
     list: 'ready',
@@ -140,7 +151,7 @@ export function add(
     run: '',
     // Its dead letter then says that a retry must take the id again.
     runId:
-      reserves === 'untilDone' && parent === undefined
+      reserves === 'untilDone' && parent === undefined && !isDirect
         ? runIdOf({ timestamp: transaction.now, offset: number }, idHash(Buffer.from(id))[0], {})
         : job.past?.runId,
     isNew: true,
@@ -160,11 +171,14 @@ export function add(
   const refused =
     fieldsError('job', job.fields) ??
     sizeError(transaction.store, id, data) ??
-    (parent === undefined && !context.isSuccessor ? sendError(transaction, job, known) : null) ??
+    (parent === undefined && !context.isSuccessor
+      ? sendError(transaction, job, predecessor ? successorOf(transaction, predecessor) : known)
+      : null) ??
     (descendants ? descendantsError(transaction, null, descendants, context) : takeRows(1))
   if (refused !== null) return refused
 
-  if (known !== undefined) replace(transaction, known)
+  if (predecessor !== undefined) dropSuccessorOf(transaction, predecessor)
+  else if (known !== undefined) replace(transaction, known, status.runId)
   if (reserves !== undefined) transaction.takeId({ id, isUnique, markerVerdicts })
   if (reserves === 'no') freeId(transaction, id)
   if (unless !== undefined) {
@@ -185,15 +199,33 @@ export function add(
   if (family !== undefined)
     transaction.store.keys.expected.expect(transaction, key, family.number, descendants!)
   const children = family && { ...family, delayMs: when.delayMs, deliverAt: when.deliverAt }
-  const stored = { ...status, dataAt: transaction.addPart('data', id, data), ...(children && { children }) }
+  const stored = {
+    ...status,
+    dataAt: transaction.addPart('data', partsIdOf(status), data),
+    ...(children && { children }),
+  }
   const reason = job.past?.failure
   const dueAt = dueAtOf(transaction, when)
-  carryOut(
-    transaction,
-    stored,
-    reason === undefined ? { type: 'add', dueAt, lifo: job.lifo } : { type: 'fail', reason },
-  )
+  if (predecessor !== undefined) addSuccessor(transaction, predecessor, stored, dueAt ?? transaction.now)
+  else
+    carryOut(
+      transaction,
+      stored,
+      reason === undefined ? { type: 'add', dueAt, lifo: job.lifo } : { type: 'fail', reason },
+    )
   return { id }
+}
+
+/** True for a delayed send without `unique`. The job that has its id may have read what this one is sent for, so it is no duplicate. */
+function isDebounced({ store }: Transaction, job: ChangeOf<'add'>): boolean {
+  const isDelayed = (job.delayMs ?? 0) > 0 || job.deliverAt !== undefined
+  return store.rules.isDirect && isDelayed && job.reserves === 'no' && !job.descendants?.length
+}
+
+function addSuccessor(transaction: Transaction, { id }: Status, job: Status, dueAt: number): void {
+  const next = asAside(transaction, { ...job, isSuccessor: true })
+  transaction.put({ ...transaction.status(id)!, successor: next.id })
+  carryOut(transaction, next, { type: 'add', dueAt })
 }
 
 /** For a unique job that may replace the status with its id, if there is one. */

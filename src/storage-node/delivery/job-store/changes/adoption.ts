@@ -10,7 +10,7 @@ import {
   TRACKED_LIMITS,
 } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { Position } from '../../../queues/tracked/attempt.ts'
-import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
+import { runIdOfJob } from '../../../queues/tracked/names.ts'
 import type { BeginRule } from '../../../queues/tracked/status.ts'
 import {
   beginRule,
@@ -31,7 +31,7 @@ import { isOwnHeader } from '../own-headers.ts'
 import type { Transaction } from '../transaction.ts'
 import type { RemovedRecords } from './removed-records.ts'
 import { replace } from './set-aside.ts'
-import { carryOut, dataOfJob, keyHashOf, strandLetter, tellQueue } from './steps.ts'
+import { carryOut, dataOfJob, keyHashOf, tellQueue } from './steps.ts'
 
 export type AdoptionContext = {
   /** Takes the row for a new status, if one is free. */
@@ -83,7 +83,6 @@ function retryInFlow(transaction: Transaction, { id, record }: Beginning): NoOwn
   const runId = headerText(record!.headers, SCHEDULE_HEADERS.runId)
   if (status === undefined || runIdOfJob(status) !== runId || !isInFlow(status)) return 'reject'
   if (status.list !== 'failed' || isCancelled(status)) return 'accept'
-  strandLetter(transaction, status)
   carryOut(transaction, { ...status, attempts: 0 }, { type: 'move', dueAt: undefined })
   return 'accept'
 }

@@ -5,9 +5,11 @@ import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.
 import type { Change, ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import { childCount } from '../../../queues/tracked/family.ts'
 import { logAfter, shownLineCount } from '../../../queues/tracked/job-log.ts'
+import { partsIdOf } from '../../../queues/tracked/names.ts'
 import { hasLostChildren } from '../../../queues/tracked/parent-steps.ts'
-import { endRule, isCancelled, isInFlow, type Status, stateOf } from '../../../queues/tracked/status.ts'
+import { endRule, isCancelled, type Status, stateOf } from '../../../queues/tracked/status.ts'
 import { partRecord } from '../../schedule/tracked-keys.ts'
+import { jobOf } from '../find-job.ts'
 import type { StoredLine } from '../reads/views.ts'
 import type { OpenTransaction } from '../transaction.ts'
 import { offsetAt, type Transaction } from '../transaction.ts'
@@ -64,7 +66,7 @@ function applyOne(transaction: Transaction, change: Change, context: ChangeConte
     return {}
   }
 
-  const { id } = (change.end ??
+  const named = (change.end ??
     change.update ??
     change.log ??
     change.move ??
@@ -72,7 +74,8 @@ function applyOne(transaction: Transaction, change: Change, context: ChangeConte
     change.attach ??
     change.detach ??
     change.cancel)!
-  const status = transaction.status(id.toWellFormed())
+  const { id } = named
+  const status = jobOf(transaction, named)
   if (status === undefined) return unknownJob(id)
   if (change.move && context.by === 'redrive' && isCancelled(status)) return { id, count: 0 }
   if (change.move) return move(transaction, status, change.move)
@@ -114,10 +117,14 @@ function update(
     }
     const error = sizeError(transaction.store, id, data)
     if (error !== null) return error
-    status = { ...status, dataAt: transaction.addPart('data', id, data), revision: status.revision + 1 }
+    status = {
+      ...status,
+      dataAt: transaction.addPart('data', partsIdOf(status), data),
+      revision: status.revision + 1,
+    }
   }
   transaction.put(progress === undefined ? status : { ...status, progress })
-  if (progress !== undefined) transaction.emit({ event: 'progress', id, progress })
+  if (progress !== undefined) transaction.emit({ event: 'progress', id, progress }, status)
   return { id }
 }
 
@@ -128,7 +135,7 @@ function log(transaction: Transaction, status: Status, { line, keep }: ChangeOf<
   dropLogLines(transaction, status, Math.min(first, before.end))
   let { lastAt } = before
   if (line !== undefined && first < end) {
-    const name = logLineName(id, before.end)
+    const name = logLineName(status, before.end)
     const jsonAt = (base: number): string =>
       JSON.stringify({ line, before: offsetAt(before.lastAt, base) } satisfies StoredLine)
     lastAt = transaction.add(
@@ -175,13 +182,13 @@ export function move(transaction: Transaction, before: Status, given: ChangeOf<'
   }
   if (before.list === 'active')
     return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
-  const job = status.formerId !== undefined && isInFlow(status) ? takeBack(transaction, status) : status
+  const job = takeBack(transaction, status)
   if (isRefusal(job)) return job
   leaveLetter(transaction, before)
   const { lifo, leavesChildren } = given
   const dueAt = dueAtOf(transaction, given)
   const moved = carryOut(transaction, job, { type: 'move', dueAt, lifo, leavesChildren })
-  return { id, state: stateOf(moved) }
+  return { id: moved.id, state: stateOf(moved) }
 }
 
 export function remove(

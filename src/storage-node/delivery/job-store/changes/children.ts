@@ -8,7 +8,7 @@ import type { ChangeError, ChangeOf, ChangeResult } from '../../../../shared/pro
 import { isUnborn, linkIndexOf, unbornRowsOf } from '../../../queues/table/link-rows.ts'
 import { branchBelow, childCount, type Family, newFamily } from '../../../queues/tracked/family.ts'
 import { mayWaitForCapacity, rowsBelow } from '../../../queues/tracked/flow-rows-needed.ts'
-import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
+import { givenIdOf, runIdOfJob } from '../../../queues/tracked/names.ts'
 import { isCancelled, type Status } from '../../../queues/tracked/status.ts'
 import { hashOf } from '../../schedule/tracked-keys.ts'
 import type { CapacityCheck } from '../capacity.ts'
@@ -59,13 +59,13 @@ export type NewParent = {
 }
 
 export function asParent(transaction: Transaction, status: Status, bullmqQueue?: string): NewParent {
-  const { id, children, keyHash, dataAt } = status
+  const { children, keyHash, dataAt } = status
   const key = keyHash === undefined ? undefined : keyIn(transaction.record(dataAt))
   const ofBullmq = children?.bullmqQueue ?? bullmqQueue
   // BullMQ has a rule of its own for a child that is there: it is adopted.
   const branch =
     branchBelow(status.parent) ?? (ofBullmq === undefined ? rootName(transaction, status) : undefined)
-  return { id, runId: runIdOfJob(status), key, children, branch, bullmqQueue: ofBullmq }
+  return { id: givenIdOf(status), runId: runIdOfJob(status), key, children, branch, bullmqQueue: ofBullmq }
 }
 
 /** For a job whose links are staged before it is added. */
@@ -75,8 +75,8 @@ export function asNewParent(id: string, job: ChangeOf<'add'>, branch?: string): 
 }
 
 /** A root that is restored to a time before its children has it still, but not a later job with its id. */
-function rootName({ store }: Transaction, { id, addedAt }: Status): string {
-  return hashOf('status', `${store.queue} ${addedAt} ${id}`)[0].toString(36)
+function rootName({ store }: Transaction, root: Status): string {
+  return hashOf('status', `${store.queue} ${root.addedAt} ${givenIdOf(root)}`)[0].toString(36)
 }
 
 export function familyFor(transaction: Transaction, { children, bullmqQueue }: NewParent): Family {
@@ -275,8 +275,10 @@ export function attach(
 export function detach(transaction: Transaction, status: Status): ChangeResult {
   const { id, parent } = status
   if (parent === undefined || !isAwaited(status)) return { id, count: 0 }
+  // Its aliases go with its row.
+  transaction.delete(id)
   transaction.put({ ...status, parent: undefined })
-  report(transaction, { id, parent, outcome: 'detached' })
+  report(transaction, { id: givenIdOf(status), parent, outcome: 'detached' })
   return { id, count: 1 }
 }
 

@@ -7,6 +7,7 @@ import { NO_PARTITION } from '../../../../shared/protocol/rest/job-limits.ts'
 import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
 import { NAME_HEADER, TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { Position } from '../../../queues/tracked/attempt.ts'
+import { ASIDE_PREFIX, partsIdOf } from '../../../queues/tracked/names.ts'
 import { isFinished, type Unsent } from '../../../queues/tracked/status.ts'
 import type { DueRun } from '../../schedule/rounds.ts'
 import type { OwnRecord } from '../../schedule/tracked-keys.ts'
@@ -30,6 +31,10 @@ export function dataOfRecord({ key, value, headers = [] }: KeyAndValue): KeyAndV
   }
 }
 
+export function mayBeId(text: string): boolean {
+  return text !== '' && text.length <= TRACKED_LIMITS.idLength && !text.startsWith(ASIDE_PREFIX)
+}
+
 /** Stores the data of a record, and returns a status that has yet to take its first step. */
 export function factsOfRecord(
   transaction: Transaction,
@@ -40,8 +45,10 @@ export function factsOfRecord(
   const { key, headers = [] } = record
   const name = headerText(headers, NAME_HEADER)
   const dueAt = Number(headerText(headers, SCHEDULE_HEADERS.dueAt))
+  const serial = transaction.nextSerial
   return {
     id,
+    serial,
     name: name && firstCharacters(name, NAME_LENGTH_MAX),
     keyHash: keyHashOf(contentOf(key)),
     firstDueAt: Number.isSafeInteger(dueAt) ? dueAt : undefined,
@@ -49,7 +56,7 @@ export function factsOfRecord(
     turn: 0,
     priority: 0,
     addedAt,
-    dataAt: transaction.addPart('data', id, dataOfRecord(record)),
+    dataAt: transaction.addPart('data', partsIdOf({ id, serial }), dataOfRecord(record)),
     revision: 0,
     run: '',
     attempts: 0,
@@ -77,10 +84,13 @@ export async function addDueRuns(store: Store, runs: readonly DueRun[]): Promise
 }
 
 /** Returns why it cannot be added now. */
-function addRun(transaction: Transaction, { record, isCurrent, successorAt }: DueRun): string | null {
+function addRun(
+  transaction: Transaction,
+  { record, isRepeating, isCurrent, successorAt }: DueRun,
+): string | null {
   const { headers = [] } = record
   const wanted = headerText(headers, SCHEDULE_HEADERS.id)!
-  const isShort = wanted.length <= TRACKED_LIMITS.idLength
+  const isShort = mayBeId(wanted)
   const known = isShort ? transaction.status(wanted) : undefined
   const refusal = capacityCheck(transaction)(1)
   if (refusal !== null) return refusal.error!.message
@@ -99,7 +109,11 @@ function addRun(transaction: Transaction, { record, isCurrent, successorAt }: Du
     record,
     transaction.now,
   )
-  carryOut(transaction, { ...status, runId }, { type: 'add', dueAt: undefined })
+  carryOut(
+    transaction,
+    { ...status, runId, isRun: isRepeating || undefined },
+    { type: 'add', dueAt: undefined },
+  )
   // A client may replace the job until this is appended, and its record must then stay the last with that key.
   const successor = (): OwnRecord =>
     isCurrent() ? (successorAt(position) as OwnRecord) : partRecord('logLine', '', null)

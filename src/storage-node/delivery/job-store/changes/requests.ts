@@ -63,13 +63,6 @@ export function mayJoin({ body, staged, markerVerdicts = NO_VERDICTS }: ChangeRe
   )
 }
 
-export function mayTouchFailed({ changes }: ChangesBody): boolean {
-  return changes.some(
-    ({ move, moveAll, remove, removeAll, cancel }) =>
-      (move ?? moveAll ?? remove ?? removeAll ?? cancel) !== undefined,
-  )
-}
-
 /** The caller sees to the follow-ups and the dead letters in its result. */
 export async function applyRequest(
   transaction: OpenTransaction,

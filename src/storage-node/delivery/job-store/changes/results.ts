@@ -1,6 +1,7 @@
 // A large result has a record of its own. The status and the event of its job name that, so it is written once.
 
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
+import { partsIdOf } from '../../../queues/tracked/names.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import type { Step } from '../../../queues/tracked/step.ts'
 import { rowNameOf, rowRecord } from '../../schedule/tracked-keys.ts'
@@ -25,7 +26,7 @@ export function withResultApart(transaction: Transaction, step: Step): Stored {
   const result = status.result!
   const placing = { list: 'notes', sortKey: transaction.now + EVENTS_MS } as const
   const resultAt = isKept
-    ? transaction.addPart('result', status.id, { key: null, value: Buffer.from(result) })
+    ? transaction.addPart('result', partsIdOf(status), { key: null, value: Buffer.from(result) })
     : transaction.add(
         rowRecord(rowNameOf('eventResult', status.turn), result, placing),
         '',
@@ -37,8 +38,8 @@ export function withResultApart(transaction: Transaction, step: Step): Stored {
   }
 }
 
-export function dropResult(transaction: Transaction, { id, resultAt }: Status): void {
-  if (resultAt !== undefined) transaction.deletePart('result', id)
+export function dropResult(transaction: Transaction, status: Status): void {
+  if (status.resultAt !== undefined) transaction.deletePart('result', partsIdOf(status))
 }
 
 /** Undefined: its job has been removed or retried, and compaction has taken the record. */

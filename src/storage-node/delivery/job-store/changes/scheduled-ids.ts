@@ -6,6 +6,7 @@ import type { Row } from '../../../queues/table/status-table.ts'
 import { isScheduled, type Status } from '../../../queues/tracked/status.ts'
 import { reservationOf } from '../../schedule/id-holders.ts'
 import { unlessNotReady } from '../../schedule/not-ready.ts'
+import { hasNamesakes, successorOf } from '../find-job.ts'
 import type { Store } from '../store.ts'
 import { remove } from './changes.ts'
 import { freeId } from './reservations.ts'
@@ -25,10 +26,13 @@ export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): 
     return isOlder(row) && row.list === 'delayed'
   }
   const isReserved = (id: string): boolean => isOlder(store.rowOf('note', reservationOf(id)))
-  const held = [...ids].filter(id => isDelayed(id) || isReserved(id))
+  const held = [...ids].filter(id => isDelayed(id) || isReserved(id) || hasNamesakes(store, id))
   if (held.length === 0) return null
   const writing = store.committed(() =>
     store.writeEach(held, (transaction, id) => {
+      const next = successorOf(transaction, transaction.status(id))
+      if (next !== undefined && next.dataAt >= 0 && next.dataAt < offset)
+        remove(transaction, next, { id: next.id }, { by: 'command' })
       const status = isDelayed(id) ? transaction.status(id) : undefined
       if (status !== undefined && isOfSenders(status)) remove(transaction, status, { id }, { by: 'command' })
       if (isReserved(id)) freeId(transaction, id)
@@ -44,9 +48,10 @@ export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): 
 export function reschedule(store: Store, id: string, dueAt: number, version: number): Promise<MoveResult> {
   const moving = store.committed(() =>
     store.write((transaction): MoveResult => {
-      const status = transaction.status(id)
+      const holder = transaction.status(id)
+      const status = successorOf(transaction, holder) ?? holder
       if (status === undefined || !isOfSenders(status)) return 'missing'
-      if (version >= 0 && store.rowOf('status', id)!.offset >= version) return 'changed'
+      if (version >= 0 && store.rowOf('status', status.id)!.offset >= version) return 'changed'
       carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, { deliverAt: dueAt }) })
       return 'moved'
     }),

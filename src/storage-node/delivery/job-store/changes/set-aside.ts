@@ -1,69 +1,93 @@
-// A new job may take the id of a dead one. If no dead letter can bring the dead job back, its status moves to another id.
+// How an id passes from one job to another. No job is erased for that but a completed one, or one that its sender replaces.
 
+import { assert } from '../../../../shared/base/assert.ts'
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
-import { countLinks } from '../../../queues/table/link-rows.ts'
-import { isDirect, type Position } from '../../../queues/tracked/attempt.ts'
-import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
-import { type Finished, idBeside, isFinished, type Status } from '../../../queues/tracked/status.ts'
+import type { Position } from '../../../queues/tracked/attempt.ts'
+import { givenIdOf, runIdOfJob, withId } from '../../../queues/tracked/names.ts'
+import { idBeside, isFinished, type Status } from '../../../queues/tracked/status.ts'
+import { reservationOf } from '../../schedule/id-holders.ts'
+import { takesIdUntilDone } from '../../schedule/run-id.ts'
+import { successorOf } from '../find-job.ts'
+import { asideIdOf } from '../job-id.ts'
 import type { Transaction } from '../transaction.ts'
-import { carryOut, forget, refusal, strandLetter, unknownJob } from './steps.ts'
+import { carryOut, refusal } from './steps.ts'
 
 /** Leaves room for a position and a turn within the longest id. */
 const ID_LENGTH_KEPT = TRACKED_LIMITS.idLength - 50
 
+/** Returns an id for a job that has come as a record, and cannot have its own. */
 export function idAside(id: string, position: Position): string {
   return idBeside(id.slice(0, ID_LENGTH_KEPT).toWellFormed(), position)
 }
 
-/** The second is for a job whose predecessor with the same id still waits for its dead letter too. */
-export function idsForLetter({ id, position, turn }: Status): [string, string] {
-  const aside = idAside(id, position!)
-  return [aside, `${aside}.${turn}`]
+/** Frees the id of a job for a new one. `runId`: of that, if it may be the same job again. */
+export function replace(transaction: Transaction, known: Status, runId?: string): void {
+  // On a topic its dead letter stands for it.
+  if (known.list === 'failed' && transaction.store.rules.isDirect && runIdOfJob(known) !== runId)
+    return setAside(transaction, known)
+  dropSuccessorOf(transaction, known)
+  carryOut(transaction, known, { type: 'remove', isSilent: true, as: 'lost' })
 }
 
-/** Frees the id of a job for a new one. A dead child need not stay, since its parent's link can add it again. */
-export function replace(transaction: Transaction, known: Status): void {
-  const keepsFlow =
-    known.list === 'failed' &&
-    known.children !== undefined &&
-    known.parent === undefined &&
-    isDirect(known.position)
-  const isAside = (keepsFlow || known.isLetterDue) && setAside(transaction, known as Finished, keepsFlow)
-  if (!isAside) strandLetter(transaction, known)
-  const rest = isAside && keepsFlow ? { ...known, children: undefined } : known
-  carryOut(transaction, rest, { type: 'remove', isSilent: true, as: 'lost' })
+export function dropSuccessorOf(transaction: Transaction, job: Status): void {
+  const next = successorOf(transaction, job)
+  if (next !== undefined) carryOut(transaction, next, { type: 'remove', isSilent: true, as: 'lost' })
 }
 
-function setAside(transaction: Transaction, status: Finished, keepsFlow: boolean): boolean {
-  const [first, other] = idsForLetter(status)
-  const copy = copyOf(transaction, status, transaction.status(first) === undefined ? first : other)
-  if (copy !== null) transaction.put({ ...copy, formerId: status.id, keepsFlow: keepsFlow || undefined })
-  return copy !== null
+/** Returns a job that has no row yet as it is when it is set aside. */
+export function asAside<Job extends Status>(transaction: Transaction, job: Job): Job {
+  let runId = runIdOfJob(job)
+  // Older releases have given some jobs with one id the same run id.
+  while (transaction.status(asideIdOf(runId)) !== undefined)
+    runId = `${runIdOfJob(job)}.${transaction.count('lastTurn').toString(36)}`
+  return withId(runId === runIdOfJob(job) ? job : { ...job, runId }, asideIdOf(runId))
 }
 
-/** Null: the job's data was deleted. */
-function copyOf(transaction: Transaction, status: Finished, id: string): Finished | null {
-  const data = transaction.record(status.dataAt)
-  if (data === null) return null
-  const dataAt = transaction.addPart('data', id, data)
-  return { ...status, id, runId: runIdOfJob(status), dataAt, log: undefined }
+export function setAside(transaction: Transaction, job: Status): void {
+  assert(isFinished(job), 'only a finished job loses its id')
+  transaction.put(moved(transaction, job, asAside(transaction, job)))
 }
 
-/** Gives a flow that was set aside its id again, by which its links and its handler know it. The caller stores the result. */
-export function takeBack(transaction: Transaction, aside: Finished): Status | ChangeResult {
-  const id = aside.formerId!
+/** Empties the row of a job. The caller stores the result. */
+function moved(transaction: Transaction, before: Status, after: Status): Status {
+  transaction.delete(before.id)
+  transaction.effects.add('move', { from: before.id, to: after.id })
+  return after
+}
+
+/** To be called when a job with a successor has ended, or is gone. It stays to be found by its run id. */
+export function handOver(transaction: Transaction, before: Status): void {
+  const next = successorOf(transaction, before)
+  if (next === undefined) return
+  const finished = transaction.status(before.id)
+  if (finished !== undefined) setAside(transaction, finished)
+  // A worker that repeats the end of the last attempt finds this job, and must get the same verdict.
+  const job = { ...withId(next, before.id), ended: finished?.ended }
+  carryOut(transaction, moved(transaction, next, job), { type: 'succeed' })
+}
+
+/**
+ * Returns a finished job that is to run again, with its id if no unfinished job has that. Else it runs beside that one, unless that one
+ * has reserved it. The caller stores the result.
+ */
+export function takeBack(transaction: Transaction, job: Status): Status | ChangeResult {
+  if (job.formerId === undefined || !isFinished(job)) return job
+  const id = givenIdOf(job)
+  // A record may have brought an id that is too long for a row.
+  if (id.length > TRACKED_LIMITS.idLength) return job
   const holder = transaction.status(id)
-  if (holder !== undefined && !isFinished(holder))
-    return refusal(
-      'JOB_ID_TAKEN',
-      `another job has taken the id ${JSON.stringify(id)}. Retry this one when that one is finished, or remove it`,
-    )
-  if (!aside.keepsFlow || transaction.record(aside.dataAt) === null) return unknownJob(id)
-  if (holder !== undefined) replace(transaction, holder)
-  const copy = copyOf(transaction, aside, id)!
-  forget(transaction, { ...aside, keepsFlow: undefined })
-  // Its children have gone on, and their reports have found no parent to count them.
-  const children = { ...aside.children!, ...countLinks(transaction.store.table, aside.children!.number) }
-  return { ...copy, children, formerId: undefined, keepsFlow: undefined }
+  if (holder === undefined || isFinished(holder)) {
+    if (holder !== undefined) setAside(transaction, holder)
+    return moved(transaction, job, withId(job, id))
+  }
+  if (!isUntilDone(holder) && transaction.note(reservationOf(id)) === undefined) return job
+  return refusal(
+    'JOB_ID_TAKEN',
+    `a unique job has taken the id ${JSON.stringify(id)}. Retry this one when that one is finished, or remove it`,
+  )
+}
+
+function isUntilDone({ isUntilDone, runId = '' }: Status): boolean {
+  return isUntilDone ?? takesIdUntilDone(runId, undefined)
 }

@@ -17,11 +17,11 @@ import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/tr
 import { isDirect } from '../../../queues/tracked/attempt.ts'
 import type { Deletion } from '../../../queues/tracked/life.ts'
 import { advance, type Command } from '../../../queues/tracked/life.ts'
+import { partsIdOf } from '../../../queues/tracked/names.ts'
 import {
   type Finished,
   hasDeadLetter,
   isFinished,
-  isInFlow,
   isInQueue,
   type Status,
   stateOf,
@@ -30,10 +30,12 @@ import type { Step } from '../../../queues/tracked/step.ts'
 import { idHash } from '../../schedule/id-hash.ts'
 import type { DirectEnd } from '../effects.ts'
 import type { Transaction } from '../transaction.ts'
+import { noteSettled } from '../version.ts'
 import { keepDroppedLock } from './dropped-locks.ts'
 import { giveOrder } from './flow-rows.ts'
 import { reserve } from './reservations.ts'
 import { dropResult, withResultApart } from './results.ts'
+import { handOver } from './set-aside.ts'
 import { reportDeletion, reportState } from './tell-parent.ts'
 
 export function refusal(code: string, message: string): ChangeResult {
@@ -115,7 +117,7 @@ export function notDirectError({ store }: Transaction, what: string): ChangeResu
 export function carryOut(transaction: Transaction, before: Status, command: Command): Status {
   const step = advance(before, command, transaction.nextMoment())
   const { status, events } = withResultApart(transaction, step)
-  for (const event of events) transaction.emit(event)
+  for (const event of events) transaction.emit(event, status)
   tellQueue(transaction, step)
   // A record that was sent without a status has no run by which it would be known as outdated. If this is undone, its status counts.
   if (command.type === 'remove' && isInQueue(before) && before.run === before.origin)
@@ -135,7 +137,11 @@ export function carryOut(transaction: Transaction, before: Status, command: Comm
     )
   else if (isFinished(status)) {
     if (status.note !== undefined) dropNoteOf(transaction, status)
-    transaction.put(status.note === undefined ? status : { ...status, note: undefined })
+    transaction.put(
+      (status.note ?? status.successor) === undefined
+        ? status
+        : { ...status, note: undefined, successor: undefined },
+    )
     if (step.keep !== undefined) transaction.effects.add('trim', { ...step.keep, list: status.list })
     if (command.type === 'end' && command.keep !== undefined) {
       const { counters, now } = transaction
@@ -144,6 +150,7 @@ export function carryOut(transaction: Transaction, before: Status, command: Comm
     }
   } else if (status.run === before.run) transaction.put(status)
   else transaction.put(reserve(transaction, status))
+  if (status.successor !== undefined && (!step.isKept || isFinished(status))) handOver(transaction, status)
   return status
 }
 
@@ -191,16 +198,9 @@ function letterOf({ id, formerId = id, position, finishedAt }: Finished): LeftLe
   return { id: formerId, ...position!, failedAt: finishedAt }
 }
 
-/** For a status that goes although nobody has removed its job. The dead letter of a flow would stay in the alert, and no redrive could run it. */
-export function strandLetter(transaction: Transaction, status: Status): void {
-  if (status.list === 'failed' && isInFlow(status) && isDirect(status.position))
-    transaction.effects.add('strandedLetter', letterOf(status))
-}
-
-/** Notes that the dead letter of a job is to go, if it has one, since a user retries or removes the job. */
+/** Notes that the dead letter of a job on a topic is to go, if it has one, since a user retries or removes the job. */
 export function leaveLetter(transaction: Transaction, status: Status): void {
-  if (status.list !== 'failed' || !hasDeadLetter(status) || transaction.store.rules.letterTopic === null)
-    return
+  if (status.list !== 'failed' || !hasDeadLetter(status) || !transaction.store.countsByLetters) return
   const left = letterOf(status)
   transaction.effects.add('leftLetter', left)
   // The response is stored, for a repeat of its request.
@@ -210,24 +210,23 @@ export function leaveLetter(transaction: Transaction, status: Status): void {
 /** Deletes all records of a job. */
 export function forget(transaction: Transaction, status: Status, why: Deletion = 'lost'): void {
   transaction.delete(status.id)
-  // One that stays only for its dead letter has left its flow already.
-  const hasFlow = status.formerId === undefined || status.keepsFlow
-  if (hasFlow && status.parent !== undefined) reportDeletion(transaction, status, why)
-  if (hasFlow && status.children !== undefined) giveOrder(transaction, status, 'release')
-  transaction.deletePart('data', status.id)
+  noteSettled(transaction, status)
+  if (status.parent !== undefined) reportDeletion(transaction, status, why)
+  if (status.children !== undefined) giveOrder(transaction, status, 'release')
+  transaction.deletePart('data', partsIdOf(status))
   dropResult(transaction, status)
   dropLogLines(transaction, status, status.log?.end ?? 0)
   if (status.note !== undefined && dropNoteOf(transaction, status) && !isFinished(status))
     dropSuccessor(transaction, status.note)
 }
 
-export function logLineName(id: string, number: number): string {
-  return `${number} ${id}`
+export function logLineName(status: Status, number: number): string {
+  return `${number} ${partsIdOf(status)}`
 }
 
-export function dropLogLines(transaction: Transaction, { id, log }: Status, before: number): void {
-  for (let number = log?.first ?? 0; number < before; number++)
-    transaction.deletePart('logLine', logLineName(id, number))
+export function dropLogLines(transaction: Transaction, status: Status, before: number): void {
+  for (let number = status.log?.first ?? 0; number < before; number++)
+    transaction.deletePart('logLine', logLineName(status, number))
 }
 
 function dropNoteOf(transaction: Transaction, { id, note: name }: Status): boolean {

@@ -3,6 +3,7 @@
 import { tooLargeFor } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { Parent } from '../../../queues/tracked/family.ts'
 import type { Deletion } from '../../../queues/tracked/life.ts'
+import { givenIdOf } from '../../../queues/tracked/names.ts'
 import type { Status } from '../../../queues/tracked/status.ts'
 import { isFinished } from '../../../queues/tracked/status.ts'
 import type { Transaction } from '../transaction.ts'
@@ -20,8 +21,8 @@ export function reportState(
   result: string | undefined,
   isRedriven = false,
 ): void {
-  const { id, list, parent, failures } = status
-  const own = { id, parent: parent! }
+  const { list, parent, failures } = status
+  const own = { id: givenIdOf(status), parent: parent! }
   if (list === 'completed') return report(transaction, { ...own, outcome: list, result })
   if (list !== 'failed') return report(transaction, { ...own, outcome: 'open', isRedriven })
   return report(transaction, { ...own, outcome: list, reason: failures?.at(-1)?.reason })
@@ -29,9 +30,9 @@ export function reportState(
 
 export function reportDeletion(transaction: Transaction, status: Status, why: Deletion): void {
   if (!isAwaited(status)) return
-  const { id, list, parent, failures } = status
+  const { list, parent, failures } = status
   report(transaction, {
-    id,
+    id: givenIdOf(status),
     parent: parent!,
     outcome: why === 'lost' ? 'lost' : 'removed',
     reason: list === 'failed' ? failures?.at(-1)?.reason : 'it was removed',

@@ -6,7 +6,7 @@ import type { KeyCounts } from '../../../../shared/protocol/rest/queue-view-sche
 import type { KeyLanes, Lane } from '../../../queues/keys/key-lanes.ts'
 import { isHeld } from '../../../queues/keys/lane.ts'
 import type { Row, StatusTable } from '../../../queues/table/status-table.ts'
-import { isOlder, sequenceOf } from '../../../queues/table/turn.ts'
+import { isOlder, MARKS, sequenceOf } from '../../../queues/table/turn.ts'
 import type { Store } from '../store.ts'
 
 /** The oldest job is looked for in so many keys, and in each among so many priorities, the least urgent first. */
@@ -27,6 +27,7 @@ export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCou
   const { table } = store
   const { now } = store.schedule
   const { waiting, unblocked, held, behindBarrier } = lanes.sums
+  const heldByDead = store.rules.deadHoldsKey ? table.countMarked('failed', MARKS.holdsKey) : 0
   let busy: Lane | undefined
   let paused: Lane | undefined
   let heldKeys = 0
@@ -56,6 +57,7 @@ export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCou
     oldestBlockedMs,
     oldestHeldMs: Math.max(pausedMs, Math.round(now - heldSince)),
     stuckMs: Math.round(now - movedAt),
+    ...(heldByDead > 0 && { heldByDead }),
     ...(behindBarrier > 0 && { behindTopic: behindBarrier }),
   }
 }

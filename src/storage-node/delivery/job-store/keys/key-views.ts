@@ -7,7 +7,9 @@ import { lastSetbackOf } from '../../../../shared/protocol/rest/tracked-as-found
 import { Lane } from '../../../queues/keys/key-lanes.ts'
 import { endOf, jobsMaxOf, type KeyRules, NO_KEY, stopOf } from '../../../queues/keys/lane.ts'
 import { REASON_LENGTH_MAX } from '../../../queues/share-partition.ts'
-import type { Row } from '../../../queues/table/status-table.ts'
+import type { Row, RowTest } from '../../../queues/table/status-table.ts'
+import { hasMark, MARKS } from '../../../queues/table/turn.ts'
+import { givenIdOf, runIdOfJob } from '../../../queues/tracked/names.ts'
 import { isCancelled } from '../../../queues/tracked/status.ts'
 import type { Store } from '../store.ts'
 import { ageOf, hasOlderJob } from './key-ages.ts'
@@ -44,6 +46,7 @@ function ordersOf(
     oldest: { has: lane => lane.waiting > 0, goesFirst: hasOlderJob },
     failures: { has: lane => failuresOf(lane) > 0, goesFirst: (a, b) => failuresOf(a) > failuresOf(b) },
     full: { has: lane => isFull(rules, lane), goesFirst: isLarger },
+    dead: { has: lane => lane.stop === 'dead', goesFirst: isLarger },
     settings: { has: lane => lane.own !== null || lane.heldUntil > now, goesFirst: isLarger },
   }
 }
@@ -124,6 +127,7 @@ async function viewOf(store: Store, state: KeyState, given?: NamedKey['key']): P
     (await store.valueAt<StoredSettings>(store.rowOf('keySettings', sample.lane.keyHash))) ?? {}
   // Where no job of the key is dead or in a backoff, its next one may be a retry.
   const failed = await statusIn(store, lastFailureAt < 0 ? sample.at : lastFailureAt)
+  const holder = figures.limitedBy === 'dead' ? await store.statusAt(holderOf(store, sample.lane)) : undefined
   const last = failed === undefined || isCancelled(failed) ? undefined : lastSetbackOf(failed)
   return {
     key: given ?? (await nameOfKey(store, sample)),
@@ -134,6 +138,13 @@ async function viewOf(store: Store, state: KeyState, given?: NamedKey['key']): P
     ...(last && {
       lastFailure: { at: last.at, reason: withoutStack(last.reason).slice(0, REASON_LENGTH_MAX) },
     }),
+    ...(holder && { heldBy: { id: givenIdOf(holder), runId: runIdOfJob(holder) } }),
     settings,
   }
+}
+
+function holderOf({ table }: Store, lane: Lane): Row | undefined {
+  const isHolder: RowTest = (keyHash, _, turn) => keyHash === lane.keyHash && hasMark(turn, MARKS.holdsKey)
+  const [high, low] = table.idsIn('failed', isHolder, 1)
+  return high === undefined ? undefined : table.get([high, low!])
 }

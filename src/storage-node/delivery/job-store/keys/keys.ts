@@ -82,6 +82,7 @@ function areSame(a: KeyRules, b: KeyRules): boolean {
     a === b ||
     (a.isFair === b.isFair &&
       a.isOrdered === b.isOrdered &&
+      a.deadHoldsKey === b.deadHoldsKey &&
       a.runningPerKey === b.runningPerKey &&
       a.jobsPerKey === b.jobsPerKey &&
       a.ratePerKey?.intervalUs === b.ratePerKey?.intervalUs)

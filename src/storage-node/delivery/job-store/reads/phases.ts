@@ -1,3 +1,4 @@
+import { lowerBound } from '../../../../shared/base/lower-bound.ts'
 import type { RequestIn, ResponseIn } from '../../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { ListedStatus } from '../../../../shared/protocol/peers/tracked-messages.ts'
@@ -9,6 +10,7 @@ import { hasMark, isLetterDue, MARKS, marksOf, sequenceOf } from '../../../queue
 import { isJobList, type JobList, originOf, type Status } from '../../../queues/tracked/status.ts'
 import { shownRecord } from '../../shares/shown-record.ts'
 import { jobIn } from '../changes/steps.ts'
+import { jobOfRun, namesakesOf } from '../find-job.ts'
 import { ageOf, keyCountsOf, oldestAmong, oldestAvailableMsOf } from '../keys/key-ages.ts'
 import type { Store } from '../store.ts'
 import { LISTED_BYTES, viewWithResult } from './views.ts'
@@ -41,10 +43,9 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
   const counts = {
     ...(cancelled > 0 && { cancelled }),
     retrying: table.count('retrying'),
-    dead:
-      rules.letterTopic === null
-        ? table.count('failed') - table.countMarked('failed', MARKS.letterDue)
-        : table.countMarked('failed', MARKS.noDeadLetter),
+    dead: !store.countsByLetters
+      ? table.count('failed') - table.countMarked('failed', MARKS.letterDue)
+      : table.countMarked('failed', MARKS.noDeadLetter),
     nextRuns: {
       scheduled: nextRuns('delayed') - retryingNextRuns,
       retrying: retryingNextRuns,
@@ -96,7 +97,7 @@ async function pageOfStatuses(store: Store, { which, valueBytes }: Asked): Promi
     listed.expiredLetters = countExpiredLetters(store.table, which.lettersSince)
   let bytes = 0
   let rows = 0
-  for (const { row, cursor } of 'phase' in which ? rowsIn(store, which) : rowsWith(store, which)) {
+  for (const { row, cursor } of 'phase' in which ? rowsIn(store, which) : await rowsWith(store, which)) {
     const status = await store.statusAt(row && store.table.get(row.id))
     if (status !== undefined && (!('phase' in which) || status.list === row!.list)) {
       const job = await listedOf(store, status, valueBytes, cursor)
@@ -126,7 +127,7 @@ export async function listedOf(
     record: await recordOf(store, status, valueBytes),
     cursor,
     sequence: Math.abs(turn),
-    ...(isLetterDue && { isDying: true }),
+    ...(isLetterDue && !store.rules.isDirect && { isDying: true }),
     ...(children && { childQueues: [...children.queues] }),
     ...(origin && { origin: { ...origin, ...(dueAt !== undefined && { dueAt }) } }),
   }
@@ -146,22 +147,44 @@ function countExpiredLetters(table: StatusTable, lettersSince: number): number {
 type Candidate = { readonly row: Row | undefined; readonly cursor: string }
 
 /** A cursor is the number of ids that were looked at. */
-function* rowsWith(store: Store, which: Exclude<Asked['which'], { phase: unknown }>): Generator<Candidate> {
-  if ('ids' in which)
-    for (const [i, id] of which.ids.entries()) yield { row: store.rowOf('status', id), cursor: `${i + 1}` }
-  else {
-    const row = store.table.withHighHalf(which.directOffset)
-    yield { row: row && isJobList(row.list) ? row : undefined, cursor: '1' }
-  }
+async function rowsWith(
+  store: Store,
+  which: Exclude<Asked['which'], { phase: unknown }>,
+): Promise<Candidate[]> {
+  if ('directOffset' in which) return [{ row: rowAt(store.table, which.directOffset), cursor: '1' }]
+  const ids = await idsOf(store, which)
+  return ids.map((id, i) => ({ row: store.rowOf('status', id), cursor: `${i + 1}` }))
+}
+
+async function idsOf(
+  store: Store,
+  which: Exclude<Asked['which'], { phase: unknown } | { directOffset: unknown }>,
+): Promise<string[]> {
+  if ('ids' in which) return which.ids
+  if ('sentAs' in which) return [which.sentAs, ...(await namesakesOf(store, which.sentAs, which.max - 1))]
+  const job = await store.read(reader => jobOfRun(reader, which.runId))
+  return job === undefined ? [] : [job.id]
+}
+
+/** The offset of a job that has begun is the hash of its row, and that of a dead one its sequence number. */
+function rowAt(table: StatusTable, offset: number): Row | undefined {
+  const row = table.withHighHalf(offset)
+  if (row !== undefined && isJobList(row.list)) return row
+  const at = (rank: number): Row | undefined => table.slice('failed', rank, rank + 1)[0]
+  // Jobs die in the order of their numbers, unless a clock was set back or they were migrated.
+  const likely = at(lowerBound(table.count('failed'), rank => sequenceOf(at(rank)!.turn) < offset))
+  if (likely !== undefined && sequenceOf(likely.turn) === offset) return likely
+  const [high, low] = table.idsIn('failed', (_keyHash, _failedAt, turn) => sequenceOf(turn) === offset, 1)
+  return high === undefined ? undefined : table.get([high, low!])
 }
 
 /** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
 function* rowsIn(store: Store, which: Extract<Asked['which'], { phase: unknown }>): Generator<Candidate> {
   const { phase, after, limit, lettersSince, keyHash } = which
   const [first = 0, sortKey, sequence] = after?.split(' ').map(Number) ?? []
-  const isReversed = phase === 'completed' || phase === 'dead'
+  const isReversed = (phase === 'completed' || phase === 'dead') && which.fromSequence === undefined
   // The dead-letter queue lists the others.
-  const marks = phase === 'dead' && store.rules.letterTopic !== null ? MARKS.noDeadLetter : 0
+  const marks = phase === 'dead' && store.countsByLetters ? MARKS.noDeadLetter : 0
   const hasOnlyLetters =
     marks > 0 &&
     store.table.countMarked('failed', marks) + store.table.countMarked('failed', MARKS.letterDue) === 0
@@ -172,6 +195,7 @@ function* rowsIn(store: Store, which: Extract<Asked['which'], { phase: unknown }
   const isListed = (row: Row): boolean => {
     // A row without a hash may be of release 0.6, and have the key.
     if (keyHash !== undefined && row.keyHash !== keyHash && row.keyHash !== 0) return false
+    if (sequenceOf(row.turn) < (which.fromSequence ?? Number.NEGATIVE_INFINITY)) return false
     // The topic lists the other running jobs.
     if (phase === 'running') return hasMark(row.turn, MARKS.direct)
     if (row.list === 'ready' || row.list === 'prioritized')

@@ -14,11 +14,12 @@ import type {
 import type { List, Row, StatusTable } from '../../../queues/table/status-table.ts'
 import type { ChildName } from '../../../queues/tracked/family.ts'
 import { droppedNotice, shownLineCount } from '../../../queues/tracked/job-log.ts'
-import { runIdOfJob } from '../../../queues/tracked/run-id.ts'
+import { runIdOfJob } from '../../../queues/tracked/names.ts'
 import { isCancelled, listsOf, type State, type Status, stateOf } from '../../../queues/tracked/status.ts'
 import { minutesOf } from '../changes/minute-counts.ts'
 import { resultIn } from '../changes/results.ts'
 import { jobIn } from '../changes/steps.ts'
+import { jobOf, jobOfRun } from '../find-job.ts'
 import type { Store } from '../store.ts'
 import type { StoredEvents, StoredNote } from '../transaction.ts'
 
@@ -40,7 +41,7 @@ export function viewOf(status: Status, lock: number | null = null): JobStatus {
     state: state === WAITING_CHILDREN ? 'delayed' : state,
     priority: status.skippedPriority ?? priority,
     addedAt,
-    dueAt: status.dueAt ?? null,
+    dueAt: (status.isSuccessor ? status.firstDueAt : status.dueAt) ?? null,
     startedAt: status.startedAt ?? null,
     finishedAt: status.finishedAt ?? null,
     attempts,
@@ -56,6 +57,7 @@ export function viewOf(status: Status, lock: number | null = null): JobStatus {
     logLines: shownLineCount(log),
     fields: status.fields ?? {},
   }
+  if (status.formerId !== undefined) view.givenId = status.formerId
   if (status.resultError !== undefined) view.resultError = status.resultError
   if (status.postponed !== undefined) view.postponed = status.postponed
   if (isCancelled(status)) view.isCancelled = true
@@ -79,6 +81,7 @@ export function childNameOf({ queue, id, bullmqQueue }: ChildName): {
 export async function viewWithResult(store: Store, status: Status): Promise<JobStatus> {
   const view = viewOf(status)
   view.runId = runIdOfJob(status)
+  if (status.holdsKey && store.rules.deadHoldsKey) view.holdsKey = true
   const { lanes } = store.keys
   lanes?.wake()
   const row = lanes && store.rowOf('status', status.id)
@@ -137,7 +140,7 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
   const counts = await countsOf(store)
   const rows = body.page
     ? pageOf(table, listsOf(body.page.state), body.page)
-    : (body.ids ?? []).map(id => store.rowOf('status', id))
+    : [...(body.ids ?? []).map(id => store.rowOf('status', id)), ...(body.runIds ?? [])]
   const answer: ReadAnswer = {
     counts,
     lastId,
@@ -154,7 +157,9 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
   let bytes = 0
   for (const row of rows) {
     // Compaction may remove a record that has been replaced during this read.
-    const status = await store.statusAt(row && table.get(row.id))
+    const status = await (typeof row === 'string'
+      ? store.read(reader => jobOfRun(reader, row))
+      : store.statusAt(row && table.get(row.id)))
     const view = status && {
       ...(await viewWithResult(store, status)),
       ...(body.withData && { data: await dataOf(store, status) }),
@@ -164,7 +169,7 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
     if (bytes >= LISTED_BYTES) break
   }
   if (body.log !== undefined)
-    answer.log = await logOf(store, await store.statusAt(store.rowOf('status', body.log.id)))
+    answer.log = await logOf(store, await store.read(reader => jobOf(reader, body.log!)))
   const noteRows = body.sortedNotes
     ? pageOf(table, ['sortedNotes'], body.sortedNotes)
     : body.notes?.map(name => store.rowOf('note', name))

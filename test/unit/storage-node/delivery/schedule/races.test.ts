@@ -161,6 +161,7 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     capacity: () => 0,
     followUp() {},
     dropLetters: none,
+    oldLetters: none,
     freeCapacity: none,
     freeableRows: none,
     times: new TimesByQueue(),

@@ -64,7 +64,9 @@ export class Scenario {
         isDirect: kind.includes('direct'),
         isOrdered,
         runningPerKey: Number(isOrdered),
+        deadHoldsKey: isOrdered,
         deliveriesMax: Number(attempts),
+        stallsMax: Number(attempts),
         backoff: { mode: backoff === '0' ? 'off' : 'fixed', firstMs: Number(backoff), maxMs: HOUR_MS },
         letterTopic: 'dlq',
       }

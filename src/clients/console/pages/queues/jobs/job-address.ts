@@ -6,15 +6,16 @@ import type { Route } from '../../../state/route.ts'
 
 const POSITION = /^(\d{1,7}):(\d{1,15})$/
 
-/** `job`: an id, or a position such as `0:250`. `by`: it is an id, whatever it looks like. `letter`: where the search for its dead letter begins. */
+/** `job`: an id, or a position such as `0:250`. `by`: it is an id or a run id, whatever it looks like. `letter`: where the search for its dead letter begins. */
 export type JobAddress = {
   readonly job: string
-  readonly by: 'id' | null
+  readonly by: 'id' | 'run' | null
   readonly letter?: string | undefined
 }
 
 /** Plain jobs may share an id, so their position names them. A tracked job gets another position with each retry. */
-export function addressOf({ id, status, partition, offset, before }: FoundJob): JobAddress {
+export function addressOf({ id, runId, status, partition, offset, before }: FoundJob): JobAddress {
+  if (runId !== undefined && (partition ?? -1) < 0) return { job: runId, by: 'run' }
   const isByPosition = offset !== null && (status === undefined || id === null)
   if (isByPosition) return { job: `${partition}:${offset}`, by: null, letter: before }
   const job = status?.id ?? id ?? ''
@@ -22,13 +23,14 @@ export function addressOf({ id, status, partition, offset, before }: FoundJob): 
 }
 
 export function whichOf({ job, by, letter }: JobAddress): WhichJob {
+  if (by === 'run') return { runId: job }
   const [, partition, offset] = (by === null && POSITION.exec(job)) || []
   if (offset === undefined) return { id: job }
   return { partition: Number(partition), offset: Number(offset), ...(letter && { before: letter }) }
 }
 
 export function addressIn({ job, by, letter }: Route['query']): JobAddress | null {
-  return job === undefined ? null : { job, by: by === 'id' ? by : null, letter }
+  return job === undefined ? null : { job, by: by === 'id' || by === 'run' ? by : null, letter }
 }
 
 export function keyOf(found: FoundJob): string {
@@ -38,6 +40,7 @@ export function keyOf(found: FoundJob): string {
 
 export function commandOf(verb: string, queue: string, found: FoundJob): string {
   const { job, by } = addressOf(found)
+  if (by === 'run') return commandLine(`job ${verb}`, [queue], { '--run': job })
   return commandLine(`job ${verb}`, [queue, job], { '--id': by !== null })
 }
 

@@ -161,6 +161,7 @@ const OF_KEY = {
   rate: 'its key is at its rate limit',
   running: 'its key runs as many jobs as it may',
   backoff: 'an earlier job of its key waits for a retry',
+  dead: 'a dead job holds its key',
 }
 
 function whyBlocked({ status }: FoundJob): string {

@@ -35,7 +35,8 @@ export function JobPage({ queue, rights, address }: Props & { readonly address: 
   const [round, setRound] = useState(0)
   // A search is too dear to be repeated. A status is not, and its job is followed by its id: a retry has another position.
   const [tracked, setTracked] = useState<JobStatus>()
-  const which = tracked === undefined ? whichOf(address) : { id: tracked.id }
+  const which =
+    tracked === undefined || address.by === 'run' ? whichOf(address) : { id: tracked.givenId ?? tracked.id }
   const { data, error } = useRead(
     queueRequest(routes.findJob, queue.name, which),
     tracked?.finishedAt === null ? 'pulse' : 'never',
@@ -109,7 +110,7 @@ function OneJob({
   readonly onDone: () => void
 }): VNode {
   const { status, record } = job
-  const { job: name } = addressOf(job)
+  const name = status === undefined ? addressOf(job).job : titleOf(job)
   const phase = phaseOf(job)
   const ofStatus = status &&
     rights.onQueue &&
@@ -166,6 +167,8 @@ function factsOf(
       ) : (
         phase
       ),
+    ...(status?.holdsKey && { 'Holds its key': 'until it is retried or removed' }),
+    ...(job.runId && { 'Run id': printable(job.runId) }),
     ...(status?.parent && { Parent: <JobLink job={status.parent} /> }),
     ...(name && { Name: printable(name) }),
     ...(attempts !== null && {
