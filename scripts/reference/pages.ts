@@ -1,15 +1,26 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Setting } from '../../src/shared/base/queue-settings.ts'
 import { root } from '../../test/harness/program.ts'
 import { commandsPage } from './commands-page.ts'
 import { withConfigTables } from './configs-page.ts'
 import { libraryPage } from './library-page.ts'
 import { restPage } from './rest-page.ts'
+import { withSettingTypes } from './setting-types.ts'
 
 const CONFIGS = 'docs/reference/configs.md'
 
-/** By path: a function that returns what the page should have now. */
+const read = (path: string): string => readFileSync(join(root, path), 'utf8')
+
+function typesWith(field: keyof Setting, path: string): Record<string, () => string> {
+  return { [path]: () => withSettingTypes(read(path), field) }
+}
+
+/** By path: a function that returns what the file should have now. The types come first, since pages are made of them. */
 export const PAGES: Readonly<Record<string, () => string>> = {
+  ...typesWith('about', 'src/clients/queue-library/types.ts'),
+  ...typesWith('about', 'src/testing/types.ts'),
+  ...typesWith('isForBullmq', 'src/clients/bullmq-backend/types.ts'),
   // The package has a copy of this page, so it links to no other.
   'docs/reference/dmq-queue.md': () =>
     libraryPage(
@@ -28,5 +39,5 @@ export const PAGES: Readonly<Record<string, () => string>> = {
     ),
   'docs/reference/commands.md': commandsPage,
   'docs/reference/rest.md': restPage,
-  [CONFIGS]: () => withConfigTables(readFileSync(join(root, CONFIGS), 'utf8')),
+  [CONFIGS]: () => withConfigTables(read(CONFIGS)),
 }

@@ -1,4 +1,6 @@
 import { inspect, types } from 'node:util'
+import { mapSettings } from '../shared/base/queue-settings.ts'
+import { type ValueRule as Rule, ruleOf } from '../shared/base/setting-rules.ts'
 import type {
   AclOptions,
   AdvanceOptions,
@@ -14,8 +16,6 @@ import type {
   Within,
 } from './types.ts'
 
-/** A condition for a value. `expected` says it to people. */
-type Rule = { readonly expected: string; readonly fits: (value: unknown) => boolean }
 type Shape<T> = { readonly [Key in keyof T]-?: Rule }
 
 const isText = (value: unknown): boolean => typeof value === 'string'
@@ -96,31 +96,9 @@ const SHAPES = {
       expected: "a text such as 'latest', or { group }",
       fits: value => isText(value) || isObject(value),
     },
-    where: TEXT,
-    keyBy: TEXT,
-    partitions: WHOLE,
-    attempts: WHOLE,
-    lockMs: WHOLE,
-    backoff: oneOf('off', 'fixed', 'exponential'),
-    backoffMs: WHOLE,
-    backoffMaxMs: WHOLE,
-    order: oneOf('none', 'key'),
-    rate: TEXT,
-    burst: WHOLE,
-    maxRunning: WHOLE,
-    maxRunningPerKey: WHOLE,
-    fair: FLAG,
-    ratePerKey: TEXT,
-    maxJobsPerKey: WHOLE,
+    ...mapSettings('about', ruleOf),
     track: FLAG,
     direct: FLAG,
-    historyMax: WHOLE,
-    historyMs: WHOLE,
-    deadMax: WHOLE,
-    deadMs: WHOLE,
-    deadHoldsKey: FLAG,
-    usualDead: WHOLE,
-    jobBytesMax: WHOLE,
     config: TEXTS,
   } satisfies Shape<QueueOptions>,
   record: {

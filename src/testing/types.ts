@@ -74,48 +74,67 @@ export type TopicOptions = {
   readonly config?: Readonly<Record<string, string>>
 }
 
-/** The settings of `dmq queue create`, with its defaults. */
+/** The settings of `dmq queue create`, with its defaults. But a new topic has one partition. */
 export type QueueOptions = {
   /** The topic whose events become its jobs. False: none. Default: its name. */
   readonly topic?: string | false
   /** `earliest`, `latest`, a time ago such as `7d`, a time in ISO 8601, or a consumer group. Default: `earliest`. */
   readonly from?: string | { readonly group: string }
-  /** Only the events that match become jobs, such as `type = "uploaded"`. */
-  readonly where?: string
-  /** The field of an event's value that is the key of its job. */
-  readonly keyBy?: string
-  /** Default: 1. */
-  readonly partitions?: number
-  /** The attempts of a job before it is dead. Default: 20, and 5 with `direct: false`. */
-  readonly attempts?: number
-  readonly lockMs?: number
-  readonly backoff?: 'off' | 'fixed' | 'exponential'
-  readonly backoffMs?: number
-  readonly backoffMaxMs?: number
-  readonly order?: 'none' | 'key'
-  /** Such as `100/1m`. `advance` lets its time pass. */
-  readonly rate?: string
-  readonly burst?: number
-  readonly maxRunning?: number
-  readonly maxRunningPerKey?: number
-  /** These three need `direct`. */
-  readonly fair?: boolean
-  readonly ratePerKey?: string
-  readonly maxJobsPerKey?: number
   /** True: each job gets a status, at the latest when a worker takes it. */
   readonly track?: boolean
   /** False: the jobs are records of the queue's topic, and have fewer features. */
   readonly direct?: boolean
-  readonly historyMax?: number
-  readonly historyMs?: number
-  readonly deadMax?: number
-  readonly deadMs?: number
-  readonly deadHoldsKey?: boolean
-  readonly usualDead?: number
-  /** The size of the largest job or result, up to 8 MiB. */
-  readonly jobBytesMax?: number
   /** Further configs of the share group. */
   readonly config?: Readonly<Record<string, string>>
+  // From here on, `npm run reference` writes the fields of `shared/base/queue-settings.ts`.
+  /** Only the events that match become jobs, such as type = "uploaded". Default: empty, which takes all. */
+  readonly where?: string | undefined
+  /** The field of an event's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */
+  readonly keyBy?: string | undefined
+  /** The partitions of a new topic. Default: num.partitions of the cluster, or 1 if the queue has a rate or a limit of running jobs. */
+  readonly partitions?: number | undefined
+  /** The replicas of new topics. Default: 3, or as many as the cluster has hosts. */
+  readonly replicationFactor?: number | undefined
+  /** The attempts of a job before it is dead. Default: 20, or 5 if the queue is not direct. */
+  readonly attempts?: number | undefined
+  /** The lock duration (visibility timeout): a job is redelivered if its worker is silent for this long. In milliseconds. Default: 30 s. */
+  readonly lockMs?: number | undefined
+  /** How the retry delay grows. Default: exponential. */
+  readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
+  /** The first retry delay. In milliseconds. Default: 2 s. */
+  readonly backoffMs?: number | undefined
+  /** The longest retry delay. In milliseconds. Default: 5 min, or 1 min if the queue is not direct, and no less than the first. */
+  readonly backoffMaxMs?: number | undefined
+  /** With key, the jobs of one key run one after the other. Default: none. */
+  readonly order?: 'none' | 'key' | undefined
+  /** Keys share the workers' slots, so that the backlog of one does not hold up the others. Default: off. */
+  readonly fair?: boolean | undefined
+  /** The rate limit of all workers together, such as 100/1m. Default: empty, which is no limit. */
+  readonly rate?: string | undefined
+  /** How many jobs of the rate may begin at once after a pause. Default: 0, which is as many as the rate allows in 100 ms, and at least one. */
+  readonly burst?: number | undefined
+  /** Global concurrency: the most jobs that run at a time, in all workers together. Default: 0, which is no limit. */
+  readonly maxRunning?: number | undefined
+  /** The most jobs with one key that run at a time. Default: 0, which is no limit. */
+  readonly maxRunningPerKey?: number | undefined
+  /** The rate limit of each key, such as 10/s. Default: empty, which is no limit. */
+  readonly ratePerKey?: string | undefined
+  /** The most unfinished jobs with one key. A further one is refused with KEY_IS_FULL. Default: 0, which is no limit. */
+  readonly maxJobsPerKey?: number | undefined
+  /** How many completed jobs are kept, beside those of BullMQ with a chosen jobId. Default: 100,000. */
+  readonly historyMax?: number | undefined
+  /** How long a completed job is kept. Each stays for a minute at least. In milliseconds. Default: 7 days. */
+  readonly historyMs?: number | undefined
+  /** How many dead jobs are kept. Default: 0, which keeps all. */
+  readonly deadMax?: number | undefined
+  /** How long a dead job is kept. In milliseconds. Default: 0, which keeps it until it is retried or removed. */
+  readonly deadMs?: number | undefined
+  /** Under order by key, no job begins behind a dead one with its key. Default: on. */
+  readonly deadHoldsKey?: boolean | undefined
+  /** Up to this number of dead jobs raise no alert, and are no finding. Default: 0. */
+  readonly usualDead?: number | undefined
+  /** The size of the largest job or result, up to 8 MiB. It raises max.message.bytes of the queue's topics, and is never lowered. In bytes. Default: about 1 MiB. */
+  readonly jobBytesMax?: number | undefined
 }
 
 /** What a job is made of. */
@@ -131,7 +150,7 @@ export type JobContent = {
 export type UnfinishedJob = JobContent & {
   /** `retrying`: in a backoff. `blocked`: behind an earlier job with its key. `dead`: its dead letter is being written. */
   readonly phase: 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked' | 'dead'
-  /** Deliveries so far. */
+  /** Attempts so far. In a direct queue, one whose lock has expired does not count. */
   readonly attempts: number
   /** Of a job that is scheduled or retrying: epoch milliseconds by the cluster's clock. */
   readonly dueAt: number | null

@@ -159,6 +159,12 @@ describe('dmq queue', () => {
     await refused(/need --dead/, 'queue', 'purge', 'crm', '--reason', 'x', '--yes')
   })
 
+  test('dead and completed jobs can be kept for longer than a timer lasts', async () => {
+    await queue('create', 'kept', '--dead-age', '90d', '--history', '30d')
+    const { deadMs, historyMs } = (await json('describe', 'kept')).settings
+    assert.deepEqual([deadMs, historyMs], [90 * 86_400_000, 30 * 86_400_000])
+  })
+
   test('limits are changed and pinned, and create says which it has left alone', async () => {
     await queue('create', 'crm', '--rate', '100/s')
     assert.match(await queue('limit', 'crm', '--rate', '1/m', '--pin'), /They are pinned/)

@@ -15,26 +15,28 @@ export type BackendOptions = ConnectOptions & {
 export type NewQueueSettings = {
   /** False: jobs pass through the queue's topic, where Kafka's consumers see them. That is slower, and has no flows. */
   readonly direct?: boolean | 'ifNew' | undefined
-  /** True: the groups of its jobs share the workers' slots. */
-  readonly fair?: boolean | undefined
-  readonly maxRunningPerKey?: number | undefined
-  /** Such as `10/s`. */
-  readonly ratePerKey?: string | undefined
-  /** An add fails with `KEY_IS_FULL` if its group has so many unfinished jobs. */
-  readonly maxJobsPerKey?: number | undefined
-  /** Default: 3, or as many as the cluster has hosts. */
+  // From here on, `npm run reference` writes the fields of `shared/base/queue-settings.ts`.
+  /** The replicas of new topics. Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined
-  /** How many completed jobs are kept at most, beside those with a chosen `jobId`. Default: 100,000. */
+  /** Keys share the workers' slots, so that the backlog of one does not hold up the others. Default: off. */
+  readonly fair?: boolean | undefined
+  /** The most jobs with one key that run at a time. Default: 0, which is no limit. */
+  readonly maxRunningPerKey?: number | undefined
+  /** The rate limit of each key, such as 10/s. Default: empty, which is no limit. */
+  readonly ratePerKey?: string | undefined
+  /** The most unfinished jobs with one key. A further one is refused with KEY_IS_FULL. Default: 0, which is no limit. */
+  readonly maxJobsPerKey?: number | undefined
+  /** How many completed jobs are kept, beside those of BullMQ with a chosen jobId. Default: 100,000. */
   readonly historyMax?: number | undefined
-  /** And for how long. Default: 7 days. */
+  /** How long a completed job is kept. Each stays for a minute at least. In milliseconds. Default: 7 days. */
   readonly historyMs?: number | undefined
-  /** How many failed jobs a direct queue keeps. Default, or 0: all. */
+  /** How many dead jobs are kept. Default: 0, which keeps all. */
   readonly deadMax?: number | undefined
-  /** And for how long. Default, or 0: until they are retried or removed. */
+  /** How long a dead job is kept. In milliseconds. Default: 0, which keeps it until it is retried or removed. */
   readonly deadMs?: number | undefined
-  /** Up to this number of failed jobs raise no alert. Default: 0. */
+  /** Up to this number of dead jobs raise no alert, and are no finding. Default: 0. */
   readonly usualDead?: number | undefined
-  /** The size of the largest job or return value, up to 8 MiB. Default: about 1 MiB. */
+  /** The size of the largest job or result, up to 8 MiB. It raises max.message.bytes of the queue's topics, and is never lowered. In bytes. Default: about 1 MiB. */
   readonly jobBytesMax?: number | undefined
 }
 

@@ -3,6 +3,8 @@
 import { inspect, types } from 'node:util'
 import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
 import { KEY_LIMITS } from '../../shared/base/queue-ranges.ts'
+import { mapSettings, QUEUE_SETTINGS } from '../../shared/base/queue-settings.ts'
+import { ruleOf, type ValueRule, wholeIn } from '../../shared/base/setting-rules.ts'
 import { PHASES, STATE_FILTERS } from '../../shared/protocol/rest/job-phases.ts'
 import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import { invalid } from './errors.ts'
@@ -28,9 +30,7 @@ import type {
   WorkOptions,
 } from './types.ts'
 
-type Rule = {
-  readonly expected: string
-  readonly fits: (value: unknown) => boolean
+type Rule = ValueRule & {
   readonly isSecret?: true
   /** Leaving it out takes more jobs, so `undefined`, as from a field that a request lacks, is refused. */
   readonly selects?: true
@@ -43,13 +43,6 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 const isText = (value: unknown): value is string => typeof value === 'string'
 const isObject = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
-
-function whole(min: number, max: number): Rule {
-  return {
-    expected: `a whole number from ${min} to ${max}`,
-    fits: value => Number.isInteger(value) && (value as number) >= min && (value as number) <= max,
-  }
-}
 
 const ANY: Rule = { expected: 'anything', fits: () => true }
 const TEXT: Rule = { expected: 'a text', fits: isText }
@@ -94,8 +87,6 @@ const QUEUE = {
   lossyJson: BOOLEAN,
   track: BOOLEAN,
 } satisfies Shape<QueueOptions<unknown>>
-/** The cluster knows their ranges. */
-const COUNT = whole(0, TIMER_MS_MAX)
 
 function oneOf(...words: string[]): Rule {
   return { expected: `one of ${words.join(', ')}`, fits: value => words.includes(value as string) }
@@ -103,7 +94,7 @@ function oneOf(...words: string[]): Rule {
 
 const selector = (rule: Rule): Rule => ({ ...rule, selects: true })
 
-const BACKOFF = oneOf('off', 'fixed', 'exponential')
+const BACKOFF = ruleOf(QUEUE_SETTINGS.backoff)
 const KEEP: Rule = {
   expected: '{ count, ms }, with one or both as whole numbers',
   fits: value =>
@@ -132,7 +123,7 @@ const CONNECT = {
     isSecret: true,
   },
   tls: { expected: '{ ca, cert, key }', fits: isObject, isSecret: true },
-  timeoutMs: whole(1, TIMER_MS_MAX),
+  timeoutMs: wholeIn(1, TIMER_MS_MAX),
   stream: BOOLEAN,
   allowCleartextLogin: BOOLEAN,
 } satisfies Shape<ConnectOptions>
@@ -147,18 +138,15 @@ const OF_JOB = {
     expected: 'a text of up to 1,000 characters',
     fits: value => isText(value) && value.length <= 1_000,
   },
-  priority: whole(0, TRACKED_LIMITS.priority),
-  attempts: whole(1, TRACKED_LIMITS.attempts),
+  priority: wholeIn(0, TRACKED_LIMITS.priority),
+  attempts: wholeIn(1, TRACKED_LIMITS.attempts),
   backoff: { ...BACKOFF, expected: `${BACKOFF.expected}; give its time as backoffMs` },
-  backoffMs: whole(0, DELAY_MS_MAX),
-  backoffMaxMs: whole(0, DELAY_MS_MAX),
+  backoffMs: wholeIn(0, DELAY_MS_MAX),
+  backoffMaxMs: wholeIn(0, DELAY_MS_MAX),
   keepCompleted: KEEP,
   keepFailed: KEEP,
   children: CHILDREN,
 } satisfies Record<string, Rule>
-
-const RATE: Rule = { expected: "a text such as '100/1m'", fits: isText }
-const BY_KEY = { fair: BOOLEAN, maxRunningPerKey: COUNT, ratePerKey: RATE, maxJobsPerKey: COUNT }
 
 const SHAPES = {
   connect: CONNECT,
@@ -174,14 +162,7 @@ const SHAPES = {
       expected: "true, false or 'ifNew'",
       fits: (value: unknown) => typeof value === 'boolean' || value === 'ifNew',
     },
-    ...BY_KEY,
-    replicationFactor: COUNT,
-    historyMax: COUNT,
-    usualDead: COUNT,
-    deadMax: COUNT,
-    deadMs: whole(0, Number.MAX_SAFE_INTEGER),
-    historyMs: whole(0, Number.MAX_SAFE_INTEGER),
-    jobBytesMax: whole(1, TRACKED_LIMITS.jobBytes),
+    ...mapSettings('isForBullmq', ruleOf),
   },
   moveFromRedis: { from: ANY, to: ANY, dryRun: BOOLEAN },
   tls: { ca: PEM, cert: PEM, key: PEM } satisfies Shape<TlsOptions>,
@@ -189,28 +170,8 @@ const SHAPES = {
   createQueue: {
     direct: BOOLEAN,
     from: FROM,
-    where: TEXT,
-    keyBy: TEXT,
     topicConfig: { ...HEADERS, expected: "texts by name, such as { 'retention.ms': '86400000' }" },
-    partitions: COUNT,
-    replicationFactor: COUNT,
-    attempts: COUNT,
-    lockMs: COUNT,
-    backoff: BACKOFF,
-    backoffMs: COUNT,
-    backoffMaxMs: COUNT,
-    order: oneOf('none', 'key'),
-    rate: RATE,
-    burst: COUNT,
-    maxRunning: COUNT,
-    ...BY_KEY,
-    historyMax: COUNT,
-    usualDead: COUNT,
-    deadHoldsKey: BOOLEAN,
-    deadMax: COUNT,
-    deadMs: whole(0, Number.MAX_SAFE_INTEGER),
-    historyMs: whole(0, Number.MAX_SAFE_INTEGER),
-    jobBytesMax: whole(1, TRACKED_LIMITS.jobBytes),
+    ...mapSettings('about', ruleOf),
     ...QUEUE,
   } satisfies Shape<QueueSettings & QueueOptions<unknown>>,
   repeat: {
@@ -230,7 +191,7 @@ const SHAPES = {
     search: selector(NAME),
     where: selector(NAME),
     after: { expected: 'the `next` of a page', fits: value => value === null || NAME.fits(value) },
-    limit: whole(1, 1_000),
+    limit: wholeIn(1, 1_000),
   } satisfies Shape<JobFilter>,
   purge: {
     state: selector(oneOf(...PHASES, 'delayed', 'active', 'failed')),
@@ -239,14 +200,14 @@ const SHAPES = {
   keys: {
     by: oneOf('largest', 'oldest', 'failures', 'full', 'settings'),
     search: selector(TEXT),
-    limit: whole(1, 1_000),
+    limit: wholeIn(1, 1_000),
   } satisfies Shape<KeyFilter>,
   setKey: {
     isPaused: BOOLEAN,
-    weight: whole(1, KEY_LIMITS.weight),
-    maxRunning: whole(0, KEY_LIMITS.maxRunning),
-    rate: RATE,
-    maxJobs: whole(0, KEY_LIMITS.maxJobs),
+    weight: wholeIn(1, KEY_LIMITS.weight),
+    maxRunning: wholeIn(0, KEY_LIMITS.maxRunning),
+    rate: ruleOf(QUEUE_SETTINGS.rate),
+    maxJobs: wholeIn(0, KEY_LIMITS.maxJobs),
     resets: BOOLEAN,
   } satisfies Shape<KeySettings>,
   result: { signal: SIGNAL } satisfies Shape<WaitOptions>,
@@ -272,15 +233,15 @@ const SHAPES = {
   sendMany: { signal: SIGNAL },
   reschedule: WHEN satisfies Shape<When>,
   work: {
-    concurrency: whole(1, 100_000),
-    prefetch: whole(0, 10_000),
-    timeoutMs: whole(1, TIMER_MS_MAX),
-    lockMs: whole(1_000, 12 * 3_600_000),
+    concurrency: wholeIn(1, 100_000),
+    prefetch: wholeIn(0, 10_000),
+    timeoutMs: wholeIn(1, TIMER_MS_MAX),
+    lockMs: wholeIn(1_000, 12 * 3_600_000),
     name: NAME,
     signal: SIGNAL,
     onError: FUNCTION,
   } satisfies Shape<WorkOptions>,
-  stop: { graceMs: whole(0, TIMER_MS_MAX) } satisfies Shape<StopOptions>,
+  stop: { graceMs: wholeIn(0, TIMER_MS_MAX) } satisfies Shape<StopOptions>,
   Retry: {
     ...DELAY,
     counts: BOOLEAN,

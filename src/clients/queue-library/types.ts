@@ -66,56 +66,58 @@ export type ValueFormat = 'json' | 'text' | 'bytes'
 export type QueueSettings = {
   /** The first event of a new direct queue: a time ago such as `7d`, a date, or the committed offsets of a consumer group. Default: `earliest`. */
   readonly from?: 'earliest' | 'latest' | (string & {}) | Date | { readonly group: string } | undefined
-  /** Only the events that match become jobs, such as `type = "uploaded"`. Empty: all. */
-  readonly where?: string | undefined
-  /** The field of an event's value that is the key of its job, such as `customer.id`. Empty: the record's key. */
-  readonly keyBy?: string | undefined
   /** Configs of the topic, by Kafka's names. */
   readonly topicConfig?: Readonly<Record<string, string>> | undefined
   /** False: the jobs of a new queue are records of its topic, which Kafka's consumers see, and have fewer features. True switches such a queue. Default: a new queue is direct, and an existing one stays as it is. */
   readonly direct?: boolean | undefined
-  /** Of a new queue. Default: `num.partitions` of the cluster, or 1. */
+  // From here on, `npm run reference` writes the fields of `shared/base/queue-settings.ts`.
+  /** Only the events that match become jobs, such as type = "uploaded". Default: empty, which takes all. */
+  readonly where?: string | undefined
+  /** The field of an event's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */
+  readonly keyBy?: string | undefined
+  /** The partitions of a new topic. Default: num.partitions of the cluster, or 1 if the queue has a rate or a limit of running jobs. */
   readonly partitions?: number | undefined
-  /** Of a new queue. Default: 3, or as many as the cluster has hosts. */
+  /** The replicas of new topics. Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined
-  /** Attempts of a job before it is dead. Default: 20 in a direct queue, and else 5. */
+  /** The attempts of a job before it is dead. Default: 20, or 5 if the queue is not direct. */
   readonly attempts?: number | undefined
-  /** A job is delivered again if its worker is silent for this long. Default: 30,000. */
+  /** The lock duration (visibility timeout): a job is redelivered if its worker is silent for this long. In milliseconds. Default: 30 s. */
   readonly lockMs?: number | undefined
-  /** How the wait before a retry grows. Default: exponential. */
+  /** How the retry delay grows. Default: exponential. */
   readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
-  /** The first wait. Default: 2,000. */
+  /** The first retry delay. In milliseconds. Default: 2 s. */
   readonly backoffMs?: number | undefined
-  /** The longest wait. Default: 300,000 in a direct queue and else 60,000, or the first if that is longer. */
+  /** The longest retry delay. In milliseconds. Default: 5 min, or 1 min if the queue is not direct, and no less than the first. */
   readonly backoffMaxMs?: number | undefined
-  /** `key`: jobs with one key run one after the other. Default: none. */
+  /** With key, the jobs of one key run one after the other. Default: none. */
   readonly order?: 'none' | 'key' | undefined
-  /** The most jobs that begin in a time, in all workers together, such as `100/1m`. Empty: no limit. */
-  readonly rate?: string | undefined
-  /** How many jobs of the rate may begin at once after a pause. Default: as many as the rate allows in 100 ms, and at least one. */
-  readonly burst?: number | undefined
-  /** The most jobs that run at a time, in all workers together; and with one key. 0: no limit. */
-  readonly maxRunning?: number | undefined
-  readonly maxRunningPerKey?: number | undefined
-  /** True: keys share the workers' slots, so that the backlog of one does not hold up the others. It needs `direct`, as do the next two. */
+  /** Keys share the workers' slots, so that the backlog of one does not hold up the others. Default: off. */
   readonly fair?: boolean | undefined
-  /** The most jobs with one key that begin in a time, such as `10/s`. Empty: no limit. */
+  /** The rate limit of all workers together, such as 100/1m. Default: empty, which is no limit. */
+  readonly rate?: string | undefined
+  /** How many jobs of the rate may begin at once after a pause. Default: 0, which is as many as the rate allows in 100 ms, and at least one. */
+  readonly burst?: number | undefined
+  /** Global concurrency: the most jobs that run at a time, in all workers together. Default: 0, which is no limit. */
+  readonly maxRunning?: number | undefined
+  /** The most jobs with one key that run at a time. Default: 0, which is no limit. */
+  readonly maxRunningPerKey?: number | undefined
+  /** The rate limit of each key, such as 10/s. Default: empty, which is no limit. */
   readonly ratePerKey?: string | undefined
-  /** The maximum number of unfinished jobs with one key. A send beyond it fails with `KEY_IS_FULL`. 0: no limit. */
+  /** The most unfinished jobs with one key. A further one is refused with KEY_IS_FULL. Default: 0, which is no limit. */
   readonly maxJobsPerKey?: number | undefined
-  /** How many completed jobs are kept. Default: 100,000. */
+  /** How many completed jobs are kept, beside those of BullMQ with a chosen jobId. Default: 100,000. */
   readonly historyMax?: number | undefined
-  /** And for how long. Default: 7 days. Each is kept for a minute at least. */
+  /** How long a completed job is kept. Each stays for a minute at least. In milliseconds. Default: 7 days. */
   readonly historyMs?: number | undefined
-  /** How many dead jobs are kept. Default, or 0: all. */
+  /** How many dead jobs are kept. Default: 0, which keeps all. */
   readonly deadMax?: number | undefined
-  /** And for how long. Default, or 0: until they are retried or removed. */
+  /** How long a dead job is kept. In milliseconds. Default: 0, which keeps it until it is retried or removed. */
   readonly deadMs?: number | undefined
-  /** False: under order by key, the later jobs of a key run although one is dead. Default: true. */
+  /** Under order by key, no job begins behind a dead one with its key. Default: on. */
   readonly deadHoldsKey?: boolean | undefined
   /** Up to this number of dead jobs raise no alert, and are no finding. Default: 0. */
   readonly usualDead?: number | undefined
-  /** The size of the largest job or result, up to 8 MiB. It is never lowered. Default: about 1 MiB. */
+  /** The size of the largest job or result, up to 8 MiB. It raises max.message.bytes of the queue's topics, and is never lowered. In bytes. Default: about 1 MiB. */
   readonly jobBytesMax?: number | undefined
 }
 

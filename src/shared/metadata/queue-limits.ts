@@ -2,6 +2,7 @@
 // so each of several partitions gets a part of them.
 
 import { commandLine, type Flags } from '../base/command-line.ts'
+import { mapSettings, QUEUE_SETTINGS } from '../base/queue-settings.ts'
 import { ownConfigOf } from './config-owners.ts'
 import { LIMITS_ARE_SHARED_OUT, supports } from './features.ts'
 import type { Image } from './image.ts'
@@ -11,17 +12,10 @@ import { RETENTION_WAITS_FOR } from './topic-config.ts'
 
 type Config = Readonly<Record<string, string>>
 
-export const FAIR = 'dmq.share.fair'
+export const FAIR = QUEUE_SETTINGS.fair.config
 export const LIMITS_PINNED = 'dmq.share.limits.pinned'
 /** The configs of a group that a pin keeps, by the names of their settings. */
-export const LIMIT_CONFIGS = {
-  rate: 'dmq.share.rate',
-  burst: 'dmq.share.rate.burst',
-  maxRunning: 'dmq.share.max.running',
-  maxRunningPerKey: 'dmq.share.max.running.per.key',
-  ratePerKey: 'dmq.share.rate.per.key',
-  maxJobsPerKey: 'dmq.share.max.jobs.per.key',
-} as const
+export const LIMIT_CONFIGS = mapSettings('isLimit', ({ config }) => config!)
 
 /** Returns the first config of a group that limits its whole queue. Null: it has none. */
 export function queueLimitIn(config: Config): string | null {

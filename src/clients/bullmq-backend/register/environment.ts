@@ -2,7 +2,6 @@
 
 import { addressesIn, clusterIn, type Environment, loginIn } from '../../../shared/base/client-variables.ts'
 import { nodeUrl, servedUrl } from '../../../shared/base/node-address.ts'
-import { QUEUE_RANGES } from '../../../shared/base/queue-ranges.ts'
 import { clientTlsOf } from '../../../shared/io/tls/client-tls.ts'
 import { checked, shown } from '../../queue-library/checks.ts'
 import { invalid, textOf } from '../../queue-library/errors.ts'
@@ -51,20 +50,10 @@ function urlsIn(env: Environment): string[] {
 
 function newQueuesIn({ DMQ_NEW_QUEUES: text }: Environment): NewQueueSettings {
   try {
-    return text?.trim() ? inRanges(checked('newQueues', JSON.parse(text))) : {}
+    return text?.trim() ? checked('newQueues', JSON.parse(text)) : {}
   } catch (error) {
     const fault =
       error instanceof SyntaxError ? 'expected JSON, such as {"replicationFactor":3}' : textOf(error)
     throw invalid(`DMQ_NEW_QUEUES is ${shown(text)}: ${fault}`)
   }
-}
-
-/** The cluster would refuse a value only when the application needs its next new queue, which may be months after this start. */
-function inRanges(settings: NewQueueSettings): NewQueueSettings {
-  for (const [name, [min, max]] of Object.entries(QUEUE_RANGES)) {
-    const value = settings[name as keyof typeof QUEUE_RANGES] ?? min
-    if (value < min || value > max)
-      throw invalid(`${name} is ${value}; expected a whole number from ${min} to ${max}`)
-  }
-  return settings
 }

@@ -15,15 +15,16 @@ import type {
 } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { amount, duration, typedName, wholeNumber } from '../arguments.ts'
+import { typedName } from '../arguments.ts'
 import { configEntry } from '../config-entry.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-texts.ts'
+import { addSettingFlags } from '../queues/setting-flags.ts'
 import { refuseShorterRetention } from '../records/shorter-retention.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { keyCommands } from './queue-keys.ts'
-import { limitCommand, limitOptions, limitsIn } from './queue-limits.ts'
+import { limitCommand } from './queue-limits.ts'
 import { purge } from './queue-purge.ts'
 import { receiveCommand } from './queue-receive.ts'
 import { redrive } from './queue-redrive.ts'
@@ -46,14 +47,8 @@ export function queue(program: Command): void {
   remove(group)
 }
 
-type CreateFlags = Omit<CreateQueueBody, 'name'> & {
+type CreateFlags = Pick<CreateQueueBody, 'topic' | 'from' | 'track' | 'direct' | 'config' | 'topicConfig'> & {
   readonly fromGroup?: string
-  readonly lock?: number
-  readonly history?: number
-  readonly deadAge?: number
-  readonly jobSize?: number
-  readonly backoffFirst?: number
-  readonly backoffMax?: number
   readonly yes?: boolean
 }
 
@@ -69,16 +64,6 @@ function create(group: Command): void {
     'invoices --topic orders --from latest',
     `thumbnails --topic uploads --where 'type = "image"' --key-by tenant --fair`,
   )
-    .option(
-      '-p, --partitions <n>',
-      'of a new topic (default: num.partitions of dmq config, or 1)',
-      wholeNumber,
-    )
-    .option(
-      '-r, --replication-factor <n>',
-      'of new topics (default: 3, or as many as there are brokers)',
-      wholeNumber,
-    )
     .option('--topic <topic>', "the topic whose records become its jobs (default: the queue's name)")
     .option('--no-topic', 'read no topic: it gets only the jobs that are sent to it')
     .option(
@@ -90,35 +75,8 @@ function create(group: Command): void {
         'from',
       ),
     )
-    .option('--where <comparisons>', "only the events that match become jobs; '' takes all")
-    .option(
-      '--key-by <field>',
-      "the field of an event's value that is the key of its job; '' takes the record's key",
-    )
-    .option(
-      '--attempts <n>',
-      'the attempts of a job before it is dead (default: 20; 5 with --no-direct)',
-      wholeNumber,
-    )
-    .option(
-      '--lock <duration>',
-      'lock duration (visibility timeout): a job is redelivered if its worker is silent for this long (default: 30s)',
-      duration,
-    )
-    .addOption(
-      new Option('--backoff <mode>', 'how the retry delay grows (default: exponential)').choices([
-        'off',
-        'fixed',
-        'exponential',
-      ]),
-    )
-    .option('--backoff-first <duration>', 'the first retry delay (default: 2s)', duration)
-    .option(
-      '--backoff-max <duration>',
-      'the maximum retry delay (default: 5m, or the first if that is longer; 1m with --no-direct)',
-      duration,
-    )
-    .addOption(new Option('--order <order>', 'key: one job at a time for each key').choices(['none', 'key']))
+  const givenSettings = addSettingFlags(command, 'about')
+  command
     .option(
       '--direct',
       'switch a queue whose jobs are records of its topic. A new queue is direct without this',
@@ -127,64 +85,17 @@ function create(group: Command): void {
       '--no-direct',
       "send the jobs of a new queue through its topic, where Kafka's consumers see them. They have fewer features",
     )
-    .option('--fair', "keys share the workers' slots")
-    .option('--no-fair', 'jobs begin in their order, whatever their keys (the default)')
     .option('--track', 'give each job a status, with its progress and result')
     .option('--no-track', 'track only the jobs that ask for it (the default)')
-    .option('--history-max <n>', 'how many completed jobs are kept (default: 100000)', wholeNumber)
-    .option('--dead-max <n>', 'how many dead jobs are kept (default, or 0: all)', wholeNumber)
-    .option(
-      '--dead-age <duration>',
-      'how long a dead job is kept (default, or 0s: until it is retried or removed)',
-      duration,
-    )
-    .option(
-      '--dead-holds-key',
-      'under order by key, no job begins behind a dead one with its key (the default)',
-    )
-    .option('--no-dead-holds-key', 'the later jobs of a key run although one is dead')
-    .option('--usual-dead <n>', 'up to this number of dead jobs raise no alert (default: 0)', wholeNumber)
-    .option('--history <duration>', 'how long a completed job is kept (default: 7d)', duration)
-    .option('--job-size <size>', 'the largest job or result, up to 8MiB (default: about 1MiB)', text =>
-      amount(text, 'bytes'),
-    )
-  limitOptions(command)
     .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configEntry, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configEntry, {})
     .option('--yes', 'also if --topic-config deletes records that the topic has')
     .action(
       onQueue<CreateFlags>(async (session, name, flags) => {
         const { client, print, note } = session
-        const { topic, partitions, replicationFactor, from, attempts, backoff, order, config, topicConfig } =
-          flags
-        const body = {
-          name,
-          topic,
-          partitions,
-          replicationFactor,
-          from: flags.fromGroup === undefined ? from : { group: flags.fromGroup },
-          where: flags.where,
-          keyBy: flags.keyBy,
-          attempts,
-          lockMs: flags.lock,
-          backoff,
-          backoffMs: flags.backoffFirst,
-          backoffMaxMs: flags.backoffMax,
-          order,
-          ...limitsIn(flags),
-          fair: flags.fair,
-          track: flags.track,
-          direct: flags.direct,
-          historyMax: flags.historyMax,
-          historyMs: flags.history,
-          deadMax: flags.deadMax,
-          deadMs: flags.deadAge,
-          deadHoldsKey: flags.deadHoldsKey,
-          usualDead: flags.usualDead,
-          jobBytesMax: flags.jobSize,
-          config,
-          topicConfig,
-        }
+        const { topic, track, direct, config, topicConfig } = flags
+        const from = flags.fromGroup === undefined ? flags.from : { group: flags.fromGroup }
+        const body = { name, topic, from, ...givenSettings(), track, direct, config, topicConfig }
         if (flags.yes !== true && topic !== false)
           await refuseShorterRetention(session, {
             topic: topic ?? name,

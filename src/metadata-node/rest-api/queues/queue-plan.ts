@@ -1,6 +1,7 @@
 import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { NEW_QUEUE } from '../../../shared/base/queue-ranges.ts'
+import { mapSettings } from '../../../shared/base/queue-settings.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
@@ -14,7 +15,6 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import {
   directFault,
-  FAIR,
   LIMIT_CONFIGS,
   LIMITS_PINNED,
   queueLimitFault,
@@ -29,7 +29,6 @@ import {
 import {
   DIRECT,
   FROM,
-  KEY_BY,
   OF_BULLMQ,
   shareRulesFrom,
   TOPIC_IS_OLDER,
@@ -44,8 +43,8 @@ import {
   TAKES_DEAD_LETTERS,
 } from '../../../shared/metadata/topic-config.ts'
 import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
-import type { LimitsBody } from '../../../shared/protocol/rest/queue-limit-schemas.ts'
 import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { LimitsBody } from '../../../shared/protocol/rest/queue-setting-schemas.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
 import { configOf } from '../topics/update-topic.ts'
@@ -365,31 +364,12 @@ function usualRetries({ cluster }: Image, given: Config): Config {
 }
 
 function givenConfig({ cluster }: Image, body: CreateQueueBody, direct?: boolean): Config {
-  const settings = Object.entries({
-    'share.delivery.count.limit': body.attempts,
-    'share.record.lock.duration.ms': body.lockMs,
-    'share.release.backoff.mode': body.backoff,
-    'share.release.backoff.ms': body.backoffMs,
-    'share.release.backoff.max.ms': body.backoffMaxMs,
-    'dmq.share.order': body.order,
-    'dmq.share.tracked': body.track,
-    [DIRECT]: direct,
-    'dmq.share.history.max': body.historyMax,
-    'dmq.share.history.ms': body.historyMs,
-    'dmq.share.dead.max': body.deadMax,
-    'dmq.share.dead.ms': body.deadMs,
-    'dmq.share.dead.holds.key': body.deadHoldsKey,
-    'dmq.share.dead.usual': body.usualDead,
-    [LIMIT_CONFIGS.rate]: body.rate,
-    [LIMIT_CONFIGS.burst]: body.burst,
-    [LIMIT_CONFIGS.maxRunning]: body.maxRunning,
-    [LIMIT_CONFIGS.maxRunningPerKey]: body.maxRunningPerKey,
-    [LIMIT_CONFIGS.ratePerKey]: body.ratePerKey,
-    [LIMIT_CONFIGS.maxJobsPerKey]: body.maxJobsPerKey,
-    [FAIR]: body.fair,
-    [WHERE]: body.where?.trim(),
-    [KEY_BY]: body.keyBy?.trim(),
-  }).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`] as const]))
+  const ofTable = mapSettings('config', ({ config }, name) => [config!, body[name]] as const)
+  const settings = [
+    ...Object.values(ofTable),
+    ['dmq.share.tracked', body.track] as const,
+    [DIRECT, direct] as const,
+  ].flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`.trim()] as const]))
   const twice = settings.find(([key]) => body.config?.[key] !== undefined)
   if (twice !== undefined)
     throw new DmqError('INVALID_REQUEST', `${twice[0]} is given as a setting and as a config; give it once`)

@@ -1,5 +1,7 @@
 // It stands apart from the schemas, so that a worker loads no schema library.
 
+import { QUEUE_SETTINGS } from '../../base/queue-settings.ts'
+
 /** The most jobs in one response, and in each list of acknowledgements. */
 export const JOBS_MAX = 1_000
 
@@ -20,7 +22,7 @@ export const QUEUES_MAX = 32
 export const OUTCOMES_MAX = 500
 
 /** The highest `maxRunning` of a queue. */
-export const RUNNING_MAX = 10_000
+export const [, RUNNING_MAX] = QUEUE_SETTINGS.maxRunning.range
 /** The partition of a job that a direct queue has handed out. It has no record, and its offset only names it. */
 export const NO_PARTITION = -1
 /** With this, a plain write to a direct queue is refused, so that its sender can add the jobs there. */

@@ -1,15 +1,12 @@
 // Creating and deleting a queue.
 
 import Type, { type Static } from 'typebox'
-import { QUEUE_RANGES } from '../../base/queue-ranges.ts'
-import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { FlowsTouched } from './bulk-schemas.ts'
 import { ConfigValue, closed, described, Id, MapOf, Nullable, Version } from './fields.ts'
-import { flag, oneOf, positive, whole } from './job-fields.ts'
+import { flag } from './job-fields.ts'
 import { QueueParams } from './job-schemas.ts'
 import { NameQuery } from './named-path.ts'
-import { limits } from './queue-limit-schemas.ts'
-import { TRACKED_LIMITS } from './tracked-limits.ts'
+import { settingFields } from './queue-setting-schemas.ts'
 
 const Name = Type.String({ minLength: 1, maxLength: 1_000 })
 const Config = MapOf(ConfigValue, { keyLengthMax: 200, entriesMax: 100 })
@@ -17,7 +14,6 @@ const From = Type.Union([Type.String({ maxLength: 100 }), Type.Object({ group: N
   description:
     'the first record of a new queue: earliest or latest. A direct queue also takes a time ago such as 7d, a time in ISO 8601, or the committed offsets of a consumer group. Left out: earliest',
 })
-const OfEvents = (description: string) => Type.Optional(Type.String({ maxLength: 1_000, description }))
 
 export const CreateQueueBody = Type.Object(
   {
@@ -28,46 +24,8 @@ export const CreateQueueBody = Type.Object(
           'the topic whose records become its jobs. false: none. Left out: the one that the queue has, or else its name',
       }),
     ),
-    partitions: Type.Optional(
-      positive(
-        'of a new topic. Left out: num.partitions of the cluster, or 1 if the queue has a rate or maxRunning',
-        10_000,
-      ),
-    ),
-    replicationFactor: Type.Optional(
-      Type.Integer({
-        minimum: QUEUE_RANGES.replicationFactor[0],
-        maximum: QUEUE_RANGES.replicationFactor[1],
-        description: 'of new topics. Left out: 3, or the number of brokers if there are fewer',
-      }),
-    ),
     from: Type.Optional(From),
-    where: OfEvents('only the events that match become jobs, such as type = "uploaded". Empty: all'),
-    keyBy: OfEvents("the field of an event's value that is the key of its job. Empty: the record's key"),
-    attempts: Type.Optional(
-      positive('the attempts of a job before it is dead. Left out: 20 in a direct queue, and else 5', 1_000),
-    ),
-    lockMs: Type.Optional(
-      Type.Integer({
-        minimum: LOCK_MS_MIN,
-        maximum: LOCK_MS_MAX,
-        description:
-          'the lock duration (visibility timeout): a job is redelivered if its worker is silent this long. Left out: 30 s',
-      }),
-    ),
-    backoff: Type.Optional(
-      oneOf(['off', 'fixed', 'exponential'], 'how the retry delay grows. Left out: exponential'),
-    ),
-    backoffMs: Type.Optional(whole('the first retry delay. Left out: 2 s', BACKOFF_MS_MAX)),
-    backoffMaxMs: Type.Optional(
-      whole(
-        'the maximum retry delay. Left out: 5 min in a direct queue and else 1 min, or backoffMs if that is longer',
-        BACKOFF_MS_MAX,
-      ),
-    ),
-    order: Type.Optional(oneOf(['none', 'key'], 'key: one job at a time for each key')),
-    ...limits,
-    fair: flag("true: the keys of a direct queue share its workers' slots"),
+    ...settingFields('about'),
     track: flag('true: each job gets a status, at the latest when a worker takes it'),
     direct: Type.Optional(
       Type.Union([Type.Boolean(), Type.Literal('ifNew')], {
@@ -77,34 +35,6 @@ export const CreateQueueBody = Type.Object(
     ),
     isBullmq: flag(
       "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on. With true, a new topic has one partition, and a new queue is refused beside a topic of its name, unless `topic` names it or `direct` is false",
-    ),
-    deadMax: Type.Optional(whole('how many dead jobs a direct queue keeps. Left out or 0: all')),
-    deadMs: Type.Optional(
-      whole('how long a direct queue keeps a dead job. Left out or 0: until it is retried or removed'),
-    ),
-    deadHoldsKey: flag(
-      'false: under order by key, the later jobs of a key run although one is dead. Left out: true',
-    ),
-    usualDead: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        description: 'up to this number of dead jobs raise no alert, and are no finding. Left out: 0',
-      }),
-    ),
-    historyMax: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        description: 'how many completed jobs are kept. Left out: 100,000',
-      }),
-    ),
-    historyMs: Type.Optional(
-      Type.Integer({ minimum: 0, description: 'how long a completed job is kept. Left out: 7 days' }),
-    ),
-    jobBytesMax: Type.Optional(
-      positive(
-        'the queue takes jobs and results of this size. It raises max.message.bytes of its topics, and never lowers that. Left out: about 1 MiB',
-        TRACKED_LIMITS.jobBytes,
-      ),
     ),
     config: Type.Optional(described(Config, 'further configs of the share group, by name')),
     topicConfig: Type.Optional(described(Config, 'configs of the topic, by name')),

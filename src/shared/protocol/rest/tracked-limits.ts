@@ -2,6 +2,7 @@
 
 import { commandLine } from '../../base/command-line.ts'
 import { FAILURE_LIMITS } from '../../base/failure-limits.ts'
+import { QUEUE_SETTINGS } from '../../base/queue-settings.ts'
 
 export const TRACKED_STATES = ['delayed', 'prioritized', 'waiting', 'active', 'completed', 'failed'] as const
 export type TrackedState = (typeof TRACKED_STATES)[number]
@@ -28,7 +29,7 @@ export const TRACKED_LIMITS = {
   priority: 2_097_152,
   attempts: 1_000_000,
   /** The most that `jobBytesMax` of a queue may be. */
-  jobBytes: 8 * 1024 * 1024,
+  jobBytes: QUEUE_SETTINGS.jobBytesMax.range[1],
   /** No queue takes a longer one. That leaves room for its JSON in a request. */
   resultLength: 9 * 1024 * 1024,
   /** Below `metadata.version` 20 a result lies in its status, and in its event too. */

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { commandLine } from '../../../../shared/base/command-line.ts'
-import type { LimitsBody } from '../../../../shared/protocol/rest/queue-limit-schemas.ts'
+import type { LimitsBody } from '../../../../shared/protocol/rest/queue-setting-schemas.ts'
 import type { QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'

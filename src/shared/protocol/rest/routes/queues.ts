@@ -28,7 +28,6 @@ import {
   WhichJob,
 } from '../one-job-schemas.ts'
 import { CoordinatedPurgeBody, PurgeBody } from '../purge-schemas.ts'
-import { LimitsBody } from '../queue-limit-schemas.ts'
 import {
   ClaimDatabaseBody,
   ClaimedDatabase,
@@ -42,6 +41,7 @@ import {
   ReplayBody,
   Replayed,
 } from '../queue-schemas.ts'
+import { LimitsBody } from '../queue-setting-schemas.ts'
 import { QueueList, QueueView } from '../queue-view-schemas.ts'
 import { metadataRoute, passedOn, relayed, storageRoute } from '../route.ts'
 import { WriteQuery } from '../schemas.ts'
