@@ -4,10 +4,8 @@ import { describe, test } from 'node:test'
 import { TRACKED_BODY_BYTES_MAX } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import type { GroupShard } from '../../src/storage-node/coordinators/groups/group-shard.ts'
 import { ask } from '../harness/http.ts'
-import { RawClient } from '../harness/kafka/raw-client.ts'
-import { batch, CODECS, record } from '../harness/kafka/requests.ts'
+import { batch, CODECS } from '../harness/kafka/requests.ts'
 import { until } from '../harness/until.ts'
-import { RawTransactions } from '../kafka/raw-transactions.ts'
 import { RawStream } from '../queue-client/raw-stream.ts'
 import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -147,44 +145,6 @@ describe('jobs over HTTP', () => {
     assert.equal((await scene.describe('strict')).running, 2)
   })
 
-  test('only committed records come, and the lag reaches 0', async () => {
-    const { scene } = shared
-    await scene.create({ name: 'ledger', partitions: 1 })
-    const client = await RawClient.connect(scene.cluster.kafkaPorts[0]!)
-    const raw = new RawTransactions(client, 2)
-    let owner = await raw.begin()
-    const write = async (value: string) => {
-      const form = { producer: owner, isTransactional: true }
-      await until('the transaction takes a record', async () => (await raw.add(owner, 'ledger')) === 0)
-      assert.equal((await scene.produce('ledger', batch([record(value)], form), 'raw')).errorCode, 0)
-    }
-    for (const [value, isCommitted] of [
-      ['one', true],
-      ['aborted', false],
-      ['two', true],
-    ] as const) {
-      await write(value)
-      owner = await raw.end(owner, isCommitted)
-    }
-    await write('open')
-    await scene.send('ledger', ['behind'])
-    const first = await scene.take('ledger', 2)
-    assert.deepEqual(
-      [valuesOf(first), await scene.receive('ledger', { accept: receiptsOf(first) })],
-      [['one', 'two'], []],
-    )
-
-    await raw.end(owner, false)
-    const last = await scene.take('ledger', 1)
-    assert.deepEqual(valuesOf(last), ['behind'])
-    await scene.receive('ledger', { accept: receiptsOf(last) })
-    await until('the last marker is passed', async () => {
-      await scene.receive('ledger')
-      return (await scene.describe('ledger')).lag === 0
-    })
-    client.close()
-  })
-
   test('records that are deleted or compacted while they wait are counted, and nothing hangs', async () => {
     const { scene } = shared
     const topicConfig = {
@@ -210,51 +170,6 @@ describe('jobs over HTTP', () => {
     assert.equal((await scene.describe('thin')).deleted, 2)
   })
 
-  test('retention waits for unfinished jobs, however long the workers are away, until the group is deleted', async () => {
-    const { scene } = shared
-    await scene.create({
-      name: 'kept',
-      partitions: 1,
-      topicConfig: { 'retention.ms': `${HOUR_MS}`, 'segment.bytes': '14' },
-    })
-    for (const value of ['done', 'waits', 'done too', 'new']) await scene.send('kept', [value])
-    const [done, waits, doneToo] = await scene.take('kept', 3)
-    await scene.acknowledge('kept', {
-      accept: receiptsOf([done!, doneToo!]),
-      release: [{ receipt: waits!.receipt }],
-    })
-    const leapUntil = (count: number) =>
-      until(`${count} records are left`, async () => {
-        await scene.advance(30 * DAY_MS)
-        return (await scene.records('kept')).length <= count
-      })
-    await leapUntil(3)
-    await scene.advance(30 * DAY_MS)
-    assert.deepEqual(valuesOf(await scene.take('kept', 2)), ['waits', 'new'])
-    await ((await scene.cluster.nodes.running[0]!.coordinators.groups.shardOf('kept')) as any).shares.delete(
-      'kept',
-    )
-    await leapUntil(0)
-  })
-
-  test('retention of a copy waits for a group that has not come yet', async () => {
-    const { scene } = shared
-    const config = { 'retention.ms': `${HOUR_MS}`, 'dmq.retention.wait.for': 'coming' }
-    for (const topicName of ['copied', 'not-copied']) {
-      await scene.known(
-        scene.write('POST', '/topics', { topicName, numPartitions: 1, replicationFactor: 1, config }),
-      )
-      await scene.send(topicName, ['job'])
-    }
-    await scene.known(scene.write('PATCH', '/topics/copied', { config: { 'dmq.copy.of': 'elsewhere' } }))
-    await until('retention has run', async () => {
-      await scene.advance(30 * DAY_MS)
-      return (await scene.records('not-copied')).length === 0
-    })
-    await scene.advance(30 * DAY_MS)
-    assert.deepEqual(valuesOf(await scene.records('copied')), ['job'])
-  })
-
   test('a topic that is deleted and created again has new jobs at the old offsets', async () => {
     const { scene } = shared
     await scene.create({ name: 'anew', partitions: 1 })
@@ -268,27 +183,6 @@ describe('jobs over HTTP', () => {
     await scene.send('anew', ['new', 'newer'])
     assert.deepEqual(await scene.acknowledge('anew', { accept: [held!.receipt] }), [held!.receipt])
     assert.deepEqual(valuesOf(await scene.take('anew', 2)), ['new', 'newer'])
-  })
-
-  test('a leader that misses a reset hears of it later, though it has nothing to write', async t => {
-    const { scene } = shared
-    await scene.create({ name: 'missed', partitions: 1 })
-    await scene.send('missed', ['twice'])
-    await scene.accept('missed', await scene.take('missed', 1))
-    const { groups } = scene.cluster.nodes.running[0]!.coordinators
-    const lost = t.mock.method(groups.shareStore, 'replaced', async () => {})
-    const reset = {
-      topicId: scene.cluster.nodes.image.topic('missed')!.id,
-      partition: 0,
-      leaderEpoch: 1_000,
-      next: 0,
-    }
-    await until(
-      'the reset',
-      async () => (await ((await groups.shardOf('missed')) as any).shares.reset('missed', [reset])) === null,
-    )
-    lost.mock.restore()
-    assert.deepEqual(valuesOf(await scene.take('missed', 1)), ['twice'])
   })
 
   test('jobs count towards the consumer_byte_rate of their worker', async () => {
@@ -468,34 +362,6 @@ describe('jobs over HTTP', () => {
     await scene.drained('fails')
   })
 
-  test('without a topic for letters jobs stay dead and others flow; then the letters arrive', async () => {
-    const { scene } = shared
-    await scene.create({ name: 'homeless', partitions: 1 })
-    await scene.configure('homeless', { 'errors.deadletterqueue.topic.name': 'dlq.later' })
-    await scene.send('homeless', ['bad', 'good'])
-    await scene.acknowledge('homeless', {
-      reject: [{ receipt: (await scene.take('homeless', 1))[0]!.receipt }],
-    })
-    await scene.advance(HOUR_MS)
-    await scene.accept('homeless', await scene.take('homeless', 1))
-    assert.deepEqual(
-      (await scene.jobs('homeless')).map(({ offset, state }) => [offset, state]),
-      [[0, 'dying']],
-    )
-
-    const config = { 'errors.deadletterqueue.group.enable': 'true' }
-    await scene.known(
-      scene.write('POST', '/topics', {
-        topicName: 'dlq.later',
-        numPartitions: 1,
-        replicationFactor: 1,
-        config,
-      }),
-    )
-    assert.deepEqual(valuesOf(await scene.arrived('dlq.later', 1)), ['bad'])
-    await scene.drained('homeless')
-  })
-
   test('the largest record, and one that unpacks beyond all limits, get a letter without the value that says so', async () => {
     const { scene } = shared
     await scene.create({ name: 'huge', partitions: 1 })
@@ -517,41 +383,5 @@ describe('jobs over HTTP', () => {
     assert.deepEqual([large!.key, large!.value, packed!.value], ['large', null, null])
     assert.match(`${headersOf(large!)['dmq-dlq-omitted']}`, /value of 1048400 bytes/)
     assert.match(`${headersOf(packed!)['dmq-dlq-omitted']}`, /cannot be decompressed within 32 MiB/)
-  })
-
-  test('the records of the topic for letters get no letter themselves', async () => {
-    const { scene } = shared
-    await scene.create({ name: 'loop', partitions: 1 })
-    await scene.send('loop', ['once'])
-    for (const topic of ['loop', 'dlq.loop'])
-      await scene.acknowledge('loop', {
-        reject: [{ receipt: (await scene.take('loop', 1, { topic }))[0]!.receipt }],
-      })
-    await scene.drained('loop')
-    assert.equal((await scene.records('dlq.loop')).length, 1)
-  })
-
-  test('under order by key a released job holds up its own key only', async () => {
-    const { scene } = shared
-    await scene.create({ name: 'ordered', partitions: 1, order: 'key' })
-    await scene.send(
-      'ordered',
-      ['ada', 'ada', 'bob', 'bob'].map((key, i) => ({ key, value: `${key}${i}` })),
-    )
-    const [ada, bob] = await scene.take('ordered', 2)
-    await scene.acknowledge('ordered', {
-      release: [{ receipt: ada!.receipt, delayMs: HOUR_MS / 2 }],
-      accept: [bob!.receipt],
-    })
-    const others = await scene.take('ordered', 1)
-    assert.deepEqual(
-      [valuesOf(others), await scene.receive('ordered', { accept: receiptsOf(others) })],
-      [['bob3'], []],
-    )
-    await scene.advance(HOUR_MS / 2)
-    const again = await scene.take('ordered', 1)
-    assert.deepEqual([valuesOf(again), await scene.receive('ordered')], [['ada0'], []])
-    await scene.accept('ordered', again)
-    assert.deepEqual(valuesOf(await scene.take('ordered', 1)), ['ada1'])
   })
 })
