@@ -160,6 +160,7 @@ describe('dmq queue', () => {
   })
 
   test('dead and completed jobs can be kept for longer than a timer lasts', async () => {
+    await refused(/give it a unit, such as 90d/, 'queue', 'create', 'kept', '--dead-age', '90')
     await queue('create', 'kept', '--dead-age', '90d', '--history', '30d')
     const { deadMs, historyMs } = (await json('describe', 'kept')).settings
     assert.deepEqual([deadMs, historyMs], [90 * 86_400_000, 30 * 86_400_000])

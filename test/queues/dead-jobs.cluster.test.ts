@@ -1,9 +1,10 @@
 // A dead job is a row of its queue, and a run id names one very job.
 
 import assert from 'node:assert/strict'
-import { after, before, describe, test } from 'node:test'
+import { after, before, describe, type TestContext, test } from 'node:test'
 import { connect, Reject } from '../../src/clients/queue-library/index.ts'
 import type { Connection, Queue, QueueSettings } from '../../src/clients/queue-library/types.ts'
+import { runDmq } from '../harness/cli.ts'
 import { until } from '../harness/until.ts'
 import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
@@ -339,6 +340,110 @@ describe('jobs and their ids', () => {
     })
   })
 
+  describe('a wait for an id', () => {
+    /** Resolves when the library and the command have both found the job. */
+    async function waitsFor(t: TestContext, queue: Queue<any>) {
+      const { cluster } = shared.scene
+      const { tracked } = cluster.nodes.running[0]!.jobs
+      const [asked, events] = [t.mock.method(tracked, 'ask').mock, t.mock.method(tracked, 'events').mock]
+      const result = queue.result('doc').catch(error => error.code)
+      await until('the library has read it', async () =>
+        asked.calls.some(({ arguments: [call] }) => call === 'read'),
+      )
+      await Promise.all(
+        asked.calls.filter(({ arguments: [call] }) => call === 'read').map(call => call.result),
+      )
+      const before = events.calls.filter(({ arguments: [, { after }] }) => after === null).length
+      const command = runDmq(cluster.url, '', ['job', 'wait', queue.name, 'doc'])
+      await until('the command follows the events', async () => {
+        return events.calls.filter(({ arguments: [, { after }] }) => after === null).length > before
+      })
+      return { outcomes: Promise.all([result, command.then(({ code, out }) => `${code} ${out}`)]) }
+    }
+
+    test('ends with its job, and not with the successor of that', async t => {
+      const { queue, reject } = await queueOf('awaited')
+      await queue.send(1, { id: 'doc' })
+      const { outcomes } = await waitsFor(t, queue)
+      await queue.send(2, { id: 'doc', delay: '1d' })
+      await reject()
+      assert.deepEqual(await outcomes, ['JOB_FAILED', '1 '])
+    })
+
+    test('goes on to the job that replaces a scheduled one', async t => {
+      const { queue } = await queueOf('replaced')
+      await queue.send(1, { id: 'doc', delay: '1d' })
+      const { outcomes } = await waitsFor(t, queue)
+      await queue.send(2, { id: 'doc' })
+      await using _ = queue.work(({ value }) => value)
+      assert.deepEqual(await outcomes, [2, '0 2\n'])
+    })
+  })
+
+  test('an id finds the log, the result and the flow of a dead job whose namesake is gone', async () => {
+    const { queue, inner, reject } = await queueOf('alone')
+    await queue.send(1, { id: 'a' })
+    await inner.change([{ log: { id: 'a', line: 'old line' } }])
+    await reject()
+    await queue.send(2, { id: 'a' })
+    await queue.remove('a')
+    const [root] = await queue.flow('a')
+    assert.deepEqual([await queue.log('a'), root!.id, root!.phase], [['old line'], 'a', 'dead'])
+    assert.equal(await shared.scene.cluster.dmq('job', 'log', 'alone', 'a'), 'old line\n')
+    await assert.rejects(queue.result('a'), { code: 'JOB_FAILED' })
+  })
+
+  test('a unique job that is retried beside a newer one reserves its id until it has ended', async () => {
+    const { scene } = shared
+    const { queue, inner, reject, run } = await queueOf('reserved')
+    const duplicates: string[] = []
+    const sendUnique = (value: string) =>
+      queue.send(value, { id: 'a', unique: 'untilDone', onDuplicate: () => duplicates.push(value) })
+    for (const value of ['first', 'second']) {
+      await sendUnique(value)
+      await reject()
+    }
+    const dead = await queue.jobs({ state: 'dead' })
+    const [first, second] = ['first', 'second'].map(value => dead.find(job => job.value === value)!)
+    await queue.send('newer', { id: 'a' })
+    await queue.retry(first!)
+    await scene.accept('reserved', await scene.take('reserved', 1))
+
+    assert.equal(await sendUnique('too early'), 'a')
+    await assert.rejects(queue.retry(second!), { code: 'JOB_ID_TAKEN' })
+    assert.deepEqual(await run(1), ['first'])
+    await inner.redrive()
+    assert.deepEqual(await run(1), ['second'])
+    await sendUnique('last')
+    assert.deepEqual([await run(1), duplicates], [['last'], ['too early']])
+  })
+
+  test('of two flows with one id, a command cancels none without a run id, and a run id cancels that one', async () => {
+    const { cluster } = shared.scene
+    const { queue } = await queueOf('two-flows')
+    const send = (value: string) =>
+      queue.send(value, { id: 'p', children: [{ id: value, value, delay: '1d' }] })
+    await send('old')
+    const { runId } = (await queue.job('p'))!
+    await queue.cancelFlow('p')
+    await send('new')
+    await queue.retry({ runId: runId! })
+    await until('its child is back', async () => (await queue.job('old'))?.phase === 'scheduled')
+    assert.deepEqual(
+      (await queue.children({ runId: runId! })).map(({ id }) => id),
+      ['old'],
+    )
+    assert.deepEqual(
+      (await queue.flow({ runId: runId! })).map(({ id }) => id),
+      ['p', 'old'],
+    )
+
+    const { code, err } = await runDmq(cluster.url, '', ['job', 'cancel-flow', 'two-flows', 'p'])
+    assert.deepEqual([code, /AMBIGUOUS_JOB/.test(err)], [1, true])
+    await cluster.dmq('job', 'cancel-flow', 'two-flows', '--run', runId!)
+    assert.deepEqual([await valuesIn(queue, 'dead'), await valuesIn(queue, 'blocked')], [['old'], ['new']])
+  })
+
   test('jobs with one id have different run ids, though they are sent at one time', async () => {
     const { queue, inner } = await queueOf('same-time')
     const runIds = new Set()
@@ -362,6 +467,7 @@ describe('jobs and their ids', () => {
       await scene.advance(HOUR_MS + 10_000)
     }
     await until('it is dead', async () => (await queue.job('poison'))!.phase === 'dead')
+    await scene.known(scene.create({ name: 'usual', backoffMs: HOUR_MS / 2 }))
     await scene.known(scene.create({ name: 'usual', backoffMs: HOUR_MS }))
     assert.equal((await scene.describe('usual')).settings!.backoffMaxMs, HOUR_MS)
   })

@@ -19,7 +19,7 @@ import type { Place } from './send-order.ts'
 import { Sender, type SendResult } from './sender.ts'
 import { cancelFlow, countJobs, findJob, removeJob, retryJob, showFlow } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
-import { childListOf, descendantsOf } from './tracked/children.ts'
+import { descendantsOf } from './tracked/children.ts'
 import type { Earlier } from './tracked/id-order.ts'
 import type { StatusClient } from './tracked/status-client.ts'
 import type { TrackedCalls } from './tracked/tracked-calls.ts'
@@ -303,16 +303,16 @@ export class JobQueue<Value> implements Queue<Value> {
     return removeJob(this, which)
   }
 
-  children<Result>(id: string): ChildList<Result> {
-    return childListOf(page => this.#tracked.calls.children({ id: checkedName('the id', id), ...page }))
+  children<Result>(which: string | OneRun): ChildList<Result> {
+    return this.#tracked.children(which)
   }
 
-  flow(id: string): Promise<FlowJob[]> {
-    return showFlow(this, id)
+  flow(which: string | OneRun): Promise<FlowJob[]> {
+    return showFlow(this, which)
   }
 
-  cancelFlow(id: string): Promise<boolean> {
-    return cancelFlow(this, id)
+  cancelFlow(which: string | OneRun): Promise<boolean> {
+    return cancelFlow(this, which)
   }
 
   jobs(filter: JobFilter = {}): JobList<Value> {

@@ -6,7 +6,8 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { askQueue, infoOf, type NamedQueue } from './job-info.ts'
-import type { FlowJob, Job, JobCounts, JobInfo, TrackedCounts, WhichJob } from './types.ts'
+import { nameOf } from './tracked/status-client.ts'
+import type { FlowJob, Job, JobCounts, JobInfo, OneRun, TrackedCounts, WhichJob } from './types.ts'
 
 export async function findJob<Value>(queue: NamedQueue, which: WhichJob): Promise<JobInfo<Value> | null> {
   const query = positionOf(which)
@@ -32,14 +33,14 @@ export async function removeJob(queue: NamedQueue, which: WhichJob): Promise<boo
   }
 }
 
-export async function showFlow(queue: NamedQueue, id: string): Promise<FlowJob[]> {
-  const query = { id: checkedName('the id', id) }
+export async function showFlow(queue: NamedQueue, which: string | OneRun): Promise<FlowJob[]> {
+  const query = nameOf(which)
   const { jobs } = await askQueue(queue, routes.showFlowAtStorage, { query })
   return jobs.map(({ displayName: _, isAwaited: __, ...job }) => job)
 }
 
-export async function cancelFlow(queue: NamedQueue, id: string): Promise<boolean> {
-  const body = { id: checkedName('the id', id) }
+export async function cancelFlow(queue: NamedQueue, which: string | OneRun): Promise<boolean> {
+  const body = { ...nameOf(which), first: true }
   return (await askQueue(queue, routes.cancelFlowAtStorage, { body })).isChanged
 }
 

@@ -152,11 +152,11 @@ export interface Queue<Value> {
   /** Lists jobs, whether they are tracked or not. Await it for one page, or go through all with `for await`. A value of over 1 KiB is left out; `job` has it. */
   jobs(filter?: JobFilter): JobList<Value>
   /** Lists the children of a job, with their results. */
-  children<Result = unknown>(id: string): ChildList<Result>
+  children<Result = unknown>(which: string | OneRun): ChildList<Result>
   /** Resolves with a job and up to 200 of its descendants, each behind its parent. Empty: there is no such job. */
-  flow(id: string): Promise<FlowJob[]>
+  flow(which: string | OneRun): Promise<FlowJob[]>
   /** Removes the unfinished descendants of a job, also running ones. The job fails unless it has finished. Resolves with false if it has no children. */
-  cancelFlow(id: string): Promise<boolean>
+  cancelFlow(which: string | OneRun): Promise<boolean>
   /** Stops all workers of the queue from getting jobs, until `resume`. Running jobs go on, and sends are still taken. */
   pause(): Promise<void>
   resume(): Promise<void>

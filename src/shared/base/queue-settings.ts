@@ -26,6 +26,8 @@ export type Setting = Form & {
   readonly flag: string
   /** The config of the group in which it is stored. Left out: it belongs to the queue's topics. */
   readonly config?: string
+  /** True: its flag refuses a number without a unit. Whoever meant days would lose jobs. */
+  readonly needsUnit?: true
   /** True: `dmq queue limit` changes it too, and a pin keeps it. */
   readonly isLimit?: true
   /** True: `newQueues` of BullMQ's backend has it. BullMQ has options of its own for most others. */
@@ -218,6 +220,7 @@ export const QUEUE_SETTINGS = {
     kind: 'duration',
     range: [0, KEPT_MS_MAX],
     flag: '--dead-age',
+    needsUnit: true,
     config: 'dmq.share.dead.ms',
     isForBullmq: true,
   },

@@ -28,12 +28,15 @@ export type TreeRights = {
 export async function flowTreeOf(
   access: JobAccess,
   queue: string,
-  id: string,
+  job: { readonly id: string } | { readonly runId: string },
   rights: TreeRights,
 ): Promise<FlowJob[]> {
   const tree = new FlowWalk(access, rights)
-  const [status] = await tree.statuses(queue, [id])
-  if (status === UNKNOWN) throw statusesNotServed({ name: scheduleNameOf(queue) })
+  const schedule = statusesOf(access.node.image, queue)
+  const body = 'id' in job ? { ids: [job.id], withNamesakes: true } : { runIds: [job.runId] }
+  const answer = schedule && (await access.jobs.tracked.ask('read', schedule, { body }))
+  if (answer === UNKNOWN) throw statusesNotServed({ name: scheduleNameOf(queue) })
+  const status = answer?.jobs[0]
   if (status == null) return []
   const root: Node = { job: tree.jobOf(queue, status, 0), below: [] }
   const open = [root]
@@ -45,7 +48,7 @@ export async function flowTreeOf(
     open.push(...node.below)
   }
   const flat = ({ job, below }: Node): FlowJob[] => [job, ...below.flatMap(flat)]
-  return flat(root)
+  return flat({ ...root, job: { ...root.job, id: status.givenId ?? status.id } })
 }
 
 class FlowWalk {

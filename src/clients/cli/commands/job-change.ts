@@ -15,7 +15,7 @@ import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { stayingDeadLines, UNCHANGED } from '../queues/queue-texts.ts'
 import type { Session } from '../session.ts'
-import { jobCommand, typedJob, whichOf } from './job-show.ts'
+import { idOrRunOf, jobCommand, runOption, typedJob, whichOf } from './job-show.ts'
 
 type Action = 'retry' | 'remove'
 type Flags = DeadFilter & { readonly state?: StateFilter; readonly dryRun?: boolean; readonly yes?: boolean }
@@ -47,11 +47,15 @@ export function cancelFlowCommand(group: Command): void {
   const description =
     'remove the unfinished descendants of a job, also running ones; the job fails, and can be retried'
   queueCommand(group, 'cancel-flow', description, 'reports month-5')
-    .argument('<id>', 'the id of the job')
+    .argument('[id]', 'the id of the job')
+    .addOption(runOption())
     .action(
       onQueue(async ({ client, print }, groupId, _flags, command) => {
-        const id = command.args[1]!
-        const cancelled = await client.call(routes.cancelFlow, { params: { groupId }, body: { id } })
+        const cancelled = await client.call(routes.cancelFlow, {
+          params: { groupId },
+          body: idOrRunOf(command),
+        })
+        const id = typedJob(command)
         const what = cancelled.isChanged
           ? `the flow below job ${printable(id)} is cancelled`
           : `job ${printable(id)} has no children, so there is nothing to cancel`

@@ -5,10 +5,10 @@ import { RequestFailed } from '../../../shared/protocol/rest/client/request-fail
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf, BodyOf, Sendable } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { eventText } from '../queues/job-texts.ts'
 import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'
+import { idOrRunOf, runOption } from './job-show.ts'
 
 /** How long one request waits for events. */
 export const WAIT_MS = 5_000
@@ -18,13 +18,11 @@ type EventsFlags = { readonly after?: string; readonly follow: boolean }
 export function logCommand(group: Command): void {
   queueCommand(group, 'log', 'print the lines that a tracked job has logged', 'reports may')
     .argument('[id]')
-    .option('--run <runId>', 'in the place of its id: one very job, if several have had that id')
+    .addOption(runOption())
     .action(
-      onQueue<{ readonly run?: string }>(async (session, queue, { run }, command) => {
-        const [, id] = command.args
-        if ((id === undefined) === !run) command.error('error: give either an id, or a run id with --run')
-        const { log } = await statusOf(session, queue, id ?? { runId: run! }, true)
-        session.print(log, () => log!.map(line => printable(line)).join('\n'))
+      onQueue(async (session, queue, _flags, command) => {
+        const log = await logOf(session, queue, idOrRunOf(command))
+        session.print(log, () => log.map(line => printable(line)).join('\n'))
       }),
     )
 }
@@ -42,31 +40,27 @@ export function eventsCommand(group: Command): void {
     .action(onQueue<EventsFlags>(followEvents))
 }
 
-export async function statusOf(
+async function logOf(
   { client }: Session,
   groupId: string,
-  job: string | { readonly runId: string },
-  withLog = false,
-): Promise<{ readonly status: JobStatus; readonly log: string[] | undefined }> {
+  job: ReturnType<typeof idOrRunOf>,
+): Promise<string[]> {
   const { jobs, log } = await client.call(routes.readTrackedJobs, {
     params: { groupId },
-    body:
-      typeof job === 'string'
-        ? { ids: [job], ...(withLog && { log: { id: job } }) }
-        : { runIds: [job.runId], ...(withLog && { log: job }) },
+    body: { ...('id' in job ? { ids: [job.id] } : { runIds: [job.runId] }), log: job, withNamesakes: true },
   })
   if (jobs[0] == null)
     throw new RequestFailed(
       'UNKNOWN_JOB',
-      `the queue ${groupId} has no tracked job ${JSON.stringify(typeof job === 'string' ? job : job.runId)}: it was sent without tracking, or is no longer kept`,
+      `the queue ${groupId} has no tracked job ${JSON.stringify('id' in job ? job.id : job.runId)}: it was sent without tracking, or is no longer kept`,
     )
   // An operator gets statuses without what is in them.
-  if (withLog && log === undefined)
+  if (log === undefined)
     throw new RequestFailed(
       'TOPIC_AUTHORIZATION_FAILED',
       `to read logs needs READ on the topic ${scheduleNameOf(groupId)}, which --manage ${groupId} grants`,
     )
-  return { status: jobs[0], log }
+  return log
 }
 
 type EventReader = (

@@ -1,9 +1,10 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { printableValue } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { FoundJobs, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { nameOfStatus } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { typedName } from '../arguments.ts'
 import { flowText, foundText } from '../queues/job-texts.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
@@ -25,19 +26,28 @@ export function jobCommand(
     ...examples,
   )
     .argument('[job]', 'its id, or its partition and offset such as 0:250')
-    .option('--run <runId>', 'in the place of its id: one very job, if several have had that id')
+    .addOption(runOption())
     .option('--id', 'it is an id, though it looks like a partition and an offset')
 }
 
-export function whichOf(command: Command): WhichJob {
-  const job = command.args[1]
+export function runOption(): Option {
+  return new Option('--run <runId>', 'in the place of its id: one very job, if several have had that id')
+}
+
+export function idOrRunOf(command: Command): { readonly id: string } | { readonly runId: string } {
+  const id = command.args[1]
   const runId: string | undefined = command.opts().run
-  if (job === undefined ? !runId : runId !== undefined)
+  if (id === undefined ? !runId : runId !== undefined)
     command.error('error: give either a job, or its run id with --run')
-  if (job === undefined) return { runId: runId! }
-  const [, partition, offset] = /^(\d{1,7}):(\d{1,15})$/.exec(job) ?? []
+  return id === undefined ? { runId: runId! } : { id }
+}
+
+export function whichOf(command: Command): WhichJob {
+  const job = idOrRunOf(command)
+  if ('runId' in job) return job
+  const [, partition, offset] = /^(\d{1,7}):(\d{1,15})$/.exec(job.id) ?? []
   return offset === undefined || command.opts().id === true
-    ? { id: job }
+    ? job
     : { partition: Number(partition), offset: Number(offset) }
 }
 
@@ -58,7 +68,8 @@ export function showCommand(group: Command): void {
       const parent = found.jobs.find(({ status }) => status?.children)?.status
       const flow =
         parent &&
-        (await session.client.call(routes.showFlow, { params: { groupId }, query: { id: parent.id } })).jobs
+        (await session.client.call(routes.showFlow, { params: { groupId }, query: nameOfStatus(parent) }))
+          .jobs
       session.print({ ...found, ...(flow && { flow }) }, () =>
         [foundText(printableValue(found), Date.now()), ...(flow ? [flowText(flow)] : [])].join('\n\n'),
       )

@@ -41,14 +41,11 @@ async function waitForJob(session: Session, groupId: string, command: Command, e
     const job = (await findJobs(session, groupId, which, command)).jobs[0]!
     const { status, partition, offset } = job
     const phase = phaseOf(job)
+    // A scheduled job may be replaced. Any other is the one that is meant, whichever gets its id after it.
+    if (status?.runId !== undefined && phase !== 'scheduled') which = { runId: status.runId }
     if (status !== undefined && watch === undefined) {
       // The job may have ended before its events are followed, so it is looked up once more.
       watch = await watchEvents(session, groupId)
-      if (which.runId === undefined)
-        which =
-          which.id === undefined && status.runId
-            ? { runId: status.runId }
-            : { id: status.givenId ?? status.id }
       continue
     }
     if (phase === 'done')

@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
   mapSettings,
   type NamesWith,
@@ -26,7 +26,13 @@ function optionsOf(setting: Setting): Option[] {
       return [new Option(`${flag} <${setting.argument}>`, help)]
     default: {
       const { argument, measure } = NUMBERS[setting.kind]
-      return [new Option(`${flag} <${argument}>`, help).argParser(text => amount(text, measure))]
+      return [
+        new Option(`${flag} <${argument}>`, help).argParser(text => {
+          if (setting.needsUnit && Number(text) > 0)
+            throw new InvalidArgumentError(`give it a unit, such as ${text}d.`)
+          return amount(text, measure)
+        }),
+      ]
     }
   }
 }

@@ -13,8 +13,10 @@ const ENDS: readonly string[] = ['completed', 'failed', 'removed']
 
 type Waiter = {
   readonly id: string
-  /** With it, no other job with the id counts. */
-  readonly runId?: string
+  /** Of the job that was named, or else of the first that was found. No other job with the id counts. */
+  runId?: string | undefined
+  /** When that one was added, if it was found by its id while a send could still replace it. */
+  replaceableSince?: number | undefined
   readonly signal: AbortSignal | undefined
   readonly resolve: (json: string | null) => void
   readonly reject: (error: unknown) => void
@@ -103,19 +105,19 @@ export class Results {
       for (await nextTurn(); this.#unchecked.size > 0 && this.#following?.cursor !== undefined; ) {
         const ids = firstOf(this.#unchecked, TRACKED_LIMITS.page)
         const all = ids.map(id => [...(this.#waiters.get(id) ?? [])])
-        const waiters = all.map(some => some.filter(({ runId }) => runId === undefined))
         for (const id of ids) this.#unchecked.delete(id)
         const { jobs, tracksAll } = await throughOutages(
-          () => this.#calls.read({ ids }),
+          () => this.#calls.read({ ids, withNamesakes: true }),
           this.#following.hangUp.signal,
         )
         for (const id of ids.slice(jobs.length)) this.#unchecked.add(id)
+        const ofOtherRuns: Waiter[] = []
         for (const [i, status] of jobs.entries())
-          for (const waiter of waiters[i]!)
-            if (status === null)
-              void this.#withoutStatus(waiter, tracksAll).catch(error => this.#end(waiter, error))
-            else this.#withStatus(waiter, status)
-        await this.#checkRuns(all.flat().filter(({ runId }) => runId !== undefined))
+          for (const waiter of all[i]!)
+            if (waiter.runId !== undefined && waiter.runId !== status?.runId) ofOtherRuns.push(waiter)
+            else if (status !== null) this.#withStatus(waiter, status)
+            else void this.#withoutStatus(waiter, tracksAll).catch(error => this.#end(waiter, error))
+        await this.#checkRuns(ofOtherRuns)
       }
     } finally {
       this.#isChecking = false
@@ -129,8 +131,11 @@ export class Results {
       for (const status of jobs) {
         const waiter = waiters[next++]!
         waiter.hasHadStatus = true
-        if (status === null) void this.#withoutStatus(waiter, false).catch(error => this.#end(waiter, error))
-        else this.#withStatus(waiter, status)
+        if (status !== null) this.#withStatus(waiter, status)
+        else if (wasReplaced(waiter)) {
+          waiter.runId = undefined
+          this.#check([waiter.id])
+        } else void this.#withoutStatus(waiter, false).catch(error => this.#end(waiter, error))
       }
     }
   }
@@ -139,6 +144,10 @@ export class Results {
     const { state, failures } = status
     waiter.hasHadStatus = true
     waiter.row = status.id
+    const isScheduled = state === 'delayed' && status.starts === 0
+    if (waiter.runId === undefined || !isScheduled)
+      waiter.replaceableSince = isScheduled ? status.addedAt : undefined
+    waiter.runId = status.runId
     if (state === 'completed') this.#end(waiter, resultOf(waiter.id, status))
     else if (state === 'failed') this.#end(waiter, failure(waiter.id, failures.at(-1)?.reason))
   }
@@ -206,6 +215,11 @@ export class Results {
     this.#following?.hangUp.abort()
     this.#following = null
   }
+}
+
+/** A replacement has no event. An end from before the job was added is that of an earlier one. */
+function wasReplaced({ replaceableSince, end }: Waiter): boolean {
+  return replaceableSince !== undefined && (end === undefined || end.at <= replaceableSince)
 }
 
 function idOf({ id = '', givenId = id }: JobEvent): string {

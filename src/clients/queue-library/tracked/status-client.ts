@@ -1,7 +1,9 @@
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { checked, checkedName, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
 import { parsed } from '../job-value.ts'
-import type { EventOptions, JobEvent, OneRun, WaitOptions } from '../types.ts'
+import type { ChildList, EventOptions, JobEvent, OneRun, WaitOptions } from '../types.ts'
+import { childListOf } from './children.ts'
 import { Results } from './results.ts'
 import { type TrackedCalls, throughOutages } from './tracked-calls.ts'
 
@@ -17,23 +19,35 @@ export class StatusClient {
   }
 
   async log(which: string | OneRun): Promise<string[]> {
-    const log = typeof which === 'object' ? { runId: runIdIn(which) } : { id: checkedName('the id', which) }
-    return (await this.calls.read({ log })).log ?? []
+    return (await this.calls.read({ log: nameOf(which), withNamesakes: true })).log ?? []
   }
 
   async result(which: string | OneRun, options: WaitOptions): Promise<unknown> {
     const { signal } = checked('result', options)
     if (typeof which !== 'object')
       return parsed(await this.#results.wait({ id: checkedName('the id', which) }, signal))
-    const runId = runIdIn(which)
     // Events name a job by its id.
-    const [status] = (await this.calls.read({ runIds: [runId] })).jobs
-    if (status == null)
-      throw new QueueError(
-        'UNKNOWN_JOB',
-        `no job has the run id ${shown(runId)}; it may be finished and no longer kept`,
-      )
-    return parsed(await this.#results.wait({ id: status.givenId ?? status.id, runId }, signal))
+    const { id, givenId = id } = await this.#statusOf(which)
+    return parsed(await this.#results.wait({ id: givenId, runId: which.runId }, signal))
+  }
+
+  children<Result>(which: string | OneRun): ChildList<Result> {
+    let job: JobStatus | undefined
+    return childListOf(async page => {
+      job ??= await this.#statusOf(which)
+      return this.calls.children({ id: job.id, runId: job.runId!, ...page })
+    })
+  }
+
+  async #statusOf(which: string | OneRun): Promise<JobStatus> {
+    const { id, runId } = nameOf(which)
+    const body = id === undefined ? { runIds: [runId] } : { ids: [id], withNamesakes: true }
+    const [status] = (await this.calls.read(body)).jobs
+    if (status != null) return status
+    throw new QueueError(
+      'UNKNOWN_JOB',
+      `no job has the ${id === undefined ? 'run id' : 'id'} ${shown(id ?? runId)}; it may be finished and no longer kept`,
+    )
   }
 
   async events(options: EventOptions): Promise<AsyncIterable<JobEvent>> {
@@ -83,7 +97,10 @@ export class StatusClient {
   }
 }
 
-function runIdIn(which: OneRun | null): string {
-  if (typeof which?.runId === 'string' && which.runId !== '') return which.runId
+export function nameOf(
+  which: string | OneRun | null,
+): { readonly id: string; readonly runId?: never } | { readonly id?: never; readonly runId: string } {
+  if (typeof which !== 'object') return { id: checkedName('the id', which) }
+  if (typeof which?.runId === 'string' && which.runId !== '') return { runId: which.runId }
   throw invalid(`the job is ${shown(which)}; expected its id, or { runId }`)
 }

@@ -128,13 +128,9 @@ export function planQueue(
   if (subscribes && hasCursors && before[DIRECT] !== 'true')
     after[FROM] = fromText(isFresh ? startOf(body, now) : 'shareGroup', now)
   if (isFresh && subscribes && hasCursors && !body.isBullmq) Object.assign(after, usualRetries(image, after))
-  // A stored default must not cut a first backoff that is given.
-  if (
-    body.backoffMs !== undefined &&
-    !(BACKOFF_MAX in givenConfig(image, body)) &&
-    after[BACKOFF_MAX] === `${NEW_QUEUE.backoffMaxMs}`
-  )
-    after[BACKOFF_MAX] = `${Math.max(NEW_QUEUE.backoffMaxMs, body.backoffMs)}`
+  // A stored maximum must not cut a first backoff that is given without one.
+  if (Number(after[BACKOFF_MAX]) < (body.backoffMs ?? 0) && !(BACKOFF_MAX in givenConfig(image, body)))
+    after[BACKOFF_MAX] = `${body.backoffMs}`
   checkSelection(after)
   // Until the queue is direct, a delayed job can still be sent, which the filter would take for an event.
   if (after[WHERE] && !isFresh && before[DIRECT] !== 'true' && subscribes)

@@ -3,7 +3,7 @@
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
 import { CHILD_STATES, IF_FAILED } from './flow-limits.ts'
-import { positive, whole } from './job-fields.ts'
+import { flag, positive, RunId, whole } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
 import { TrackedId } from './status-schemas.ts'
@@ -17,6 +17,7 @@ const ChildState = Type.Enum([...CHILD_STATES], {
 export const ChildrenBody = Type.Object(
   {
     id: TrackedId,
+    runId: Type.Optional(RunId),
     lock: Type.Optional(whole('of its running attempt')),
     state: Type.Optional(ChildState),
     after: Type.Optional(whole('the `next` of the last response')),
@@ -50,7 +51,9 @@ export const ChildrenPage = Type.Object({
 })
 export type ChildrenPage = Static<typeof ChildrenPage>
 
-export const FlowQuery = Type.Object({ ...NameQuery.properties, id: TrackedId }, closed)
+const idOrRunId = { id: Type.Optional(TrackedId), runId: Type.Optional(RunId) }
+
+export const FlowQuery = Type.Object({ ...NameQuery.properties, ...idOrRunId }, closed)
 
 export const FlowJob = Type.Object({
   ...ofChild,
@@ -76,7 +79,15 @@ export const FlowTree = Type.Object({
 })
 export type FlowTree = Static<typeof FlowTree>
 
-export const CancelFlowBody = Type.Object({ id: TrackedId }, closed)
+export const CancelFlowBody = Type.Object(
+  {
+    ...idOrRunId,
+    first: flag(
+      'true: of several jobs with the id, an unfinished one, or else the newest. Left out: several are refused',
+    ),
+  },
+  closed,
+)
 export const CancelledFlow = Type.Object({
   isChanged: Type.Boolean({ description: 'false: the job has no children' }),
 })

@@ -59,3 +59,8 @@ export function foundJobOf({ data, ...status }: JobStatus, now: number): AnyJob 
     record: data === undefined ? null : { ...data, timestamp: status.addedAt, isCut: false },
   }
 }
+
+/** Returns what names this very job in a request. An operator who may not read jobs is not told their run ids. */
+export function nameOfStatus({ id, runId }: JobStatus): { readonly id: string } | { readonly runId: string } {
+  return runId === undefined ? { id } : { runId }
+}

@@ -33,6 +33,9 @@ export const ReadBody = Type.Object(
         ...span,
       }),
     ),
+    withNamesakes: flag(
+      'true: an id means an unfinished job that was sent with it, or else the newest. Left out: only the one that has it now',
+    ),
     withData: flag('true: with key, value and headers'),
     priorities: optional(
       Type.Array(Priority, { maxItems: LIMITS.page, description: 'counts the jobs that wait with each' }),

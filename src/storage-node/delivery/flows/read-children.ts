@@ -4,6 +4,7 @@ import { CHILD_STATES, childCount } from '../../queues/tracked/family.ts'
 import { endRule } from '../../queues/tracked/status.ts'
 import type { StoredLink } from '../job-store/changes/flow-rows.ts'
 import { linkName, resultOf } from '../job-store/changes/flow-rows.ts'
+import { jobOf } from '../job-store/find-job.ts'
 import { childNameOf, LISTED_BYTES } from '../job-store/reads/views.ts'
 import type { Store } from '../job-store/store.ts'
 import { NotLeaderOrNotReady } from '../schedule/not-ready.ts'
@@ -12,10 +13,10 @@ const PAGE = 100
 
 export async function readChildren(
   store: Store,
-  { id, lock, state, after, skip, limit = PAGE }: ChildrenBody,
+  { lock, state, after, skip, limit = PAGE, ...job }: ChildrenBody,
 ): Promise<ChildrenPage | 'unknownJob' | 'lockLost'> {
   const { table } = store
-  const status = await store.statusAt(store.rowOf('status', id))
+  const status = await store.read(reader => jobOf(reader, job))
   if (status === undefined) return 'unknownJob'
   if (lock !== undefined && endRule(status, { token: lock }) !== 'end') return 'lockLost'
   const family = status.children

@@ -2,7 +2,7 @@
 
 import type { Parent } from '../../queues/tracked/family.ts'
 import { ALIAS, idsInRunId, runIdOfJob } from '../../queues/tracked/names.ts'
-import type { Status } from '../../queues/tracked/status.ts'
+import { isFinished, type Status } from '../../queues/tracked/status.ts'
 import { hashOf } from '../schedule/tracked-keys.ts'
 import { asideIdOf } from './job-id.ts'
 import type { Reader } from './reader.ts'
@@ -73,4 +73,16 @@ export async function namesakesOf(store: Store, id: string, max: number): Promis
   const rows = store.table.slice('aliases', Math.max(first, end - max), end).reverse()
   const aliases = await Array.fromAsync(rows, row => store.valueAt<Alias>(row, 'alias'))
   return aliases.flatMap(alias => alias?.id ?? [])
+}
+
+/** A repeating job may have thousands of dead runs, so only the newest are read. */
+const NAMESAKES_READ = 20
+
+/** Resolves with the job that a user means by an id: an unfinished one, or else the newest. */
+export async function jobMeantBy(store: Store, id: string): Promise<Status | undefined> {
+  const holder = await store.read(reader => reader.status(id))
+  if ((holder !== undefined && !isFinished(holder)) || !hasNamesakes(store, id)) return holder
+  const rows = await namesakesOf(store, id, NAMESAKES_READ)
+  const others = await Array.fromAsync(rows, row => store.read(reader => reader.status(row)))
+  return others.find(one => one !== undefined && !isFinished(one)) ?? holder ?? others[0]
 }

@@ -9,7 +9,8 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { unknownJob } from '../../delivery/job-store/changes/steps.ts'
 import { errorOf, served, statusesNotServed } from '../../jobs/faults.ts'
 import { flowTreeOf } from '../../jobs/flow-tree.ts'
-import { dropLeftLetters } from '../../jobs/queue-jobs.ts'
+import { onlyJobOf } from '../../jobs/only-job.ts'
+import { dropLeftLetters, QueueJobs } from '../../jobs/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
 import { reachOf } from '../queues/flow-checks.ts'
@@ -19,6 +20,12 @@ import { nameLeader } from './leader-hint.ts'
 function scheduleOfFlows(context: StorageContext, queue: string): Topic {
   const schedule = requireStatuses(context, queue)
   return schedule
+}
+
+function nameIn({ id, runId }: { id?: string; runId?: string }): { id: string } | { runId: string } {
+  if ((id === undefined) === (runId === undefined))
+    throw new DmqError('INVALID_REQUEST', 'give either the id of a job, or its runId')
+  return id === undefined ? { runId: runId! } : { id }
 }
 
 export const handleReadChildren = storageEndpoint(routes.readChildren, async (context, call) => {
@@ -43,7 +50,7 @@ export const handleShowFlow = storageEndpoint(routes.showFlowAtStorage, async (c
   const queue = groupIn(call)
   const access = context.security.accessOf(call.caller)
   scheduleOfFlows(context, queue)
-  const jobs = await flowTreeOf(context, queue, call.query.id, {
+  const jobs = await flowTreeOf(context, queue, nameIn(call.query), {
     seesStatuses: other => access.sees(onStatuses(access, 'READ', other)),
     seesContent: other => access.sees(onTopic('READ', scheduleNameOf(other))),
   })
@@ -54,7 +61,11 @@ export const handleCancelFlow = storageEndpoint(routes.cancelFlowAtStorage, asyn
   const queue = groupIn(call)
   const schedule = scheduleOfFlows(context, queue)
   const reach = reachOf(context, call.caller)
-  const changes = [{ cancel: { id: call.body.id } }]
+  const name = nameIn(call.body)
+  const jobs = await QueueJobs.open(context, queue)
+  const { status } = onlyJobOf(await jobs.find({ ...name, first: call.body.first === true }), name, queue).job
+  if (status === undefined) return { isChanged: false }
+  const changes = [{ cancel: { id: status.id, runId: status.runId! } }]
   const changed = await context.jobs.tracked.change(
     schedule,
     queue,

@@ -127,7 +127,7 @@ export function add(
   const heeded = isUnique ? reservationOf(id) : job.unless?.note
   const holder = heeded === undefined ? undefined : transaction.note(heeded)
   if (isUnique ? isTaken(transaction, id, holder, markerVerdicts) : holder !== undefined)
-    return duplicate(transaction, id, job, holder)
+    return duplicate(transaction, id, job, isUnique && holder ? { ...holder, value: id } : holder)
 
   const data = dataOfJob(job)
   const { name, priority = 0, addedAt = transaction.now, unless } = job

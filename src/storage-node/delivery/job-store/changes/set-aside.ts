@@ -4,7 +4,7 @@ import { assert } from '../../../../shared/base/assert.ts'
 import { TRACKED_LIMITS } from '../../../../shared/protocol/rest/tracked-limits.ts'
 import type { ChangeResult } from '../../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Position } from '../../../queues/tracked/attempt.ts'
-import { givenIdOf, runIdOfJob, withId } from '../../../queues/tracked/names.ts'
+import { ASIDE_PREFIX, givenIdOf, runIdOfJob, withId } from '../../../queues/tracked/names.ts'
 import { idBeside, isFinished, type Status } from '../../../queues/tracked/status.ts'
 import { reservationOf } from '../../schedule/id-holders.ts'
 import { takesIdUntilDone } from '../../schedule/run-id.ts'
@@ -72,20 +72,29 @@ export function handOver(transaction: Transaction, before: Status): void {
  * has reserved it. The caller stores the result.
  */
 export function takeBack(transaction: Transaction, job: Status): Status | ChangeResult {
-  if (job.formerId === undefined || !isFinished(job)) return job
   const id = givenIdOf(job)
   // A record may have brought an id that is too long for a row.
-  if (id.length > TRACKED_LIMITS.idLength) return job
+  if (!isFinished(job) || id.length > TRACKED_LIMITS.idLength) return job
+  const name = reservationOf(id)
+  const reservation = transaction.note(name)
+  const taken = (): ChangeResult =>
+    refusal(
+      'JOB_ID_TAKEN',
+      `a unique job has taken the id ${JSON.stringify(id)}. Retry this one when that one is finished, or remove it`,
+    )
+  if (isUntilDone(job) && reservation?.value.startsWith(ASIDE_PREFIX)) return taken()
+  if (job.formerId === undefined) return job
+
   const holder = transaction.status(id)
   if (holder === undefined || isFinished(holder)) {
     if (holder !== undefined) setAside(transaction, holder)
     return moved(transaction, job, withId(job, id))
   }
-  if (!isUntilDone(holder) && transaction.note(reservationOf(id)) === undefined) return job
-  return refusal(
-    'JOB_ID_TAKEN',
-    `a unique job has taken the id ${JSON.stringify(id)}. Retry this one when that one is finished, or remove it`,
-  )
+  if (isUntilDone(holder) || reservation !== undefined) return taken()
+  if (!isUntilDone(job)) return job
+  // Its row does not keep the id taken, so a note does until it has ended.
+  transaction.setNote(name, { name, value: job.id, expiresAt: null, sortKey: null })
+  return { ...job, note: name }
 }
 
 function isUntilDone({ isUntilDone, runId = '' }: Status): boolean {

@@ -19,7 +19,7 @@ import { isCancelled, listsOf, type State, type Status, stateOf } from '../../..
 import { minutesOf } from '../changes/minute-counts.ts'
 import { resultIn } from '../changes/results.ts'
 import { jobIn } from '../changes/steps.ts'
-import { jobOf, jobOfRun } from '../find-job.ts'
+import { jobMeantBy, jobOf, jobOfRun } from '../find-job.ts'
 import type { Store } from '../store.ts'
 import type { StoredEvents, StoredNote } from '../transaction.ts'
 
@@ -140,7 +140,10 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
   const counts = await countsOf(store)
   const rows = body.page
     ? pageOf(table, listsOf(body.page.state), body.page)
-    : [...(body.ids ?? []).map(id => store.rowOf('status', id)), ...(body.runIds ?? [])]
+    : [
+        ...(body.ids ?? []).map(id => (body.withNamesakes ? { meant: id } : store.rowOf('status', id))),
+        ...(body.runIds ?? []),
+      ]
   const answer: ReadAnswer = {
     counts,
     lastId,
@@ -159,7 +162,9 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
     // Compaction may remove a record that has been replaced during this read.
     const status = await (typeof row === 'string'
       ? store.read(reader => jobOfRun(reader, row))
-      : store.statusAt(row && table.get(row.id)))
+      : row !== undefined && 'meant' in row
+        ? jobMeantBy(store, row.meant)
+        : store.statusAt(row && table.get(row.id)))
     const view = status && {
       ...(await viewWithResult(store, status)),
       ...(body.withData && { data: await dataOf(store, status) }),
@@ -168,8 +173,12 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
     bytes += view === undefined ? 0 : JSON.stringify(view).length
     if (bytes >= LISTED_BYTES) break
   }
-  if (body.log !== undefined)
-    answer.log = await logOf(store, await store.read(reader => jobOf(reader, body.log!)))
+  if (body.log !== undefined) {
+    const { id, runId } = body.log
+    const isByName = body.withNamesakes === true && id !== undefined && runId === undefined
+    const job = await (isByName ? jobMeantBy(store, id) : store.read(reader => jobOf(reader, body.log!)))
+    answer.log = await logOf(store, job)
+  }
   const noteRows = body.sortedNotes
     ? pageOf(table, ['sortedNotes'], body.sortedNotes)
     : body.notes?.map(name => store.rowOf('note', name))

@@ -6,6 +6,7 @@ import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../../../shared/protocol/rest/status-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/texts/flow-text.ts'
+import { nameOfStatus } from '../../../../../shared/protocol/rest/tracked-as-found.ts'
 import { ofGroup, queueRequest, write } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Mark, Problem } from '../../../parts/basics.tsx'
@@ -19,8 +20,11 @@ type Props = { readonly queue: string; readonly status: JobStatus; readonly onDo
 
 /** `mayChange`: the user may retry and remove its jobs. */
 export function Flow({ mayChange, ...props }: Props & { readonly mayChange: boolean }): VNode {
-  const { id, children } = props.status
-  const { data, error } = useRead(queueRequest(routes.showFlow, props.queue, { id }), 'pulse')
+  const { children } = props.status
+  const { data, error } = useRead(
+    queueRequest(routes.showFlow, props.queue, nameOfStatus(props.status)),
+    'pulse',
+  )
   const jobs = data?.jobs ?? []
   const hasFailed = jobs.some(({ level, phase }) => level > 0 && (phase === 'dead' || phase === 'removed'))
   // A dead parent still counts its removed children as open.
@@ -94,14 +98,15 @@ const CHANGES = {
 
 function ChangeFlow({
   queue,
-  status: { id },
+  status,
   change,
   close,
   onDone,
 }: Props & Closable & { readonly change: keyof typeof CHANGES }): VNode {
+  const { givenId: id = status.id } = status
   const { verb, title, route, effect } = CHANGES[change]
   const run = async (): Promise<void> => {
-    await write(route, { ...ofGroup(queue), body: { id } })
+    await write(route, { ...ofGroup(queue), body: nameOfStatus(status) })
     close()
     onDone()
   }
