@@ -106,7 +106,7 @@ export function whyUnfinished(
     jobs.some(({ phase }) => phase === 'retrying') &&
       'cluster.advance(ms) ends a backoff, and cluster.idle() does not wait for one.',
     schedule?.fault,
-    ...view.partitions.map(({ letterFault }) => letterFault),
+    view.letterFault,
   ]
   const lines = jobs.slice(0, SHOWN_MAX).map(job => `  ${printable(lineOf(job, now))}`)
   const count = jobs.length === 1 ? '1 job is' : `${jobs.length} jobs are`

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, beforeEach, test } from 'node:test'
 import { type Connection, connect, type Queue } from '../../src/clients/queue-library/index.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
+import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 
 const MINUTE_MS = 60_000
@@ -96,6 +97,19 @@ test('jobs: lists more than a page of them, and long values whole', async () => 
   assert.deepEqual(
     (await cluster.jobs('mails')).map(({ value }) => value),
     values,
+  )
+})
+
+test('drained says why the dead letter of a job is not written', async () => {
+  await cluster.createQueue('lost', { attempts: 1 })
+  await ask('DELETE', `${cluster.restUrl}/api/v1/metadata/topics/dlq.lost?force=true`)
+  const lost = connection.queue('lost')
+  await lost.send(1)
+  lost.work(() => assert.fail('no'), QUIETLY)
+  await until('it names the topic', () =>
+    cluster
+      .drained('lost', { withinMs: 100 })
+      .catch(error => /unfinished\n.*dlq\.lost/s.test(error.message.split('Last in')[0])),
   )
 })
 
