@@ -31,6 +31,9 @@ test("the last release's library passes its own tests of sends and workers at th
   const ofSchedule = join(folder, files.at(-1)!)
   const text = readFileSync(ofSchedule, 'utf8')
   writeFileSync(ofSchedule, text.replace('{ topic: first.name }', '{ topic: first.name, direct: false }'))
+  // And the one for a program that reads from the topic what cron wrote.
+  const ofKinds = join(folder, 'test/queue-client/kind.ts')
+  writeFileSync(ofKinds, readFileSync(ofKinds, 'utf8').replace('plain: {}', 'plain: { direct: false }'))
   // With that variable the runner would take itself for a part of this one.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   // Its tests of repeating jobs look for the runs in the topic, where only a plain queue has them.

@@ -11,7 +11,7 @@ export const SETTING_UP: readonly Step[] = [
   'schema register orders-value ~/order.avsc',
   'produce orders --schema latest --value 7',
   'queue create mail --partitions 1 --replication-factor 3',
-  'job send mail --value first',
+  'job send mail --value first --id first',
   'job send mail --value later --delay 1h --id later',
 ]
 
@@ -40,10 +40,10 @@ export const STEPS: readonly Step[] = [
   'job remove mail later',
   'queue pause mail',
   'queue resume mail',
-  'job show mail 0:0',
+  'job show mail first',
   'job list mail --by-reason',
-  'job retry mail 0:0',
-  'job remove mail 0:0',
+  'job retry mail first',
+  'job remove mail first',
   'queue limit mail --max-running-per-key 0 --unpin',
   'queue redrive mail',
   'job send mail --value 1 --name report --delay 1h --id report',
