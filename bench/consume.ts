@@ -27,7 +27,7 @@ const values = benchOptions('consume', 'How fast is a topic read from its start,
 })
 
 async function fill(target: Target): Promise<void> {
-  for (let records = 0; records * values.bytes < values.megabytes * 1e6; )
+  for (let records = 0; records * values.bytes < values.megabytes * 1e6;)
     records += (await writeLightly(target, { recordBytes: values.bytes }, AbortSignal.timeout(1_000))).records
 }
 

@@ -55,7 +55,7 @@ async function measure(
   try {
     const first = await untilSteadily('a first record', async () => (await copied()) || null)
     const [began, cpu] = [performance.now(), cpuSeconds(pid)]
-    for (let count = first; count < records; ) {
+    for (let count = first; count < records;) {
       // Each look costs the target time.
       await pause(LOOK_MS)
       count = await untilSteadily(`more than ${count} of ${records} records`, () =>

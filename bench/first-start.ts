@@ -7,7 +7,6 @@ import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { deferred } from '../src/shared/base/deferred.ts'
 import { numberIn } from '../test/harness/proc.ts'
 import { root } from '../test/harness/program.ts'
 import type { Listening } from '../test/harness/server-process.ts'
@@ -74,7 +73,7 @@ async function countsOf({ metadata, storage }: Nodes): Promise<Figures> {
 async function start(processes: readonly ChildProcess[], queues: number): Promise<Figures> {
   const ran = new Set<string>()
   const refused: string[] = []
-  const done = deferred<void>()
+  const done = Promise.withResolvers<void>()
   let adding = processes.length
   const began = performance.now()
   for (const child of processes) {

@@ -60,7 +60,7 @@ async function latenciesOf({ port, topic }: Target, rate = values.rate): Promise
   const records = batchWith([{ key: null, value: Buffer.alloc(100, 'x') }], { timestamp: Date.now() })
   const topics = [{ name: topic, partitions: [{ index: 0, records }] }]
   const frame = encodeRequest(produce, 8, { transactionalId: null, acks: -1, timeoutMs: 60_000, topics })
-  for (const begun = performance.now(); sent.length < count; ) {
+  for (const begun = performance.now(); sent.length < count;) {
     await setTimeout(Math.max(0, begun + (1_000 * sent.length) / rate - performance.now()))
     sent.push(performance.now())
     answers.push(writer.ask(produce, 8, frame, () => {}))

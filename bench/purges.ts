@@ -49,7 +49,7 @@ async function latenciesOf(probe: DmqQueue, during: Promise<unknown>): Promise<n
   let begin = (): void => {}
   const latencies: number[] = []
   const stop = await probe.work(1, async () => begin())
-  for (void during.finally(() => (isOver = true)); !isOver; ) {
+  for (void during.finally(() => (isOver = true)); !isOver;) {
     const began = performance.now()
     await Promise.all([
       new Promise<void>(resolve => (begin = resolve)),

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // The `dmq` command. Plain JavaScript, so that an old Node gets a sentence instead of a syntax error: the program
-// itself needs Node 24. The published package has it compiled. In a clone the TypeScript sources run as they are; with
+// itself needs Node 26. The published package has it compiled. In a clone the TypeScript sources run as they are; with
 // DMQ_COMPILED=1 the compiled program runs there, too, as in `npm test`.
 
 import { existsSync } from 'node:fs'
@@ -39,7 +39,7 @@ async function withHeapFlags() {
   process.execve(process.execPath, args, withThreads(process.env))
 }
 
-if (Number(process.versions.node.split('.')[0]) >= 24) {
+if (Number(process.versions.node.split('.')[0]) >= 26) {
   await withHeapFlags()
   const { enableCompileCache } = await import('node:module')
   enableCompileCache()
@@ -49,7 +49,7 @@ if (Number(process.versions.node.split('.')[0]) >= 24) {
   await import(pathToFileURL(join(root, 'scripts', 'bootstrap.mjs')).href)
 } else {
   console.error(
-    `dmq: needs Node 24 or later; this is Node ${process.versions.node}. Install Node 24 (https://nodejs.org).`,
+    `dmq: needs Node 26 or later; this is Node ${process.versions.node}. Install Node 26 (https://nodejs.org).`,
   )
   process.exit(1)
 }

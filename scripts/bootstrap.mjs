@@ -1,9 +1,9 @@
-// Runs a script of this project on Node 24 or later with its dependencies in place, from a bare clone.
+// Runs a script of this project on Node 26 or later with its dependencies in place, from a bare clone.
 //
 //   node scripts/bootstrap.mjs FILE [ARG ...]
 //
 // Plain JavaScript that the oldest supported system Node can parse: everything else in the project is TypeScript
-// that only Node 24 runs. Where the system's Node is older than the one that `runtime/` names, which has the fixes of known
+// that only Node 26 runs. Where the system's Node is older than the one that `runtime/` names, which has the fixes of known
 // holes, that one comes from the npm registry (pinned with its integrity by `runtime/package-lock.json`); nothing is installed
 // globally.
 
@@ -14,7 +14,7 @@ import { constants, uptime } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const NODE_MAJOR_MIN = 24
+const NODE_MAJOR_MIN = 26
 const WATCH_MS = 500
 const isWindows = process.platform === 'win32'
 const root = dirname(dirname(fileURLToPath(import.meta.url)))

@@ -54,7 +54,7 @@ export async function bundleProgram(write = true): Promise<string[]> {
     ...COMMON,
     format: 'esm',
     splitting: true,
-    target: 'node24',
+    target: 'node26',
     banner: { js: REQUIRE },
     plugins: [REQUIRED_BUILTINS, leanRoutes(/\/src\/(clients\/(cli|copy)|server\/up)\//)],
     outdir: join(root, 'dist', 'node'),
@@ -89,7 +89,7 @@ const COMMONJS = {
 /** Bundles `dmq/testing` into `dist/testing`, for `import` and `require`, and the thread in which its clusters run. */
 export async function bundleTesting(): Promise<void> {
   const outdir = join(root, 'dist', 'testing')
-  const common = { ...COMMON, outdir, target: 'node22' }
+  const common = { ...COMMON, outdir, target: 'node26' }
   const sources = (...names: string[]): string[] => names.map(name => source(`testing/${name}`))
   const doors = sources('index', 'global')
   await build({ ...common, format: 'esm', entryPoints: doors })
@@ -149,7 +149,7 @@ function siblings(extension: string): Plugin {
   }
 }
 
-const LIBRARY = { ...COMMON, write: false as const, target: 'node20' }
+const LIBRARY = { ...COMMON, write: false as const, target: 'node26' }
 
 async function bundleLibrary(room: string, folders: readonly string[]): Promise<string[]> {
   const common = {

@@ -6,5 +6,4 @@ runAll([
   ['biome', 'check', '--error-on-warnings', ...(write ? ['--write'] : [])],
   ['tsc', '-p', 'tsconfig.json'],
   ['tsc', '-p', 'src/clients/console/tsconfig.json'],
-  ['node', 'scripts/check-node-20.ts'],
 ])

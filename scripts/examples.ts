@@ -1,12 +1,12 @@
-// npm run examples: runs the projects of examples/ with this package, installed as users install it, most on each Node version
-// that dmq/testing supports. All libraries also run on Bun and Deno, and those for jobs on Node 20. Other versions of Node, and the packages that the examples need, come from the npm registry
-// into a temporary folder. Its name has blanks and umlauts, as those of users may have.
+// npm run examples: runs the projects of examples/ with this package, installed as users install it. All libraries also run on Bun and Deno.
+// These two, a Node that is too old, and the packages that the examples need come from the npm registry into a temporary folder. Its name has
+// blanks and umlauts, as those of users may have.
 
 import assert from 'node:assert/strict'
 import { execFile, spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { startCluster } from '../src/testing/index.ts'
 
@@ -14,14 +14,10 @@ const root = dirname(import.meta.dirname)
 const folder = mkdtempSync(join(tmpdir(), 'dmq examples für alle '))
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
 
-/** The oldest and the newest supported version. The Node that runs this script is tested as well. */
-const OTHER_NODES = ['22.19.0', '26.15.1']
-/** The other examples load the packages as one of these does. */
-const ON_EVERY_NODE = ['jest', 'node-test', 'queue', 'vitest']
-const TOO_OLD = '20.20.2'
+const TOO_OLD = '24.24.0'
 /** The packages in which their makers publish the programs, for Linux on x64. */
 const BUN = { name: '@oven/bun-linux-x64', version: '1.5.0', command: ['bin/bun'] }
-const DENO = { name: '@deno/linux-x64-glibc', version: '2.9.6', command: ['deno', 'run', '-A'] }
+const DENO = { name: '@deno/linux-x64-glibc', version: '2.9.10', command: ['deno', 'run', '-A'] }
 
 /** Jest loads ES modules only with this flag of Node. */
 const JEST = 'node --experimental-vm-modules node_modules/jest/bin/jest.js --runInBand'
@@ -34,7 +30,7 @@ const TOOLS = [
     commands: [JEST, `${JEST} --env jsdom`, 'tsc'],
   },
   {
-    packages: ['jest@30.5.2', 'jest-environment-jsdom@30.5.2', 'typescript@7.0.2'],
+    packages: ['jest@30.5.2', 'jest-environment-jsdom@30.5.2', 'typescript@7.1.2'],
     commands: [JEST, `${JEST} --env jsdom`, 'tsc'],
   },
   {
@@ -43,12 +39,11 @@ const TOOLS = [
   },
 ]
 
-function npm(args: readonly string[], cwd: string, nodeFolder = dirname(process.execPath)): string {
-  const env = { ...process.env, PATH: `${nodeFolder}${delimiter}${process.env.PATH}` }
+function npm(args: readonly string[], cwd: string): string {
   // On Windows, npm is a script for the shell, which takes a blank for the end of an argument.
   const shell = process.platform === 'win32'
   const quoted = shell ? args.map(arg => `"${arg}"`) : args
-  const { status, stdout, stderr } = spawnSync('npm', quoted, { cwd, env, shell, encoding: 'utf8' })
+  const { status, stdout, stderr } = spawnSync('npm', quoted, { cwd, shell, encoding: 'utf8' })
   if (status === 0) return stdout
   process.stderr.write(`${stdout}${stderr}\nnpm ${args.join(' ')} failed in ${cwd}\n`)
   process.exit(1)
@@ -71,16 +66,13 @@ cpSync(join(root, 'examples'), join(folder, 'examples'), {
   // The shop needs PostgreSQL, and has its own part of CI.
   filter: path => !path.includes('node_modules') && path !== join(root, 'examples', 'shop'),
 })
-const nodes = [['', dirname(process.execPath)], ...OTHER_NODES.map(one => [one, fetchNode(one)])] as const
 for (const name of readdirSync(join(folder, 'examples'))) {
   const project = join(folder, 'examples', name)
   const { dependencies = {} } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'))
   const own = ['dmq', ...Object.keys(dependencies).filter(one => one.startsWith('dmq-'))]
   npm(['install', '--no-package-lock', ...own.map(packedAs)], project)
-  for (const [other, path] of ON_EVERY_NODE.includes(name) ? nodes : nodes.slice(0, 1)) {
-    npm(['test'], project, path)
-    console.log(`examples/${name} passes on Node ${other || process.versions.node}`)
-  }
+  npm(['test'], project)
+  console.log(`examples/${name} passes`)
 }
 
 const anyRunner = join(folder, 'examples', 'any-runner')
@@ -97,7 +89,7 @@ for (const door of ['dmq/testing', 'dmq/testing/global'])
   for (const code of [`require('${door}')`, `import('${door}')`]) {
     const cwd = join(folder, 'examples', 'node-test')
     const { stderr } = spawnSync(tooOld, ['-e', code], { cwd, encoding: 'utf8' })
-    assert.match(stderr, /dmq\/testing needs Node 22\.19 or later; this is Node 20/)
+    assert.match(stderr, /dmq\/testing needs Node 26 or later; this is Node 24/)
   }
 console.log(`Node ${TOO_OLD} is told which one it needs`)
 
@@ -142,14 +134,16 @@ for (const file of ['group.mts', 'group.cts']) {
   await runWith([process.execPath, ...tsc], file)
 }
 console.log('dmq-bullmq/register brings the type of the option group')
-for (const command of [[tooOld], ...nodes.map(([, path]) => [join(path, 'node')]), ...others]) {
+for (const command of [[process.execPath], ...others]) {
   await using cluster = await startCluster()
   for (const name of ['queue', 'bullmq'])
     assert.equal(await runWith(command, `${name}.mjs`, cluster.restUrl), `dmq-${name} works\n`)
 }
-console.log(
-  `dmq-queue and dmq-bullmq run on Node ${[TOO_OLD, process.versions.node, ...OTHER_NODES].join(', ')}${others.length > 0 ? ', Bun and Deno' : ''}`,
-)
+console.log(`dmq-queue and dmq-bullmq run on Node${others.length > 0 ? ', Bun and Deno' : ''}`)
+for (const name of ['queue', 'bullmq'])
+  await assert.rejects(runWith([tooOld], `${name}.mjs`, 'http://127.0.0.1:1'), {
+    stderr: new RegExp(`dmq-${name} needs Node 26 or later; this is Node 24`),
+  })
 npm(['install', '--no-package-lock', packedAs('dmq')], runtimes)
 for (const command of others) assert.equal(await runWith(command, 'testing.mjs'), 'hello\n')
 if (others.length > 0) console.log('dmq/testing runs on Bun and Deno')

@@ -120,6 +120,7 @@ test('CI: a part that needs a special runner gets the one of its variable, or is
 const ON_NODE_24: Record<string, number> = {
   'actions/checkout': 5,
   'actions/setup-go': 6,
+  'actions/setup-java': 5,
   'actions/setup-node': 5,
   'actions/upload-artifact': 6,
   'mamba-org/setup-micromamba': 3,

@@ -23,7 +23,7 @@ jobs:
       # Older than the server needs, so that the first command downloads Node.
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 24
           package-manager-cache: false
       - run: npm run first-run
       - run: npm run pack

@@ -18,7 +18,7 @@ jobs:
     runs-on: ${{ inputs.runner }}
     # The parts install Debian's packages, and need root for namespaces and small disks.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --ulimit nofile=524288
     timeout-minutes: 120
     env:
@@ -36,12 +36,16 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - name: Install Java and Python
+      - uses: actions/setup-java@v6
+        with:
+          distribution: temurin
+          java-version: 25
+      - name: Install Maven and Python
         run: |
           git config --global --add safe.directory '*'
           apt-get update
-          apt-get install -y --no-install-recommends openjdk-17-jdk-headless maven python3-venv iproute2
-          python3 -m venv /opt/python
+          apt-get install -y --no-install-recommends maven iproute2
+          micromamba create -y -q -p /opt/python -c conda-forge "python=$(cat .python-version)" pip
           echo /opt/python/bin >>"$GITHUB_PATH"
       - name: .ci/run ${{ inputs.parts }}
         env:

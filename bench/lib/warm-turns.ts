@@ -105,7 +105,7 @@ export async function inWarmTurns<T>(
     warmed.add(target.servers)
     const isJava = jitOf(target) > 0
     const calmMin = isJava ? CALM_ROUNDS : 1
-    for (let [isWarm, calm] = [false, 0]; !isWarm; ) {
+    for (let [isWarm, calm] = [false, 0]; !isWarm;) {
       calm = (await measure(target))['JIT %']! > 100 * JIT_SHARE_MAX ? 0 : calm + 1
       isWarm = performance.now() - began >= (calm < calmMin ? 1_000 * warming : msMin)
     }

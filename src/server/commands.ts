@@ -9,7 +9,7 @@ import { nodeWorld } from '../shared/io/node-world.ts'
 import { withHome } from '../shared/io/text-file.ts'
 import { cert } from './certificates/cert-command.ts'
 import { makeIgnoredFolder } from './git-ignore.ts'
-import { collectBuffersRarely, keepHeapTight, startObjectsYoung } from './heap-flags.ts'
+import { keepHeapTight, startObjectsYoung } from './heap-flags.ts'
 import { untilResolves } from './listening.ts'
 import { server } from './machine/server-command.ts'
 import type { NodeSetup } from './node-setup.ts'
@@ -46,7 +46,6 @@ export function addServerCommands(program: Command): void {
     const { startStorageServer } = await import('./storage/storage-server.ts')
     const { setUpNode } = await import('./node-setup.ts')
     keepHeapTight()
-    collectBuffersRarely()
     startObjectsYoung()
     const { ThreadedRewriter } = await import('./storage/threaded-rewriter.ts')
     const setup = setUpNode('storage', options, nodeWorld)

@@ -35,15 +35,6 @@ export function keepHeapTight(): void {
 }
 
 /**
- * Makes V8 count buffers towards the same limit as objects, so that it collects garbage less often. By default it collects
- * the whole heap after about every 20 MiB of buffers. That cost a storage node more processor time than all other work on
- * records.
- */
-export function collectBuffersRarely(): void {
-  setFlagsFromString('--external-memory-accounted-in-global-limit')
-}
-
-/**
  * Keeps V8 from making objects in the old heap because earlier ones from the same line lived long. Requests that wait
  * for a sync teach it that. Their successors then stay until a full collection, with all that they refer to.
  */

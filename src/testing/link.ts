@@ -3,10 +3,9 @@ import { dirname, extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { deserialize, serialize } from 'node:v8'
 import { Worker } from 'node:worker_threads'
+import { requireNode } from '../shared/base/node-version.ts'
 
-const NODE_MIN = '22.19'
-if (process.versions.node.localeCompare(NODE_MIN, 'en', { numeric: true }) < 0)
-  throw new Error(`dmq/testing needs Node ${NODE_MIN} or later; this is Node ${process.versions.node}`)
+requireNode('dmq/testing', process.versions)
 
 // In Jest, a module knows its URL, but not its path.
 const here = fileURLToPath(import.meta.url)

@@ -125,7 +125,7 @@ type PagePart = { readonly page: number; readonly from: number; readonly at: num
 
 /** The parts of a range, page by page: `from` in the page, `at` in the range. */
 function* pagesOf(position: number, count: number): Generator<PagePart> {
-  for (let at = 0; at < count; ) {
+  for (let at = 0; at < count;) {
     const from = (position + at) % PAGE_BYTES
     const length = Math.min(PAGE_BYTES - from, count - at)
     yield { page: Math.floor((position + at) / PAGE_BYTES), from, at, length }

@@ -76,7 +76,7 @@ export class ProcessNodes {
 
   #run(node: Node): void {
     // The node has a channel to this process, and watches it. So it also ends when this process is killed.
-    const child = spawn(process.env.DMQ_NODE ?? process.execPath, [PROGRAM, ...node.args], {
+    const child = spawn(process.execPath, [PROGRAM, ...node.args], {
       env: { ...inherited(), CLUSTER_KEY: KEY, DMQ_SUPERVISED: '1' },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })

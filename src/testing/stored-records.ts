@@ -27,7 +27,7 @@ export async function storedRecords(held: LocalPartition, from = held.start): Pr
   const { lastStableOffset } = held
   const start = Math.max(from, held.start)
   const found: StoredRecord[] = []
-  for (let offset = start; offset < lastStableOffset; ) {
+  for (let offset = start; offset < lastStableOffset;) {
     const read = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'lastStableOffset' })
     if (isUnreadable(read)) throw read.error
     if (read.kind === 'outOfRange' || read.batches.length === 0) break

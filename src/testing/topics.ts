@@ -150,7 +150,7 @@ export class Topics {
 
   /** Resolves with the offset of the batch when it is committed. On a starved machine a leader may be fenced meanwhile. */
   async #append(topic: string, partition: number, batch: Buffer): Promise<number> {
-    for (let held = await this.#led(topic, partition, true); ; ) {
+    for (let held = await this.#led(topic, partition, true); ;) {
       const { leaderEpoch } = held
       const appended = held.appendAsLeader(Buffer.from(batch), { needsMinIsr: false })
       assert(appended.kind === 'appended', 'a batch without a producer is always taken')

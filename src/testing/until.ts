@@ -17,7 +17,7 @@ export async function until<T>(
   withinMs: number,
   why: () => string | Promise<string>,
 ): Promise<T> {
-  for (const end = performance.now() + withinMs; ; ) {
+  for (const end = performance.now() + withinMs; ;) {
     const before = performance.eventLoopUtilization()
     const found = await attempt()
     if (found !== null) return found

@@ -69,13 +69,12 @@ async function run(
   numRuns = RUNS,
 ): Promise<void> {
   t.diagnostic(`seed ${SEED}, ${numRuns} runs`)
-  const property = fc.asyncProperty(shown(cases), check)
+  const property = fc.property(shown(cases), check)
   // Shrinking a failed case takes requests too, and must end.
   await fc.assert(property, {
     seed: SEED,
     numRuns,
-    interruptAfterTimeLimit: 1_200_000 + 20 * numRuns,
-    markInterruptAsFailure: true,
+    plugins: [fc.interruptAfterTimeLimit(1_200_000 + 20 * numRuns, { failOnInterrupt: true })],
   })
   assertSound(cluster.all)
 }

@@ -1,5 +1,5 @@
 import { Ajv } from 'ajv'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ask } from '../harness/http.ts'
 import type { NodeProcess } from '../harness/node-process.ts'
 

@@ -34,7 +34,7 @@ export class RawConnection {
     // A reset is one of the ways in which a connection is ended.
     socket.on('error', () => {})
 
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       this.received = Buffer.concat([this.received, chunk])
       this.#changed()
     })

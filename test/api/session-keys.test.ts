@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { deferred } from '../../src/shared/base/deferred.ts'
 import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
 import type { Hello, KeyFinding } from '../../src/shared/io/session.ts'
 import { type Refused, SessionNetwork } from '../../src/shared/io/session-network.ts'
@@ -50,7 +49,7 @@ for (const [mine, finding] of [
 
 test('who is refused still learns why, and the session that is dialled shows the key as well', async t => {
   const url = await controller(t, UNKNOWN)
-  const closed = deferred<string>()
+  const closed = Promise.withResolvers<string>()
   const shown: KeyFinding[] = []
   new SessionNetwork(other).dial(url, HELLO, {
     respond: async () => ({ status: 200, body: null }),

@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, request } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { type Deferred, deferred } from '../../src/shared/base/deferred.ts'
 import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
 import {
   bodyBytesMax,
@@ -40,7 +39,7 @@ class Controller {
       network.accept(incoming, socket as Socket, head, {
         refusal: () => this.refused,
         proven: (hello, session) => {
-          const closed = deferred<string>()
+          const closed = Promise.withResolvers<string>()
           this.ends.push({ session, closed: closed.promise, hello })
           return { respond: (name, body) => this.respond(name, body), closed: closed.resolve }
         },
@@ -58,15 +57,18 @@ class Controller {
   }
 }
 
-type Dialled = { opened: Deferred<Session>; closed: Promise<{ reason: string; refused: boolean }> }
+type Dialled = {
+  opened: PromiseWithResolvers<Session>
+  closed: Promise<{ reason: string; refused: boolean }>
+}
 
 function dial(
   url: string,
   respond: Respond = echo,
   dialled = key,
 ): Dialled & { close(reason: string): void } {
-  const opened = deferred<Session>()
-  const closed = deferred<{ reason: string; refused: boolean }>()
+  const opened = Promise.withResolvers<Session>()
+  const closed = Promise.withResolvers<{ reason: string; refused: boolean }>()
   const { close } = new SessionNetwork(dialled).dial(url, HELLO, {
     respond,
     opened: opened.resolve,

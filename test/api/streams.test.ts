@@ -40,7 +40,7 @@ function receiving(): { socket: FakeSocket; frames: Buffer[]; stream: FrameSocke
   return { socket, frames, stream }
 }
 
-test('frames arrive whole and in order, however the bytes are cut', () => {
+test('frames arrive whole and in order, however the bytes are cut', async () => {
   const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 12 })
   const cuts = fc.array(fc.nat({ max: 600 }), { maxLength: 30 })
   const property = fc.property(bodies, cuts, (sent, cuts) => {
@@ -56,7 +56,7 @@ test('frames arrive whole and in order, however the bytes are cut', () => {
       sent.map(body => Buffer.from(body).toString('hex')),
     )
   })
-  fc.assert(property, { seed: Number(process.env.SEED ?? 1), numRuns: 2_000 })
+  await fc.assert(property, { seed: Number(process.env.SEED ?? 1), numRuns: 2_000 })
 })
 
 test('a long frame in many small pieces is joined once, not anew for each piece', () => {

@@ -89,7 +89,7 @@ testOnce('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong optio
   assert.throws(() => built.dmqBackend({ url: 'http://a' }), /has no option 'url'/)
 })
 
-testOnce('any name and prefix gives a queue of its own, and usual names stay', () => {
+testOnce('any name and prefix gives a queue of its own, and usual names stay', async () => {
   assert.deepEqual(
     [
       queueNameOf('email_queue.v2'),
@@ -107,7 +107,7 @@ testOnce('any name and prefix gives a queue of its own, and usual names stay', (
     })
     .map(parts => parts.join(''))
   const owners = new Map<string, string>()
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (name, prefix) => {
       const queue = queueNameOf(name, prefix)
       assert.ok(topicNameFault(queue) === null && queue.length <= 200 && !queue.startsWith('__'), queue)

@@ -39,7 +39,7 @@ before(async () => {
   ).dependencies
   writeFileSync(
     join(project, 'package.json'),
-    JSON.stringify({ type: 'module', dependencies: { ...others, ioredis: '5.9.2' } }),
+    JSON.stringify({ type: 'module', dependencies: { ...others, ioredis: '6.2.0' } }),
   )
   await run('npm', 'install', '--ignore-scripts', '--no-audit', '--prefer-offline')
   await bundleBullMq(join(project, 'node_modules/dmq-bullmq/dist'))

@@ -12,7 +12,7 @@ import { bundleBullMq } from '../../scripts/bundle.ts'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { root } from '../harness/program.ts'
-import { oldestNode, peerClient, peerModules } from '../harness/queue-peers.ts'
+import { peerClient, peerModules } from '../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../harness/redis.ts'
 import { SecureCluster } from '../harness/secure-cluster.ts'
 import { PATIENTLY, Scene } from '../queue-client/scene.ts'
@@ -20,7 +20,6 @@ import { Application } from './application.ts'
 import { moveScript } from './move-script.ts'
 
 const REGISTER = 'dmq-bullmq/register'
-const NODES = { 'this Node': process.execPath, 'Node 20': oldestNode() }
 const folder = mkdtempSync(join(tmpdir(), 'dmq register ä '))
 const [project, projectOn5] = ['app', 'app-on-5'].map(name => join(folder, name)) as [string, string]
 let scene: Scene
@@ -99,11 +98,11 @@ after(async () => {
   rmSync(folder, { recursive: true })
 })
 
-type Options = { node?: string; flags?: readonly string[]; env?: NodeJS.ProcessEnv; cwd?: string }
+type Options = { flags?: readonly string[]; env?: NodeJS.ProcessEnv; cwd?: string }
 type Run = { readonly queue: string; readonly hasFailed: boolean; readonly printed: string }
 
 function run(extension: 'mjs' | 'cjs', code: string, options: Options = {}): Promise<Run> {
-  const { node = process.execPath, flags = [], cwd = project } = options
+  const { flags = [], cwd = project } = options
   const queue = `program-${++programs}`
   write(join(cwd, `${queue}.${extension}`), code)
   const env = {
@@ -114,7 +113,7 @@ function run(extension: 'mjs' | 'cjs', code: string, options: Options = {}): Pro
     ...(options.env ?? { DMQ_URL: scene.cluster.restUrl }),
   }
   return new Promise(resolve =>
-    execFile(node, [...flags, `${queue}.${extension}`], { cwd, env }, (error, out, err) =>
+    execFile(process.execPath, [...flags, `${queue}.${extension}`], { cwd, env }, (error, out, err) =>
       resolve({ queue, hasFailed: error !== null, printed: `${out}${err}` }),
     ),
   )
@@ -137,61 +136,55 @@ const WAYS = [
   ['--import and a last require', 'cjs', `${COMMONJS}; require('${REGISTER}')`, ['--import', REGISTER]],
 ] as const
 
-for (const [onNode, node] of Object.entries(NODES)) {
-  for (const [way, extension, code, flags] of WAYS)
-    test(`register by ${way}, on ${onNode}: reaches imported modules, a second copy of BullMQ and all sandboxes`, async () => {
-      const ran = await run(extension, code, { node, flags })
-      assert.deepEqual([ran.printed, ran.hasFailed], ['', false])
-      const dmq = [
-        'imported module',
-        'second copy',
-        'process',
-        'process with options without the secret',
-        'thread of the second copy',
-        'thread with options without the secret',
-      ]
-      assert.deepEqual(await jobsOf(ran), { dmq, redis: [] })
-    })
-
-  test(`register after BullMQ, on ${onNode}: says that earlier queues are on Redis, and serves later ones`, async () => {
-    const rest = "queue.add('early', {}).then(() => queue.close()).then(() => add('later'))"
-    for (const [extension, code] of [
-      [
-        'mjs',
-        `import { queue } from './queues.mjs'; import '${REGISTER}'; import { add } from './adder.cjs'`,
-      ],
-      [
-        'cjs',
-        `const { queue } = require('./queues.cjs'); require('${REGISTER}'); const { add } = require('./adder.cjs')`,
-      ],
-    ] as const) {
-      const ran = await run(extension, `${code}; ${rest}`, { node, flags: ['--no-warnings'] })
-      assert.match(
-        ran.printed,
-        /^dmq-bullmq\/register: BullMQ was loaded first, .* are on Redis\. .*--import .*\n$/,
-      )
-      assert.deepEqual(await jobsOf(ran), { dmq: ['later'], redis: ['early'] })
-    }
+for (const [way, extension, code, flags] of WAYS)
+  test(`register by ${way}: reaches imported modules, a second copy of BullMQ and all sandboxes`, async () => {
+    const ran = await run(extension, code, { flags })
+    assert.deepEqual([ran.printed, ran.hasFailed], ['', false])
+    const dmq = [
+      'imported module',
+      'second copy',
+      'process',
+      'process with options without the secret',
+      'thread of the second copy',
+      'thread with options without the secret',
+    ]
+    assert.deepEqual(await jobsOf(ran), { dmq, redis: [] })
   })
 
-  test(`register with BullMQ 5, on ${onNode}: fails for the application's copy, and names that of a dependency`, async () => {
-    for (const flag of ['--import', '--require']) {
-      const own = await run('cjs', "console.log('started')", {
-        node,
-        flags: [flag, REGISTER],
-        cwd: projectOn5,
-      })
-      assert.match(own.printed, /has found BullMQ 5 or older, .* Upgrade it to version 6/)
-      assert.deepEqual([own.hasFailed, /^started/m.test(own.printed)], [true, false])
-    }
-    const ran = await run('cjs', "require('legacy').add('old')", { node, flags: ['--import', REGISTER] })
+test(`register after BullMQ: says that earlier queues are on Redis, and serves later ones`, async () => {
+  const rest = "queue.add('early', {}).then(() => queue.close()).then(() => add('later'))"
+  for (const [extension, code] of [
+    ['mjs', `import { queue } from './queues.mjs'; import '${REGISTER}'; import { add } from './adder.cjs'`],
+    [
+      'cjs',
+      `const { queue } = require('./queues.cjs'); require('${REGISTER}'); const { add } = require('./adder.cjs')`,
+    ],
+  ] as const) {
+    const ran = await run(extension, `${code}; ${rest}`, { flags: ['--no-warnings'] })
     assert.match(
       ran.printed,
-      /^dmq-bullmq\/register: BullMQ 5\.\S+ in .* its queues stay on Redis\. .*"overrides".*\n$/,
+      /^dmq-bullmq\/register: BullMQ was loaded first, .* are on Redis\. .*--import .*\n$/,
     )
-    assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['old'] })
-  })
-}
+    assert.deepEqual(await jobsOf(ran), { dmq: ['later'], redis: ['early'] })
+  }
+})
+
+test(`register with BullMQ 5: fails for the application's copy, and names that of a dependency`, async () => {
+  for (const flag of ['--import', '--require']) {
+    const own = await run('cjs', "console.log('started')", {
+      flags: [flag, REGISTER],
+      cwd: projectOn5,
+    })
+    assert.match(own.printed, /has found BullMQ 5 or older, .* Upgrade it to version 6/)
+    assert.deepEqual([own.hasFailed, /^started/m.test(own.printed)], [true, false])
+  }
+  const ran = await run('cjs', "require('legacy').add('old')", { flags: ['--import', REGISTER] })
+  assert.match(
+    ran.printed,
+    /^dmq-bullmq\/register: BullMQ 5\.\S+ in .* its queues stay on Redis\. .*"overrides".*\n$/,
+  )
+  assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['old'] })
+})
 
 async function bundled(contents: string, options: BuildOptions = {}): Promise<string> {
   const { outputFiles } = await build({
@@ -223,17 +216,16 @@ for (const field of ['module', 'main']) {
     }
   })
 
-  for (const [onNode, node] of Object.entries(NODES))
-    test(`register beside a minified bundle of BullMQ's ${field}, on ${onNode}: says once that its queues are on Redis`, async () => {
-      const second = "import { add } from './adder.cjs'"
-      const code = await bundled(`${QUEUES}; ${second}; ${SENDS}.then(() => add('second'))`, {
-        mainFields,
-        minify: true,
-      })
-      const ran = await run('cjs', code, { node, flags: [...FLAG, '--no-warnings'] })
-      assert.match(ran.printed, OUT_OF_REACH)
-      assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['bundled', 'second'] })
+  test(`register beside a minified bundle of BullMQ's ${field}: says once that its queues are on Redis`, async () => {
+    const second = "import { add } from './adder.cjs'"
+    const code = await bundled(`${QUEUES}; ${second}; ${SENDS}.then(() => add('second'))`, {
+      mainFields,
+      minify: true,
     })
+    const ran = await run('cjs', code, { flags: [...FLAG, '--no-warnings'] })
+    assert.match(ran.printed, OUT_OF_REACH)
+    assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['bundled', 'second'] })
+  })
 }
 
 test('register: without DMQ_ALLOW_REDIS a queue that it cannot reach fails, and no job goes to Redis', async () => {
@@ -371,7 +363,7 @@ test('register: a missing or wrong variable ends the program before it starts, a
   }
 })
 
-test('register with TLS, on Node 20: logs in by the variables of dmq, with a password, a token or a certificate', async () => {
+test('register with TLS: logs in by the variables of dmq, with a password, a token or a certificate', async () => {
   await using cluster = await SecureCluster.start(1, 1)
   await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1, direct: false, track: true })
   const user = await cluster.user('mailer', { send: ['mails'] })
@@ -381,7 +373,6 @@ test('register with TLS, on Node 20: logs in by the variables of dmq, with a pas
   const DMQ_CA_FILE = join(DMQ_TLS_DIR, 'ca.crt')
   const add = (login: NodeJS.ProcessEnv): Promise<Run> =>
     run('cjs', ADDS_ONE, {
-      node: NODES['Node 20'],
       env: { QUEUE: 'mails', DMQ_BOOTSTRAP: cluster.nodes.all[0]!.url, ...login },
     })
   for (const login of [

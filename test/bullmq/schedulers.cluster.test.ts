@@ -132,7 +132,7 @@ testOnce('pages have each scheduler and each repeating job once, and no other no
   names.push('odd')
 
   const listed: string[] = []
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = await list(`?limit=3${after}`)
     assert.equal(page.count, names.length)
     listed.push(...page.repeats.map((one: { name: string }) => one.name))

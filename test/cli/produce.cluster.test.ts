@@ -215,7 +215,7 @@ test('any bytes survive consume --json | produce --json', async () => {
     ),
   )
   const headers = fc.array(fc.record({ name: fc.string({ unit: 'binary' }), value: bytes }), { maxLength: 3 })
-  const records = fc.sample(fc.record({ key: bytes, value: bytes, headers }), { seed: 1, numRuns: 200 })
+  const records = await fc.sample(fc.record({ key: bytes, value: bytes, headers }), { seed: 1, numRuns: 200 })
   await Promise.all(['from', 'to'].map(topic => cluster.createTopic(topic, { replicas: 1 })))
   await cluster.produce('from', ...records)
   await run((await run('', 'consume', 'from', '--json')).out, 'produce', 'to', '--json')

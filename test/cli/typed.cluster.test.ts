@@ -158,7 +158,7 @@ test('any name of a group or a transaction can be described and deleted', async 
 
 test('no text from a client puts a control character, or a line, into output for people', async () => {
   const unit = fc.constantFrom(...'\x1b[2J\n\r\t\x07\x08\x9b\x7f\u202e\u2028ab')
-  const texts = [...new Set(fc.sample(fc.string({ unit, minLength: 4 }), { seed: 1, numRuns: 20 }))]
+  const texts = [...new Set(await fc.sample(fc.string({ unit, minLength: 4 }), { seed: 1, numRuns: 20 }))]
   const all = texts.join('')
   await cluster.reset()
   await cluster.createTopic('text')

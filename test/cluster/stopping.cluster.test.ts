@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { test } from 'node:test'
-import { deferred } from '../../src/shared/base/deferred.ts'
 import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
 import { REPLICATION_SESSION, type Session } from '../../src/shared/io/session.ts'
 import { SessionNetwork } from '../../src/shared/io/session-network.ts'
@@ -12,7 +11,7 @@ import { until } from '../harness/until.ts'
 
 /** Opens a session as another storage node does. Null: the handshake has failed. */
 async function follow(url: string) {
-  const [opened, closed] = [deferred<Session>(), deferred<string>()]
+  const [opened, closed] = [Promise.withResolvers<Session>(), Promise.withResolvers<string>()]
   new SessionNetwork(new ClusterKey(CLUSTER_KEY), REPLICATION_SESSION).dial(
     url,
     { brokerId: 102, brokerEpoch: 1, incarnationId: 'a follower' },

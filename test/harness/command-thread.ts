@@ -14,8 +14,7 @@ export type Order = {
 }
 /** The output comes in pieces, and in the end the exit code. A command may also end the whole thread, with that code. */
 export type Report =
-  | { readonly stream: 'stdout' | 'stderr'; readonly bytes: Uint8Array }
-  | { readonly code: number }
+  { readonly stream: 'stdout' | 'stderr'; readonly bytes: Uint8Array } | { readonly code: number }
 
 /** A process exits at a failure, whatever is still under way. Here that gets a moment to end, so that the thread can be used again. */
 const GRACE_MS = 50

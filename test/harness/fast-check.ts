@@ -1,6 +1,6 @@
-import fc from 'fast-check'
+import { configureGlobal } from 'fast-check'
 
 // A property that names no seed gets this one, so that each run can be repeated.
-fc.configureGlobal({ seed: Number(process.env.SEED ?? 1) })
+configureGlobal({ seed: Number(process.env.SEED ?? 1) })
 
-export default fc
+export * as default from 'fast-check'

@@ -8,13 +8,13 @@ import { join, resolve } from 'node:path'
 const FOLDER = resolve('.dmq', 'queue-peers')
 const SERVERS = ['redis-server=8.8.0', 'rabbitmq-server=4.2.5']
 const CLIENTS = [
-  'bullmq@6.9.0',
+  'bullmq@6.9.14',
   'bullmq-oldest@npm:bullmq@6.0.0',
   'bullmq-5@npm:bullmq@5.81.6',
   'bullmq-5-old@npm:bullmq@5.7.15',
-  'ioredis@5.9.2',
+  'ioredis@6.2.0',
   'pg@8.23.1',
-  'amqplib@2.4.4',
+  'amqplib@2.4.6',
 ]
 
 function installOnce(folder: string, program: string, args: readonly string[]): void {
@@ -55,19 +55,4 @@ export function peerModules(): string {
   const folder = join(FOLDER, 'clients')
   installOnce(folder, 'npm', ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', ...CLIENTS])
   return join(folder, 'node_modules')
-}
-
-/** Returns the program of the oldest Node on which the libraries for jobs run. */
-export function oldestNode(): string {
-  const name = `node-${process.platform}-${process.arch}`
-  const folder = join(FOLDER, 'node')
-  installOnce(folder, 'npm', [
-    'install',
-    '--prefix',
-    folder,
-    '--ignore-scripts',
-    '--no-audit',
-    `${name}@20.20.2`,
-  ])
-  return join(folder, 'node_modules', name, 'bin', 'node')
 }

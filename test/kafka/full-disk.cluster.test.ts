@@ -198,7 +198,7 @@ test(
     const large = batchWith([{ key: null, value: Buffer.alloc(200_000) }], { timestamp: Date.now() })
     const { send, close } = await producer(cluster, large)
     await until('a write waits', async () => (await send()).errorCode !== KAFKA_ERRORS.NONE)
-    for (const end = performance.now() + 1.5 * HANGS_MS; performance.now() < end; ) await send()
+    for (const end = performance.now() + 1.5 * HANGS_MS; performance.now() < end;) await send()
     assert.deepEqual(node.logged('disk.hangs'), [])
     assert.match(await cluster.dmq('explain', 'broker', '101').catch(String), /disk is full/)
     assert.match(await cluster.dmq('consume', 'orders', '-n', '1', '--json'), /"offset":0/)

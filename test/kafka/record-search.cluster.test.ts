@@ -69,7 +69,7 @@ test('a search that ends early says why, and the next one goes on from there', a
   for (const budget of [{ limit: 7 }, { maxBytes: 20 }, { maxMs: 1 }]) {
     const found: string[] = []
     let from = 'earliest'
-    for (let last = ''; last !== 'end'; ) {
+    for (let last = ''; last !== 'end';) {
       const lines = await search('parts', { ...budget, from })
       found.push(...valuesOf(lines))
       assert.ok(valuesOf(lines).length > 0 || lines.at(-1)!.state === 'end', 'each gets further')
@@ -126,7 +126,7 @@ test('newest first gives every record once, in parts of any size, with and witho
     [{ maxMs: 1 }, '9'],
   ] as const) {
     const found: string[] = []
-    for (let last: Line = { next: 'latest' }; last.state !== 'end'; ) {
+    for (let last: Line = { next: 'latest' }; last.state !== 'end';) {
       const lines = await search('back', { newestFirst: 'true', from: last.next!, filter, ...budget })
       found.push(...valuesOf(lines))
       last = lines.at(-1)!

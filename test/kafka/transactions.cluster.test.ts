@@ -111,7 +111,7 @@ describe('transactions', () => {
 async function pipeline(cluster: Cluster, count: number): Promise<void> {
   const admin = clientOf(cluster).admin()
   await admin.connect()
-  for (let at = 0; at < count; ) {
+  for (let at = 0; at < count;) {
     const producer = await producerOf(cluster, 'pipeline')
     try {
       // kafkajs takes over the transactional id with the first transaction. That ends any transaction that was still open, and the offset

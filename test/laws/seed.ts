@@ -84,7 +84,7 @@ export async function play({ seed, world, steps }: Plan, patienceMs: number): Pr
 }
 
 function traceSends(): Disposable {
-  const channel = tracingChannel<unknown, SendTrace>('dmq.queue.send')
+  const channel = tracingChannel<object, SendTrace>('dmq.queue.send')
   const start = (message: unknown): void => {
     for (const { headers } of (message as SendTrace).jobs) headers[TRACE_HEADER] = 'yes'
   }
@@ -120,7 +120,7 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
   let progressAt = performance.now()
   let leastLeft = Number.POSITIVE_INFINITY
   let begunAtLeap = -1
-  for (let round = 0; round < ROUNDS_MAX && performance.now() < progressAt + patienceMs; ) {
+  for (let round = 0; round < ROUNDS_MAX && performance.now() < progressAt + patienceMs;) {
     const { begun } = workers
     await stage.catchUp()
     const { views } = await stage.standStill()
@@ -157,18 +157,17 @@ export async function shrunk(
   withinMs: number,
 ): Promise<[Plan, Ruling] | null> {
   let smallest: [Plan, Ruling] | null = null
-  const keepsTheLaw = fc.asyncProperty(fc.subarray([...plan.steps]), async steps => {
+  const endsAt = performance.now() + withinMs
+  const keepsTheLaw = fc.property(fc.subarray([...plan.steps]), async steps => {
+    // An interruption would leave a seed running beside the next one.
+    if (performance.now() > endsAt) return true
     const ruling = await play({ ...plan, steps }, patienceMs)
     if (ruling.open[0]?.clause !== clause) return true
     smallest = [{ ...plan, steps }, ruling]
     return false
   })
-  await fc.check(keepsTheLaw, {
-    examples: [[[...plan.steps]]],
-    numRuns: 1,
-    seed: plan.seed,
-    skipAllAfterTimeLimit: withinMs,
-  })
+  // It rejects if the law is broken, and `smallest` then says how.
+  await fc.assert(keepsTheLaw, { examples: [[[...plan.steps]]], numRuns: 1, seed: plan.seed }).catch(() => {})
   return smallest
 }
 

@@ -16,8 +16,8 @@ test('a key is its text, and other bytes are spelled in hexadecimal', () => {
   )
 })
 
-test('the text of any key names the same bytes, also where that is the spelling of another key', () => {
-  fc.assert(
+test('the text of any key names the same bytes, also where that is the spelling of another key', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 4 }), fc.nat(3), (first, depth) => {
       let bytes = Buffer.from(first)
       for (let i = 0; i < depth; i++) bytes = Buffer.from(textOf(bytes))
@@ -35,8 +35,8 @@ test('only an integer whose digits would change is a bigint', () => {
   )
 })
 
-test('any integer keeps its digits through JSON, beside any text', () => {
-  fc.assert(
+test('any integer keeps its digits through JSON, beside any text', async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: -(2n ** 80n), max: 2n ** 80n }), fc.string(), (integer, text) => {
       const json = stringifyExactly([text, integer])!
       assert.equal(json, `[${JSON.stringify(text)},${integer}]`)

@@ -435,7 +435,7 @@ describe('repeating jobs', () => {
     const queue = await newQueue()
     await Promise.all(Array.from({ length: 7 }, (_, i) => queue.repeat(`r${i}`, i, daily)))
     const names: string[] = []
-    for (let after: number | null = 0; after !== null; ) {
+    for (let after: number | null = 0; after !== null;) {
       const page = await served(() => ask('GET', atSchedule(queue, `/repeats?limit=3&after=${after}`)))
       names.push(...page.repeats.map(({ name }: { name: string }) => name))
       after = page.next

@@ -240,7 +240,7 @@ describe('changes of many jobs', () => {
     const lost = await queue.ask({ ...OF_KEY, after: next! })
     assert.notEqual(lost.changed, 0)
     let sum = 0
-    for (let after = next; after !== null; ) {
+    for (let after = next; after !== null;) {
       const page = await queue.ask({ ...OF_KEY, after })
       sum += page.changed
       after = page.next
@@ -472,7 +472,7 @@ test('a purge survives the loss of its leader, and counts each job once', async 
   await scene.bounce(leader, topics)
 
   let sum = 0
-  for (let after = next; after !== null; ) {
+  for (let after = next; after !== null;) {
     const page = await queue.ask({ ...OF_KEY, after })
     sum += page.changed
     after = page.next

@@ -34,7 +34,7 @@ describe('the list of all jobs', () => {
       scene.write('GET', `/queues/${name}/${route}?${new URLSearchParams(JSON.parse(JSON.stringify(query)))}`)
     const post = (route: string, body: object) => scene.write('POST', `/queues/${name}/${route}`, body)
     const change = async (changes: Change[]): Promise<void> => {
-      for (let left = changes; left.length > 0; ) {
+      for (let left = changes; left.length > 0;) {
         const body = { changes: left.slice(0, 1_000) }
         const { results } = await scene.atStorage('POST', `/queues/${name}/tracked/change`, body)
         assert.doesNotMatch(JSON.stringify(results), /"error"/)
@@ -55,7 +55,7 @@ describe('the list of all jobs', () => {
       /** Follows `next` to the end. */
       async list(query: object): Promise<FoundJob[]> {
         const jobs: FoundJob[] = []
-        for (let after: string | null | undefined; after !== null; ) {
+        for (let after: string | null | undefined; after !== null;) {
           const page: JobPage = await get('search', { ...query, after })
           jobs.push(...page.jobs)
           after = page.next
@@ -65,7 +65,7 @@ describe('the list of all jobs', () => {
       /** Resolves with the number of jobs that all requests have changed. */
       async changeAll(body: object): Promise<number> {
         let changed = 0
-        for (let after: string | null | undefined; after !== null; ) {
+        for (let after: string | null | undefined; after !== null;) {
           const page: ChangedJobs = await post('change-jobs', { ...body, after })
           changed += page.changed
           after = page.next

@@ -55,7 +55,7 @@ export async function queueIn(
       ids.map(id => ({ key, value: id, headers: [{ name: 'dmq-job-id', value: id }] })),
     )
   async function add(ids: readonly string[], job: Partial<ChangeOf<'add'>> = {}): Promise<void> {
-    for (let from = 0; from < ids.length; )
+    for (let from = 0; from < ids.length;)
       from += (
         await queue.change(ids.slice(from, from + 1_000).map(id => ({ add: { id, value: id, ...job } })))
       ).length

@@ -91,11 +91,7 @@ const COUNTERS = {
 } as const satisfies Record<string, 'must' | 'may'>
 
 export type Counter =
-  | keyof typeof COUNTERS
-  | keyof typeof BROKER_COUNTERS
-  | keyof typeof JOIN_COUNTERS
-  | FeatureCounter
-  | Excuse
+  keyof typeof COUNTERS | keyof typeof BROKER_COUNTERS | keyof typeof JOIN_COUNTERS | FeatureCounter | Excuse
 export type Counts = Partial<Record<Counter, number>>
 
 export class Coverage {

@@ -105,7 +105,7 @@ async function numbersInBackup(folder: string): Promise<number[]> {
   const numbers: number[] = []
   for (const { name: topic, origin, partitions } of (await backup.topics(() => true, [])).topics)
     for (const [partition, { start, end }] of partitions.entries())
-      for (let offset = start; offset < end; ) {
+      for (let offset = start; offset < end;) {
         const [read] = await backup.read([{ topic, partition, offset, epoch: -1, origin }], READ_BYTES)
         if (read?.kind !== 'batches') throw new Error(`${topic}-${partition}: ${JSON.stringify(read)}`)
         for (const { value } of read.batches.flatMap(recordsIn)) numbers.push(Number(value))

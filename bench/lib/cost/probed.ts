@@ -74,7 +74,7 @@ export class Probed {
 
   /** Resolves when no thread runs or waits for the disk. */
   async quiet(): Promise<void> {
-    for (let calm = 0; calm < 2; ) {
+    for (let calm = 0; calm < 2;) {
       calm = this.#ofThreads('stat').every(stat => stat.includes(') S ')) ? calm + 1 : 0
       if (calm === 0) await pause(this.#profile ? 5 : 1)
     }

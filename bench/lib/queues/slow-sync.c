@@ -7,7 +7,7 @@
 
 static void round_trip(void) {
   const struct timespec millisecond = {0, 1000000};
-  nanosleep(&millisecond, NULL);
+  nanosleep(&millisecond, nullptr);
 }
 
 /* Redis syncs with this. */

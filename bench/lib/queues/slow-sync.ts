@@ -7,6 +7,7 @@ export function slowSyncs(folder: string): Disposable {
   const library = resolve(folder, 'slow-sync.so')
   mkdirSync(folder, { recursive: true })
   execFileSync('cc', [
+    '-std=gnu23',
     '-O2',
     '-shared',
     '-fPIC',

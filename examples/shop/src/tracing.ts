@@ -2,19 +2,23 @@
 
 import { tracingChannel } from 'node:diagnostics_channel'
 import { context, propagation, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks'
+import { W3CTraceContextPropagator } from '@opentelemetry/core'
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http'
 import { resourceFromAttributes } from '@opentelemetry/resources'
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node'
+import { BatchSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace'
 import type { AttemptTrace, SendTrace } from 'dmq-queue'
 
 type Headers = Readonly<Record<string, unknown>>
 
 const hasCollector = process.env.OTEL_EXPORTER_OTLP_ENDPOINT !== undefined
-export const tracerProvider = new NodeTracerProvider({
+export const tracerProvider = new TracerProvider({
   resource: resourceFromAttributes({ 'service.name': 'shop' }),
-  spanProcessors: hasCollector ? [new BatchSpanProcessor(new OTLPTraceExporter())] : [],
+  spanProcessors: hasCollector ? [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })] : [],
 })
-tracerProvider.register()
+context.setGlobalContextManager(new AsyncLocalStorageContextManager())
+propagation.setGlobalPropagator(new W3CTraceContextPropagator())
+trace.setGlobalTracerProvider(tracerProvider)
 const tracer = trace.getTracer('shop')
 
 /** Returns the headers with which the current trace goes on elsewhere. */

@@ -1,4 +1,5 @@
 import type { BackendFactory, IQueueBackend } from 'bullmq'
+import { requireNode } from '../../shared/base/node-version.ts'
 import { checked } from '../queue-library/checks.ts'
 import { type BackendParts, backendOf } from './backend.ts'
 import { Connection } from './connection.ts'
@@ -20,6 +21,7 @@ export type * from './types.ts'
  * ```
  */
 export function dmqBackend(options: BackendOptions): BackendFactory {
+  requireNode('dmq-bullmq', process.versions)
   const { newQueues = {}, ...connection } = checked('dmqBackend', options)
   checked('newQueues', newQueues)
   const usual = new Connection(connection, newQueues, false)

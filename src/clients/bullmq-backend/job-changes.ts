@@ -27,7 +27,7 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
   /** On Redis, jobs that are moved together wait among those without a priority, and a parent runs without its failed children. */
   async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
     // Cancelled jobs stay, and BullMQ keeps no cursor. If they fill a whole page, each of its calls would meet only those.
-    for (let from = 0; ; ) {
+    for (let from = 0; ;) {
       const { ids, count, passed } = await link.change('manage', {
         moveAll: { ...given, skipsPriority: true, leavesChildren: true, from },
       })
@@ -132,7 +132,7 @@ export async function removeAll(
   max = Number.POSITIVE_INFINITY,
 ): Promise<string[]> {
   const all: string[] = []
-  for (let from = 0, left = 1, limit = max; left > 0 && all.length < limit; ) {
+  for (let from = 0, left = 1, limit = max; left > 0 && all.length < limit;) {
     const { ids, count, passed } = await link.change('manage', {
       removeAll: { ...filter, from, limit: pageOf(limit - all.length) },
     })

@@ -1,7 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 
-type Lookup<Value> = { readonly name: string } & Deferred<Value>
+type Lookup<Value> = { readonly name: string } & PromiseWithResolvers<Value>
 
 /** Lets look-ups share their requests. One request is under way, and the look-ups that come meanwhile make up the next. */
 export class LookupBatch<Value> {
@@ -17,7 +16,7 @@ export class LookupBatch<Value> {
   }
 
   get(name: string): Promise<Value> {
-    const lookup = { name, ...deferred<Value>() }
+    const lookup = { name, ...Promise.withResolvers<Value>() }
     this.#waiting.push(lookup)
     if (!this.#isReading) void this.#readAll()
     return lookup.promise
@@ -28,7 +27,7 @@ export class LookupBatch<Value> {
     for (await nextTurn(); this.#waiting.length > 0; await nextTurn()) {
       const all = this.#waiting.splice(0)
       try {
-        for (let next = 0; next < all.length; ) {
+        for (let next = 0; next < all.length;) {
           const names = all.slice(next, next + this.#namesMax).map(({ name }) => name)
           for (const value of await this.#read(names)) all[next++]!.resolve(value)
         }

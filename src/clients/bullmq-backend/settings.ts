@@ -128,7 +128,7 @@ export function settings(link: Link) {
       if (!force && (await link.read({})).counts.active > 0)
         throw new Error('Cannot obliterate queue with active jobs')
       if (!(await link.describe()).settings?.areLimitsPinned) await limitRunning(0)
-      for (let from = 0, left = 1; left > 0; ) {
+      for (let from = 0, left = 1; left > 0;) {
         const { count, passed } = await link.change('manage', { removeNotes: { from } })
         left = count!
         from = passed!

@@ -128,7 +128,7 @@ export class Copy {
   async run(signal?: AbortSignal, withGroups = true): Promise<void> {
     await this.#createTopics()
     await this.#mender.findDamage(this.partitions)
-    for (let patience = new Patience(this.options), commits = this.#commitsWithRecords; ; )
+    for (let patience = new Patience(this.options), commits = this.#commitsWithRecords; ;)
       try {
         const bytesBefore = this.totals.bytes
         await this.#copyRecords(signal)
@@ -166,7 +166,7 @@ export class Copy {
 
   async #copyRecords(signal?: AbortSignal): Promise<void> {
     const { clock } = this.options
-    for (let looks = 0, commitAt = clock.monotonic() + COMMIT_MS; !signal?.aborted; ) {
+    for (let looks = 0, commitAt = clock.monotonic() + COMMIT_MS; !signal?.aborted;) {
       await this.#lanes.run(this.partitions, () => signal?.aborted === true || clock.monotonic() > commitAt)
       const isDue = clock.monotonic() > commitAt
       const retries = isDue && this.#takeUpPassedOver()

@@ -17,7 +17,7 @@ export type Following = {
 /** Copies in rounds until the signal. It outlasts every outage of either end. */
 export async function follow(copy: Copy, { signal, onRound, roundMs = ROUND_MS }: Following): Promise<void> {
   const { clock, tell } = copy.options
-  for (let groupsAt = Number.NEGATIVE_INFINITY; !signal.aborted; ) {
+  for (let groupsAt = Number.NEGATIVE_INFINITY; !signal.aborted;) {
     const began = clock.monotonic()
     const withGroups = began - groupsAt >= GROUPS_MS
     await copy.outages.attempt(ROUND, async () => {

@@ -1,4 +1,5 @@
 import { BULLMQ_DELIVERIES } from '../../shared/base/bullmq-names.ts'
+import { requireNode } from '../../shared/base/node-version.ts'
 import { QUEUES_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.ts'
 import { checked, checkedName, shown } from './checks.ts'
@@ -33,6 +34,7 @@ export class ClusterConnection implements Connection, Shared {
   #isClosed = false
 
   constructor(options: ConnectOptions) {
+    requireNode('dmq-queue', process.versions)
     this.nodes = new Nodes(checked('connect', options))
   }
 

@@ -4,26 +4,15 @@ import { listed } from './job-lines.ts'
 import type { AttemptTrace, Handler, Job, SendTrace } from './types.ts'
 import { WaitFor } from './verdicts.ts'
 
-const sends = tracingChannel<unknown, SendTrace>('dmq.queue.send')
-const attempts = tracingChannel<unknown, AttemptTrace>('dmq.queue.attempt')
-
-/** Node 20 tells this only for each of the five channels. */
-function isWatched({ start, end, asyncStart, asyncEnd, error }: typeof sends | typeof attempts): boolean {
-  return (
-    start.hasSubscribers ||
-    end.hasSubscribers ||
-    asyncStart.hasSubscribers ||
-    asyncEnd.hasSubscribers ||
-    error.hasSubscribers
-  )
-}
+const sends = tracingChannel<object, SendTrace>('dmq.queue.send')
+const attempts = tracingChannel<object, AttemptTrace>('dmq.queue.attempt')
 
 /** Runs a send. Subscribers get copies of the headers, and `send` gets the jobs with what they have added. */
 export function traceSend<
   Sent extends SendTrace['jobs'][number] & { readonly descendants?: readonly Descendant[] },
   T,
 >(queue: string, jobs: readonly Sent[], send: (jobs: readonly Sent[]) => Promise<T>): Promise<T> {
-  if (!isWatched(sends)) return send(jobs)
+  if (!sends.hasSubscribers) return send(jobs)
   const shown = jobs.map(({ id, headers }) => ({ id, headers: { ...headers } }))
   const below = jobs.map(({ descendants = [] }) => descendants.map(shownChild))
   const traced = (job: Sent, i: number): Sent => ({
@@ -40,7 +29,7 @@ export function traceChildren<T>(
   all: Descendant[],
   send: (all: Descendant[]) => Promise<T>,
 ): Promise<T> {
-  if (all.length === 0 || !isWatched(sends)) return send(all)
+  if (all.length === 0 || !sends.hasSubscribers) return send(all)
   const jobs = all.map(shownChild)
   return sends.tracePromise(async () => send(withHeaders(all, jobs)), { queue, jobs })
 }
@@ -59,7 +48,7 @@ export function traceAttempt<Value>(
   handler: Handler<Value>,
   waitFor: (thrown: WaitFor) => Promise<unknown>,
 ): unknown {
-  if (!isWatched(attempts)) return handler(job)
+  if (!attempts.hasSubscribers) return handler(job)
   let waiting: WaitFor | undefined
   const own: Handler<unknown> = async given => {
     try {

@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { hostname } from 'node:os'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { printable } from '../../shared/base/printable.ts'
 import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
@@ -57,11 +56,11 @@ export class QueueWorker<Value> implements Worker {
   readonly #context = new AsyncResource('dmq.worker')
   /** Ends all requests and timers. */
   readonly #giveUp = new AbortController()
-  readonly #stopped = deferred<void>()
+  readonly #stopped = Promise.withResolvers<void>()
   readonly #stopTimers: NodeJS.Timeout[] = []
   #phase: 'working' | 'stopping' | 'leaving' = 'working'
   /** Null: it is not paused. It resolves when no job runs. */
-  #pause: Deferred<void> | null = null
+  #pause: PromiseWithResolvers<void> | null = null
   #isStepDue = false
   #isReceiving = false
   #isFilling = false
@@ -152,7 +151,7 @@ export class QueueWorker<Value> implements Worker {
   }
 
   pause(): Promise<void> {
-    this.#pause ??= deferred<void>()
+    this.#pause ??= Promise.withResolvers<void>()
     this.#fill()
     this.#changed()
     return Promise.race([this.#pause.promise, this.stopped])

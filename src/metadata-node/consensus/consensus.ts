@@ -1,5 +1,4 @@
 import { assert } from '../../shared/base/assert.ts'
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { DmqError } from '../../shared/base/errors.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import { type Entry, isInternal, sizeOf } from '../raft/entry.ts'
@@ -68,7 +67,7 @@ export class Consensus {
   readonly #proposals: Proposals
   readonly #reads: LinearizableReads
   readonly #snapshots: Snapshots
-  readonly #requests = new Map<number, Deferred<Message>>()
+  readonly #requests = new Map<number, PromiseWithResolvers<Message>>()
   #lastToken = 0
   #applied: number
   #applyTo = 0
@@ -205,7 +204,7 @@ export class Consensus {
   request(envelope: Envelope): Promise<Message> {
     if (this.#stopped) return Promise.reject(stopping())
     const via = ++this.#lastToken
-    const done = deferred<Message>()
+    const done = Promise.withResolvers<Message>()
     this.#requests.set(via, done)
     this.#step({ type: 'message', envelope: { ...envelope, via } })
     return done.promise

@@ -1,10 +1,9 @@
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { DmqError } from '../../shared/base/errors.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { ReadIndexResult } from '../raft/output.ts'
 
 type Read = {
-  readonly done: Deferred<number>
+  readonly done: PromiseWithResolvers<number>
   /** Token of the last question. Answers to earlier questions are ignored, though they would be as good. */
   token: number
   /** Index that this node must have applied; null until a leader has named it. */
@@ -41,7 +40,7 @@ export class LinearizableReads {
 
   /** Resolves when the state here is fresh enough; rejects with NO_CONTROLLER when no leader confirms that in time. */
   add(timeoutMs: number): Promise<number> {
-    const read: Read = { done: deferred(), token: 0, index: null, retry: NO_TIMER }
+    const read: Read = { done: Promise.withResolvers(), token: 0, index: null, retry: NO_TIMER }
     this.#reads.add(read)
 
     const deadline = this.#clock.timer(timeoutMs, () => read.done.reject(nobodyConfirmed(timeoutMs)))

@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { DmqError } from '../../shared/base/errors.ts'
 import { Histogram, LATENCY_BOUNDS_MS } from '../../shared/base/histogram.ts'
 import type { Clock } from '../../shared/io/clock.ts'
@@ -10,7 +9,7 @@ export type Committed = { readonly index: number; readonly result: unknown }
 type RefusalReason = Extract<ProposalResult, { refused: string }>['refused'] | 'storageFull'
 
 /** `term`: term of the entry that the proposal became; 0 before that. */
-type Waiting = { readonly done: Deferred<Committed>; readonly proposedAt: number; term: number }
+type Waiting = { readonly done: PromiseWithResolvers<Committed>; readonly proposedAt: number; term: number }
 
 /** Callers that wait for their entries: first for a place in the log, then until the entry is applied here. */
 export class Proposals {
@@ -38,7 +37,7 @@ export class Proposals {
 
   /** Rejects with COMMIT_TIMEOUT when nothing is known after `timeoutMs`. */
   add(token: number, timeoutMs: number): Promise<Committed> {
-    const done = deferred<Committed>()
+    const done = Promise.withResolvers<Committed>()
     this.#proposed.set(token, { done, proposedAt: this.#clock.monotonic(), term: 0 })
     const timer = this.#clock.timer(timeoutMs, () => {
       this.timedOut += 1
@@ -92,7 +91,7 @@ export class Proposals {
   /** Resolves when the callers that wait now are answered, or after `timeoutMs`. */
   settled(timeoutMs: number): Promise<void> {
     const waiting = [...this.#proposed.values(), ...this.#pending.values()].map(({ done }) => done)
-    const timedOut = deferred<void>()
+    const timedOut = Promise.withResolvers<void>()
     const timer = this.#clock.timer(timeoutMs, () => timedOut.resolve())
     const answered = Promise.allSettled(waiting.map(({ promise }) => promise)).then(() => timer.cancel())
     return Promise.race([answered, timedOut.promise])

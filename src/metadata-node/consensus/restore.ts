@@ -171,7 +171,7 @@ function readLog(log: Log, first: number, tailBytesMax: number) {
 
 /** Entries of the log from `first` on, oldest first. */
 export function* entriesOf(log: Log, first = log.firstIndex): Generator<Entry> {
-  for (let index = Math.max(first, log.firstIndex); index <= log.lastIndex; ) {
+  for (let index = Math.max(first, log.firstIndex); index <= log.lastIndex;) {
     for (const bytes of log.read(index, log.lastIndex, READ_BYTES)) yield decodeEntry(index++, bytes)
   }
 }

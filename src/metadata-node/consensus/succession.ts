@@ -1,12 +1,11 @@
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { Leadership } from './consensus.ts'
 
 /** Lets a leader that hands over wait until it no longer leads, and until another node does. */
 export class Succession {
   readonly #clock: Clock
-  #deposed = deferred<boolean>()
-  #succeeded = deferred<boolean>()
+  #deposed = Promise.withResolvers<boolean>()
+  #succeeded = Promise.withResolvers<boolean>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -15,10 +14,10 @@ export class Succession {
   changed({ role, leader }: Leadership): void {
     if (role === 'LEADER') return
     this.#deposed.resolve(true)
-    this.#deposed = deferred()
+    this.#deposed = Promise.withResolvers()
     if (leader === null) return
     this.#succeeded.resolve(true)
-    this.#succeeded = deferred()
+    this.#succeeded = Promise.withResolvers()
   }
 
   /** Resolves when this node no longer leads; false: it still does after `timeoutMs`. */
@@ -31,8 +30,8 @@ export class Succession {
     return this.#within(timeoutMs, this.#succeeded)
   }
 
-  #within(timeoutMs: number, { promise }: Deferred<boolean>): Promise<boolean> {
-    const late = deferred<boolean>()
+  #within(timeoutMs: number, { promise }: PromiseWithResolvers<boolean>): Promise<boolean> {
+    const late = Promise.withResolvers<boolean>()
     const timer = this.#clock.timer(timeoutMs, () => late.resolve(false))
     return Promise.race([promise.finally(() => timer.cancel()), late.promise])
   }

@@ -1,5 +1,4 @@
 import { backoffMs } from '../../shared/base/backoff.ts'
-import { deferred } from '../../shared/base/deferred.ts'
 import { messageOf } from '../../shared/base/errors.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { MirrorAddress } from './address.ts'
@@ -193,7 +192,7 @@ export class Follower {
   /** Waits until the image has changed, or until old rows are to be deleted. */
   async #changed(position: Position): Promise<void> {
     while (!this.#stopped && this.#isCurrent(position) && !this.#pruning.isDue) {
-      const { promise, resolve } = deferred<void>()
+      const { promise, resolve } = Promise.withResolvers<void>()
       this.#awaken = resolve
       const due = this.#pruning.whenDue(resolve)
       await promise
@@ -225,7 +224,7 @@ export class Follower {
   /** Waits for `ms`, or until this is stopped. */
   async #pause(ms: number): Promise<void> {
     if (this.#stopped) return
-    const { promise, resolve } = deferred<void>()
+    const { promise, resolve } = Promise.withResolvers<void>()
     this.#resume = resolve
     const timer = this.#parts.clock.timer(ms, resolve)
     await promise
@@ -234,7 +233,7 @@ export class Follower {
   }
 
   async #giveWay(): Promise<void> {
-    const { promise, resolve } = deferred<void>()
+    const { promise, resolve } = Promise.withResolvers<void>()
     this.#parts.clock.afterPending(resolve)
     await promise
   }

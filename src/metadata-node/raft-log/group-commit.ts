@@ -1,5 +1,4 @@
 import { assert } from '../../shared/base/assert.ts'
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { mergeBatches } from './batch.ts'
 import type { Batch } from './raft-log.ts'
 
@@ -14,7 +13,7 @@ export class GroupCommit {
   readonly #write: (batch: Batch) => Promise<void>
   /** Last index that the log will have when every accepted batch is durable. */
   #acceptedLast: number
-  #waiting: { batch: Batch; readonly done: Deferred<void> } | null = null
+  #waiting: { batch: Batch; readonly done: PromiseWithResolvers<void> } | null = null
   readonly #queue: (() => Promise<void>)[] = []
   #working = false
   #failure: unknown = null
@@ -33,7 +32,7 @@ export class GroupCommit {
       this.#waiting.batch = mergeBatches(this.#waiting.batch, batch)
       return this.#waiting.done.promise
     }
-    const done = deferred<void>()
+    const done = Promise.withResolvers<void>()
     this.#waiting = { batch, done }
     this.#enqueue(() => this.#writeWaiting())
     return done.promise
@@ -50,7 +49,7 @@ export class GroupCommit {
 
   /** Runs other work on the log, after everything that was asked for before it. Rejects if the log has ended. */
   between(work: () => Promise<void>): Promise<void> {
-    const done = deferred<void>()
+    const done = Promise.withResolvers<void>()
     this.#enqueue(() => {
       const worked = this.#failure === null ? work() : Promise.reject(this.#failure)
       return worked.then(done.resolve, done.reject)

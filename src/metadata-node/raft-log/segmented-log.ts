@@ -102,7 +102,7 @@ export class SegmentedLog implements Log {
   async #writeInParts(batch: Batch): Promise<void> {
     const written: WrittenFrame[] = []
     let rest = batch
-    for (let last = false; !last; ) {
+    for (let last = false; !last;) {
       const count = this.#countThatFits(rest.records)
       last = count === rest.records.length
       const part = { ...rest, records: rest.records.slice(0, count), state: last ? rest.state : null }

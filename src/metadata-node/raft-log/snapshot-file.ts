@@ -105,7 +105,7 @@ export function* readPieces(file: DiskFile, path: string): Generator<Buffer> {
   const { size } = file
   let checksum = crc32(head)
 
-  for (let position = firstPiece; ; ) {
+  for (let position = firstPiece; ;) {
     const header = readExactly(file, path, position, PIECE_HEADER_BYTES)
     position += PIECE_HEADER_BYTES
     const length = header.readUInt32LE(0)

@@ -8,7 +8,7 @@ const READ_BYTES = 1024 * 1024
 /** Tells every entry of a metadata node's log, then its hard state. */
 export function dumpLog(disk: Disk, place: Place, tell: (line: object) => void): Promise<void> {
   return withStoppedNode(disk, place, async ({ log }) => {
-    for (let index = log.firstIndex; index <= log.lastIndex; ) {
+    for (let index = log.firstIndex; index <= log.lastIndex;) {
       for (const bytes of log.read(index, log.lastIndex, READ_BYTES)) tell(entryLine(index++, bytes))
     }
     if (log.state !== null) tell({ hardState: decodeHardState(log.state) })

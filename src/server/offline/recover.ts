@@ -206,7 +206,7 @@ function lacks(
 
   // Everything in a snapshot was committed.
   let isInLog = metadata.image.version > version || isThere()
-  for (let index = (snapshots.at(-1)?.id.index ?? 0) + 1; index <= last; )
+  for (let index = (snapshots.at(-1)?.id.index ?? 0) + 1; index <= last;)
     for (const bytes of log.read(index, last, READ_BYTES)) {
       const { type, data } = decodeEntry(index, bytes)
       if ((COMMAND_TYPES as readonly string[]).includes(type)) metadata.apply(index, type, data)

@@ -171,7 +171,7 @@ export async function startStorageServer(
     log(
       'warn',
       'node.slow',
-      `Node ${process.version} lacks what DMQ needs for ${path}, so this node is slower. Run it on Node 24`,
+      `Node ${process.version} lacks what DMQ needs for ${path}, so this node is slower. Run it on Node 26`,
     ),
   )
 

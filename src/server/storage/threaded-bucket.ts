@@ -35,10 +35,7 @@ export class ThreadedBucket implements ObjectStore {
   async write(key: string, body: Upload): Promise<void> {
     try {
       let chunks = body.chunks()[Symbol.asyncIterator]()
-      for (
-        let wanted = await this.#call<Wanted>('beginWrite', key, body.bytes, body.md5);
-        wanted !== null;
-      ) {
+      for (let wanted = await this.#call<Wanted>('beginWrite', key, body.bytes, body.md5); wanted !== null;) {
         if (wanted === 0) chunks = body.chunks()[Symbol.asyncIterator]()
         const { done, value } = await chunks.next()
         wanted = (await this.#thread.call('feed', key, done ? null : handOver(value))) as Wanted

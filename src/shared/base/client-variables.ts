@@ -5,8 +5,7 @@ import { FatalError } from './errors.ts'
 export type Environment = Readonly<Record<string, string | undefined>>
 
 export type EnvironmentLogin =
-  | { readonly token: string }
-  | { readonly user: string; readonly password: string }
+  { readonly token: string } | { readonly user: string; readonly password: string }
 
 /** An empty variable counts as not set. */
 export function clusterIn(env: Environment): Record<'bootstrap' | 'caFile' | 'tlsDir', string | undefined> {

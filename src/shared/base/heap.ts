@@ -39,7 +39,7 @@ export class Heap<T = number> {
 
   #sink(start: number): void {
     const items = this.#items
-    for (let at = start; ; ) {
+    for (let at = start; ;) {
       let child = 2 * at + 1
       if (child >= items.length) return
       if (child + 1 < items.length && this.#before(items[child + 1]!, items[child]!)) child += 1

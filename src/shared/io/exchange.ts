@@ -1,5 +1,4 @@
 import { ByteReader, ByteWriter } from '../base/bytes.ts'
-import { type Deferred, deferred } from '../base/deferred.ts'
 import { messageOf } from '../base/errors.ts'
 import type { FrameSocket } from './frame-socket.ts'
 import { bodyBytesMax, type Respond, type Session, type SessionAnswer, type SessionKind } from './session.ts'
@@ -13,7 +12,7 @@ const WAITING_MAX = 64
 /** Requests of the other side that are being answered, at most: it may have given up on some that this side still answers. */
 const ANSWERING_MAX = 4 * WAITING_MAX
 
-type Waiting = { readonly answer: Deferred<SessionAnswer>; readonly timer: NodeJS.Timeout }
+type Waiting = { readonly answer: PromiseWithResolvers<SessionAnswer>; readonly timer: NodeJS.Timeout }
 
 /**
  * Requests and answers on a stream of frames, both ways and in any order:
@@ -46,7 +45,7 @@ export class Exchange implements Session {
     if (refused !== null) return Promise.reject(new Error(refused))
     this.#lastId = (this.#lastId + 1) % 2 ** 32
     const id = this.#lastId
-    const answer = deferred<SessionAnswer>()
+    const answer = Promise.withResolvers<SessionAnswer>()
     const late = (): void => this.#settle(id)?.answer.reject(new Error(`no answer in ${timeoutMs} ms`))
     this.#waiting.set(id, { answer, timer: setTimeout(late, timeoutMs) })
     if (!this.#stream.send(...requestFrame(id, name, body)))

@@ -48,7 +48,7 @@ export class FrameSocket {
     socket.setNoDelay(true)
     socket.setTimeout(0)
 
-    socket.on('data', chunk => this.#receive(chunk))
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk))
     // A socket of an HTTP server stays open for writing after the other side has ended it. A stream needs both directions.
     socket.on('end', () => socket.destroy())
     socket.on('error', error => {

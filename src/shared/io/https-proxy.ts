@@ -1,5 +1,5 @@
-// HTTPS to servers outside the cluster, through the proxy of HTTPS_PROXY. Nodes never use it among themselves. An agent's own
-// `proxyEnv` is missing in the oldest Node that DMQ supports, and its NO_PROXY knows neither networks nor the subdomains of a plain name.
+// HTTPS to servers outside the cluster, through the proxy of HTTPS_PROXY. Nodes never use it among themselves. The NO_PROXY of an
+// agent's own `proxyEnv` knows no networks.
 
 import { once } from 'node:events'
 import { request as httpRequest, type IncomingMessage } from 'node:http'

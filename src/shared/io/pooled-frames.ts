@@ -26,7 +26,7 @@ export class PooledFrames implements InPlaceReader {
   }
 
   took(chunk: Buffer, isInPlace: boolean): void {
-    for (let at = 0; at < chunk.length || this.#target.length === 0; ) {
+    for (let at = 0; at < chunk.length || this.#target.length === 0;) {
       const count = isInPlace ? chunk.length : chunk.copy(this.#target, this.#read, at)
       at += count
       this.#read += count

@@ -65,7 +65,7 @@ export class RequestReader {
 
   /** {@link InPlaceReader.took}. Bytes that cannot be taken now go back into the socket, which is paused. */
   read(bytes: Buffer, isInPlace: boolean): void {
-    for (let at = 0; at < bytes.length && !this.#isStopped; ) {
+    for (let at = 0; at < bytes.length && !this.#isStopped;) {
       if (this.#request === null && !this.#parts.mayBegin()) return this.#putBack(bytes.subarray(at))
       if (this.#request === null) at += this.#readLength(bytes, at)
       else if (isInPlace) at += this.#grew(this.#request, bytes.length)

@@ -73,7 +73,7 @@ export async function sendPieces(socket: Socket, pieces: readonly Piece[]): Prom
 /** Reads one piece after the other into the same memory, and writes it. Resolves with false if the connection has ended. */
 async function copyRange(socket: Socket, { descriptor, position, length }: FileRange): Promise<boolean> {
   const memory = pool.take(Math.min(PIECE_BYTES, length))
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const wanted = Math.min(memory.length, length - at)
     const { bytesRead } = await pooledCalls.run(() => readFile(descriptor, memory, 0, wanted, position + at))
     if (bytesRead === 0) throw new Error(FILE_TOO_SHORT)
@@ -87,7 +87,7 @@ async function copyRange(socket: Socket, { descriptor, position, length }: FileR
 /** Resolves with false if the connection has ended. */
 async function sendRange(socket: Socket, range: FileRange): Promise<boolean> {
   const end = range.position + range.length
-  for (let at = range.position; at < end; ) {
+  for (let at = range.position; at < end;) {
     at += await pooledCalls.run(() => sendFile(socket, range.descriptor, at, end - at))
     if (at === end) break
     const bytes = Buffer.allocUnsafe(Math.min(WAITING_BYTES, end - at))
@@ -107,7 +107,7 @@ async function sendFile(socket: Socket, file: number, position: number, length: 
   if (descriptor < 0) return 0
   try {
     return await new Promise<number>(resolve =>
-      sendfile.async(descriptor, file, [position], length, (_, count) => resolve(count > 0 ? count : 0)),
+      sendfile.async(descriptor, file, [position], length, (_, count) => resolve(Math.max(count, 0))),
     )
   } finally {
     close(descriptor)

@@ -1,5 +1,4 @@
 import { parentPort, Worker } from 'node:worker_threads'
-import { type Deferred, deferred } from '../base/deferred.ts'
 import { messageOf } from '../base/errors.ts'
 import { ownsMemory } from '../base/own-memory.ts'
 
@@ -15,7 +14,7 @@ type Reply = {
  */
 export class Thread {
   readonly #file: URL
-  readonly #asked = new Map<number, Deferred<unknown>>()
+  readonly #asked = new Map<number, PromiseWithResolvers<unknown>>()
   readonly #heapMiB: number | undefined
   #worker: Worker | null = null
   #lastId = 0
@@ -53,7 +52,7 @@ export class Thread {
   async call(name: string, ...args: readonly unknown[]): Promise<unknown> {
     if (this.#worker === null) throw gone('it has ended')
     const call: Call = { id: ++this.#lastId, name, args }
-    const asked = deferred<unknown>()
+    const asked = Promise.withResolvers<unknown>()
     this.#asked.set(call.id, asked)
     // The process does not end while somebody waits for an answer.
     this.#worker.ref()

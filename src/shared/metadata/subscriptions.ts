@@ -10,11 +10,7 @@ type Config = Readonly<Record<string, string>>
 
 /** The first event of a subscription. `shareGroup`: the first that the queue has not finished as one. `time`: epoch milliseconds. */
 export type Start =
-  | 'earliest'
-  | 'latest'
-  | 'shareGroup'
-  | { readonly time: number }
-  | { readonly group: string }
+  'earliest' | 'latest' | 'shareGroup' | { readonly time: number } | { readonly group: string }
 
 /** Returns the config {@link FROM}. Its time tells the queue from an earlier one with its name, whose log may have been kept. */
 export function fromText(start: Start, now: number): string {

@@ -29,7 +29,7 @@ function pairsIn(text: string): string[] {
   const pieces = text.match(PIECE)!.filter(piece => piece.trim() !== '')
   const hasRole = (piece: string): boolean => piece.replaceAll(/\\./g, '').split('=').length > 2
   const pairs: string[] = []
-  for (let at = 0; at < pieces.length; ) {
+  for (let at = 0; at < pieces.length;) {
     const rest = pieces.slice(at)
     const end = LDAP_PIECE.test(rest[0]!)
       ? rest.findIndex(piece => LDAP_PIECE.test(piece) && hasRole(piece))

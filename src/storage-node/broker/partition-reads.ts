@@ -177,7 +177,7 @@ async function searchFrom(
   { time, end, kept }: { time: number | 'latest'; end: number; kept: Buffer },
 ): Promise<TimeResult> {
   let best = time === 'latest' ? await latestRecord(kept, log.start) : null
-  for (let next = offset; next < end && next >= log.start; ) {
+  for (let next = offset; next < end && next >= log.start;) {
     const batches = await Promise.try(() => log.read(next, SEARCH_BYTES)).catch(asUnreadable)
     if (!Array.isArray(batches)) return batches
     for (const batch of batches.filter(one => lastOffsetOf(one) < end)) {

@@ -28,7 +28,7 @@ export async function nextRecord(
     const local = await nextRecord(held, held.localStart, now)
     return { offset: from, ageMs: Math.max(1, local?.ageMs ?? now - (row?.latest ?? now)) }
   }
-  for (let next = Math.max(from, held.localStart); next < held.highWatermark; ) {
+  for (let next = Math.max(from, held.localStart); next < held.highWatermark;) {
     const found = await held.readLocal({
       offset: next,
       bytesMax: READ_BYTES,

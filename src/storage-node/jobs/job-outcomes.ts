@@ -110,7 +110,7 @@ async function outcomesAtLeader(
 /** Resolves with the run ids of the last runs of the repeating jobs, by the offsets of their positions. */
 async function recentRuns({ peers }: RecordAccess, schedule: Topic): Promise<Map<number, string>> {
   const runs = new Map<number, string>()
-  for (let after: number | null = -1; after !== null; ) {
+  for (let after: number | null = -1; after !== null;) {
     const page: RepeatList = await served(
       schedule,
       peers.askSchedule(listRepeats, { topicId: schedule.id, after, limit: REPEATS_AT_ONCE }, found => found),

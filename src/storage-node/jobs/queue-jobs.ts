@@ -259,7 +259,7 @@ export class QueueJobs {
   purge(phases: readonly Phase[]): Promise<Tally> {
     return this.#access.jobs.queues.longPurges.run(this.topics.queue, phases.join(), async () => {
       const sum: Tally = {}
-      for (let after: string | null | undefined; after !== null; ) {
+      for (let after: string | null | undefined; after !== null;) {
         const { tally, next } = await this.changeMany({ action: 'purge', phases }, after)
         for (const phase of phases) sum[phase] = (sum[phase] ?? 0) + (tally[phase] ?? 0)
         after = next

@@ -68,7 +68,7 @@ export class DueTable {
   /** Returns the tops of the heaps that are left without the jobs up to this one. */
   #rootsBehind(after: Pick<DueJob, 'due' | 'offset'> | undefined): number[] {
     const roots: number[] = []
-    for (const open = [0]; open.length > 0; ) {
+    for (const open = [0]; open.length > 0;) {
       const index = open.pop()!
       if (index >= this.#size) continue
       const due = this.#entries[WIDTH * index + DUE]!

@@ -26,7 +26,7 @@ export async function readAroundErrors(file: AsyncFile, target: Buffer, position
 
 async function readSectors(file: AsyncFile, target: Buffer, position: number): Promise<void> {
   target.fill(0xff)
-  for (let at = 0; at < target.length; ) {
+  for (let at = 0; at < target.length;) {
     const end = at + SECTOR_BYTES - ((position + at) % SECTOR_BYTES)
     await file.read(target.subarray(at, end), position + at).catch(unreadable)
     at = end

@@ -46,7 +46,7 @@ async function* segmentBatches(disk: AsyncDisk, path: string, owner: LogOwner): 
 
 async function* batchesOf(file: AsyncFile, path: string, owner: LogOwner): AsyncGenerator<StoredBatch> {
   const size = await file.size()
-  for (let position = 0; position < size; ) {
+  for (let position = 0; position < size;) {
     const batches = await readBatches(file, position, size, READ_BYTES)
     if (batches.length === 0) return yield { ...owner, path, position, batch: null }
     for (const batch of batches) {

@@ -28,7 +28,7 @@ export class Analysis<Result, Kept> {
   }
 
   async learn(versions: readonly SchemaVersion[]): Promise<void> {
-    for (let next = 0; next < versions.length; ) {
+    for (let next = 0; next < versions.length;) {
       const sources = new Map<SchemaVersion, SchemaSource>()
       for (let length = 0; length < LENGTH_PER_CALL && next < versions.length; next++) {
         const source = this.#kept.has(versions[next]!) ? null : this.#sourceOrNull(versions[next]!)

@@ -72,7 +72,7 @@ async function firstInBatches<T>(
     span => keptOf(span).length > 0 && wants(span),
   ))
     for (const { from, to } of keptOf(segment))
-      for (let offset = from; offset < to; ) {
+      for (let offset = from; offset < to;) {
         const { chunk } = await chunks.positionIn(segment, offset)
         if (!wants(chunk)) {
           offset = chunk.to

@@ -134,7 +134,7 @@ export class SegmentUpload {
 
   async *#body(end: Buffer): AsyncGenerator<Buffer> {
     for (const { from, to, bytes } of this.#chunks)
-      for (let offset = from; offset < to; ) {
+      for (let offset = from; offset < to;) {
         const loan = new Loan()
         const { batches } = await this.#read(offset, to, bytes, loan)
         offset = lastOffsetOf(batches.at(-1)!) + 1

@@ -187,7 +187,7 @@ export class TierStore {
 
   async *#objectsIn(folder: string, range: ListRange): AsyncGenerator<{ key: string; bytes: number }> {
     const max = this.#parts.limits.pageKeys
-    for (let wanted: ListRange | null = { ...range, max }; wanted !== null; ) {
+    for (let wanted: ListRange | null = { ...range, max }; wanted !== null;) {
       const asked: ListRange = wanted
       const page: Listed[] = await this.#ask('list', folder, bucket => bucket.list(folder, asked))
       for (const { name, bytes } of page) yield { key: `${folder}/${name}`, bytes }

@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { timeoutOf } from '../../shared/io/clock.ts'
 import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
 import { BATCH_HEADER_BYTES, type InTransaction } from '../../shared/protocol/kafka/record-batch.ts'
@@ -43,7 +42,7 @@ export type Write = {
   readonly batchBytes: number
 }
 
-type Waiting = Write & { readonly written: Deferred<Written> }
+type Waiting = Write & { readonly written: PromiseWithResolvers<Written> }
 
 /**
  * Writes batches to one partition, one after the other, and each once, however often it has to be sent. Those that wait for
@@ -62,7 +61,7 @@ export class PartitionWriter {
   }
 
   write(write: Write): Promise<Written> {
-    const written = deferred<Written>()
+    const written = Promise.withResolvers<Written>()
     this.#waiting.push({ ...write, written })
     if (!this.#isWriting) void this.#writeAll()
     return written.promise

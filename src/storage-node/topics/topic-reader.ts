@@ -65,7 +65,7 @@ export class TopicReader {
   async *#look(): AsyncGenerator<[]> {
     const { clock } = this.#client.broker
     let movedAt = clock.monotonic()
-    for (let needy = this.#needy; needy.length > 0; ) {
+    for (let needy = this.#needy; needy.length > 0;) {
       const isHeld = this.#isHeld
       await Promise.all(this.#ask(0))
       if (this.#isGone) throw this.#gone()
@@ -117,7 +117,7 @@ export class TopicReader {
   /** Takes the oldest records, until a partition needs more. */
   async #oldest(): Promise<TopicRecord[]> {
     const chunk: TopicRecord[] = []
-    for (let bytes = 0; chunk.length < CHUNK_RECORDS && bytes < CHUNK_BYTES; ) {
+    for (let bytes = 0; chunk.length < CHUNK_RECORDS && bytes < CHUNK_BYTES;) {
       const cursor = this.#earliest
       if (cursor === undefined) break
       if (cursor.first !== undefined) {

@@ -154,7 +154,7 @@ test('lists are sorted, and read page by page', async () => {
   for (const topic of all.topics) assert.deepEqual(fieldsOf(topic), TOPIC_ROW)
   for (const limit of [1, 2, names.length]) {
     const seen: string[] = []
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const { body } = await at(
         controller,
         'GET',

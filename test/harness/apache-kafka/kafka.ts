@@ -58,7 +58,7 @@ export function install(library: string, dependencies: readonly string[]): void 
   const args = ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=.', '-DincludeScope=runtime']
   const { status } = spawnSync('mvn', args, { cwd: library, stdio: 'inherit' })
   if (status !== 0)
-    throw new Error('Kafka cannot be installed: Java 17 and Maven are needed, and Maven Central')
+    throw new Error('Kafka cannot be installed: Java 25 and Maven are needed, and Maven Central')
   writeFileSync(done, list)
 }
 

@@ -1,6 +1,5 @@
 import { sep } from 'node:path'
 import { basename, dirname } from 'node:path/posix'
-import { type Deferred, deferred } from '../../../src/shared/base/deferred.ts'
 import type { Disk, DiskFile } from '../../../src/shared/io/disk.ts'
 
 /**
@@ -39,7 +38,7 @@ export class MemoryDisk implements Disk {
   readFault: Fault = () => {}
   /** Called whenever the disk has changed: at each of these moments the power may fail. */
   changed: () => void = () => {}
-  #gate: Deferred<void> | null = null
+  #gate: PromiseWithResolvers<void> | null = null
   readonly #folders: Set<string>
   readonly #names: Map<string, Inode>
   readonly #durableNames: Map<string, Inode>
@@ -132,7 +131,7 @@ export class MemoryDisk implements Disk {
 
   /** Holds back writes and syncs until the returned function is called. */
   hold(): () => void {
-    this.#gate ??= deferred()
+    this.#gate ??= Promise.withResolvers()
     const gate = this.#gate
     return () => {
       if (this.#gate === gate) this.#gate = null

@@ -15,7 +15,7 @@ export async function readAll(port: number, topic: string, partition = 0, from =
   let client = await RawClient.connect(port)
   const values: number[] = []
 
-  for (let fetchOffset = from; ; ) {
+  for (let fetchOffset = from; ;) {
     const batches = await until(`the leader of ${topic}-${partition} answers`, async () => {
       const found = await fetched(client, { topic, partition, fetchOffset })
       if (found === null) client = await leaderNamedBy(client, topic, partition)

@@ -71,7 +71,7 @@ export const LOOKS: Steps = {
         `${4 * PAGE}`,
         ...(key === undefined ? [] : ['--key', key]),
       ]
-      for (let after: string[] | null = []; after !== null; ) {
+      for (let after: string[] | null = []; after !== null;) {
         const { jobs, next }: { jobs: { record: { value: string } }[]; next: string | null } =
           await scene.dmq(...args, ...after)
         names.push(...jobs.map(({ record }) => JSON.parse(record.value).job))

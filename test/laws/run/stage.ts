@@ -108,7 +108,7 @@ export class Stage {
     const { scene } = this
     await this.workers.pause()
     const end = performance.now() + this.#patienceMs
-    for (let before = await this.#settle(); ; ) {
+    for (let before = await this.#settle(); ;) {
       const isLastTry = performance.now() > end
       const since = scene.now
       const views = await Promise.all(

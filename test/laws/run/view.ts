@@ -48,7 +48,7 @@ export async function viewOf(scene: Scene, queue: string, { isClose, hasMetrics 
 
 async function listOf(scene: Scene, queue: string, state: State | 'all'): Promise<Listed[]> {
   const jobs: Listed[] = []
-  for (let after: string | null | undefined; after !== null; ) {
+  for (let after: string | null | undefined; after !== null;) {
     const page: Awaited<ReturnType<ReturnType<Scene['queue']>['jobs']>> = await scene
       .queue(queue)
       .jobs({ state, after, limit: 1_000 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { KAFKA_ERRORS } from '../../../src/shared/protocol/kafka/error-codes.ts'
 import { consumerGroupDescribe, consumerGroupHeartbeat, offsetCommit } from '../../harness/kafka/apis.ts'
 import { beat, commitTopics, joining } from '../../harness/kafka/requests.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { deleteGroups, offsetCommit, offsetDelete, offsetFetch } from '../../harness/kafka/apis.ts'
 import { offsetFetchRequest } from '../../harness/kafka/requests.ts'
 import { move, often, waitingAndNot } from './sequence.ts'

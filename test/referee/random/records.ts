@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { deleteRecords, fetch, listOffsets, produce } from '../../harness/kafka/apis.ts'
 import {
   batch,

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { batch } from '../../harness/kafka/requests.ts'
 import { write } from '../cases/requests.ts'
 import { ACCEPT, PATIENT, type Range, REJECT, RELEASE, RENEW, ShareScene } from '../cases/share-scene.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { ResponseOf } from '../../../src/shared/protocol/kafka/apis/api.ts'
 import {
   createPartitions,

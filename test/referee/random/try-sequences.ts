@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compare, type Difference } from '../compare.ts'
 import { playCase } from '../play.ts'
 import type { Step } from '../stage.ts'
@@ -53,8 +53,9 @@ export async function trySequences(
     if (unknown.length > 0) shortest = { moves: sequence.told, differences: unknown }
     return unknown.length === 0
   }
-  const { errorInstance, failed } = await fc.check(fc.asyncProperty(sequences, isAnsweredAlike), runs)
-  if (failed && shortest === null) throw errorInstance
+  await fc.assert(fc.property(sequences, isAnsweredAlike), runs).catch(error => {
+    if (shortest === null) throw error
+  })
   return shortest
 }
 

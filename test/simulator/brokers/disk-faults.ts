@@ -142,7 +142,7 @@ export function flipBit(bytes: Buffer, at: number, bit: number): void {
 /** Returns where the batches before this offset lie, up to the first one that has a damaged length. */
 function committedBatches(segment: Buffer, end: number): Place[] {
   const found: Place[] = []
-  for (let at = 0; at + BATCH_HEADER_BYTES <= segment.length; ) {
+  for (let at = 0; at + BATCH_HEADER_BYTES <= segment.length;) {
     const bytes = batchBytes(segment, at)
     if (bytes < BATCH_HEADER_BYTES || at + bytes > segment.length) break
     if (lastOffsetOf(segment, at) < end) found.push({ at, bytes })

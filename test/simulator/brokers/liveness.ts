@@ -61,7 +61,7 @@ export class BrokerLiveness {
     coverage.add('longSilences')
     await this.#run.advance(timeline.now + LOST_HEARTBEAT_MS)
     await this.#untilWell()
-    for (const end = timeline.now + SILENCE_MS; timeline.now < end; ) {
+    for (const end = timeline.now + SILENCE_MS; timeline.now < end;) {
       await this.#run.advance(timeline.now + LOOK_EVERY_MS)
       const what = this.#outOfSync()
       if (what !== null) violated('B14', `in a silence without faults: ${what}`)

@@ -1,6 +1,5 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { type Deferred, deferred } from '../../../src/shared/base/deferred.ts'
 import { messageOf } from '../../../src/shared/base/errors.ts'
 import { pool } from '../../../src/shared/base/memory-pool.ts'
 import type {
@@ -48,7 +47,7 @@ type Frame =
   | { readonly kind: 'answer'; readonly id: number; readonly status: number; readonly body: Body }
   | { readonly kind: 'goodbye'; readonly reason: string }
 
-type Waiting = { readonly answer: Deferred<SessionAnswer>; readonly timer: Planned }
+type Waiting = { readonly answer: PromiseWithResolvers<SessionAnswer>; readonly timer: Planned }
 type Told = { readonly respond: Respond; closed(reason: string, refused: boolean): void }
 
 /** Dials sessions for one process. */
@@ -163,7 +162,7 @@ class SessionEnd implements Session {
   request(name: string, body: Body, timeoutMs: number): Promise<SessionAnswer> {
     if (this.#over !== null) return Promise.reject(new Error(`the session has ended: ${this.#over}`))
     const id = ++this.#lastId
-    const answer = deferred<SessionAnswer>()
+    const answer = Promise.withResolvers<SessionAnswer>()
     const late = (): void => this.#settle(id)?.answer.reject(new Error(`no answer in ${timeoutMs} ms`))
     const timer = this.#wire.timeline.after(timeoutMs, () => this.#life.enter('timer', late))
     this.#waiting.set(id, { answer, timer })

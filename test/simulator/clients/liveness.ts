@@ -27,7 +27,7 @@ export class ClientLiveness {
 
     const began = timeline.now
     const msPerRecord = this.#run.brokerPlan.tier === undefined ? 0 : REMOTE_RECORD_MS
-    for (let missing: string | null = ''; missing !== null; ) {
+    for (let missing: string | null = ''; missing !== null;) {
       await this.#run.advance(timeline.now + LOOK_EVERY_MS)
       missing = inputs.every(({ isAtEnd }) => isAtEnd) ? this.#missing() : 'not everything can be read'
       const limitMs = PEACE_MS + msPerRecord * this.#written.size

@@ -204,7 +204,7 @@ export class Flowing extends DirectLayer {
   async #redrive(queue = this.chance.pick(QUEUES)): Promise<void> {
     const { chance, calls, run } = this
     if (chance.happens(0.3)) return retryDead(calls, queue)
-    for (let body: CoordinatedRedriveBody = { topics: [queue], letterTopic: LETTERS }; ; ) {
+    for (let body: CoordinatedRedriveBody = { topics: [queue], letterTopic: LETTERS }; ;) {
       const done = await calls.asController(queue, jobs => jobs.redrive(body))
       run.trace.note(0, 'redrive', () => `${queue} -> ${JSON.stringify(done)}`)
       if (done?.reopened) run.coverage.add('flowsRedriven')

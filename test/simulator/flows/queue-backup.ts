@@ -32,7 +32,7 @@ export class QueueBackup {
   async #take(chance: Chance): Promise<void> {
     const { timeline, plan } = this.#run
     const moment = timeline.now + chance.between(0, plan.chaosMs + BUSY_MS)
-    for (let triesLeft = TRIES_IN_PEACE; ; ) {
+    for (let triesLeft = TRIES_IN_PEACE; ;) {
       await this.#pace.sleep(chance.exponential(BETWEEN_MS))
       const { isAtPeace } = this.#pace
       const failure = await this.#copy({ kind: 'once', to: 'folder' })

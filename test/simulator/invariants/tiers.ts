@@ -251,7 +251,7 @@ export class TierInvariants {
   async readAll(held: HeldPartition): Promise<void> {
     const first = (): number => Math.max(held.start, this.#of(keyOf(held)).expiredBefore)
     excused('expiry-forgotten', held.start < Math.min(first(), held.localStart), keyOf(held))
-    for (let offset = first(); offset < held.localStart && held.isLeader; ) {
+    for (let offset = first(); offset < held.localStart && held.isLeader;) {
       const found = await this.read(held, offset)
       if (offset < first()) offset = first()
       else if (found.kind === 'records') offset = lastOffsetOf(found.batches.at(-1)!) + 1

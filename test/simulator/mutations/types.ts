@@ -46,7 +46,7 @@ function typeErrorsWith(texts: ReadonlyMap<string, string>): string {
 }
 
 test('the code passes the type checker with each planted bug', () => {
-  for (let bugs = MUTATIONS; bugs.length > 0; ) {
+  for (let bugs = MUTATIONS; bugs.length > 0;) {
     const { texts, left } = plantSome(bugs)
     assert.ok(left.length < bugs.length, `"${bugs[0]!.id}" cannot be planted`)
     assert.equal(typeErrorsWith(texts), '')

@@ -14,7 +14,7 @@ const LOOK_EVERY_MS = 200
 export async function queuesDrain(run: QueuesRun): Promise<void> {
   const { timeline, queues, senders, queueOperator } = run
   const end = timeline.now + PEACE_MS
-  for (let missing: string | null = ''; missing !== null; ) {
+  for (let missing: string | null = ''; missing !== null;) {
     await run.advance(timeline.now + LOOK_EVERY_MS)
     senders.look()
     missing = queueOperator.isBusy ? 'the operator is not answered' : (senders.missing ?? waitingIn(run))

@@ -60,7 +60,7 @@ export class Senders {
     while (!run.isAtPeace) {
       const key = Buffer.from(chance.uuid())
       // After a request without an answer the id is left alone: that request may still arrive.
-      for (let last: Scheduled | null = null; !run.isAtPeace; ) {
+      for (let last: Scheduled | null = null; !run.isAtPeace;) {
         const delayMs = chance.pick([0, 50, 300, 2_000, 2_000 + run.skewMs])
         const isCancel: boolean = last !== null && chance.happens(0.4)
         const value = `later ${++this.#values}`

@@ -83,7 +83,7 @@ export class Tracked {
     })
     const loops = [...Array(WORKERS).fill(this.#runJobs), this.#follow].map(
       async (step: (name: string) => Promise<unknown>) => {
-        for (const name = this.#chance.uuid(); this.#phase !== 'drained'; ) await step.call(this, name)
+        for (const name = this.#chance.uuid(); this.#phase !== 'drained';) await step.call(this, name)
       },
     )
     this.#sending = Promise.all(steps)
@@ -259,7 +259,7 @@ export class Tracked {
     const isOrdered = this.#run.queuePlan.trackedPartitions === 1
     if (isOrdered || direct?.isDirect) await this.#runByPriority()
     while ((await this.#follow()) > 0);
-    for (const ids = [...this.#judge.jobs.keys()]; ids.length > 0; ) {
+    for (const ids = [...this.#judge.jobs.keys()]; ids.length > 0;) {
       const page = ids.splice(0, 500)
       const { jobs } = await this.#ask<ReadAnswer>('tracked/read', { ids: page })
       for (const [i, id] of page.entries()) {

@@ -115,7 +115,7 @@ export class Trials {
     const writing = write(this.#run.client, place, [{ key: null, value: Buffer.from('doomed') }])
     const isLocked = (): boolean =>
       storedOf(this.#run, { group: name, topicId: topic.id }, 0)?.state.progress.uncommitted === 1
-    for (const end = timeline.now + 300; !isLocked() && timeline.now < end; ) await this.#run.sleep(5)
+    for (const end = timeline.now + 300; !isLocked() && timeline.now < end;) await this.#run.sleep(5)
     const wasLocked = isLocked()
     // The response of a leader that does not wait for the record would be under way by then.
     await this.#run.sleep(this.#chance.pick([0, 100]))

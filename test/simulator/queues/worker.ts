@@ -37,7 +37,7 @@ export class Worker {
 
   async work(): Promise<never> {
     const [run, chance] = [this.#run, this.#chance]
-    for (let unsaid: Said | null = null; ; ) {
+    for (let unsaid: Said | null = null; ;) {
       const held = await this.#receive(unsaid)
       unsaid = null
       await run.sleep(chance.exponential(run.queuePlan.thinkMs))

@@ -177,7 +177,7 @@ export class RestoredCluster {
 
   async until(isSo: () => boolean, what: string): Promise<void> {
     const { witness } = this.#run
-    for (const end = this.timeline.now + WAIT_MS; !isSo(); ) {
+    for (const end = this.timeline.now + WAIT_MS; !isSo();) {
       const planned = this.timeline.next(end)
       if (planned === null) violated('R6', `not within ${WAIT_MS} ms in a restored cluster: ${what}`)
       planned.run()

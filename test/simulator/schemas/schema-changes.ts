@@ -48,7 +48,7 @@ export class SchemaChanges implements Layer {
     machine: BrokerMachine,
     step: (machine: BrokerMachine, chance: Chance) => Promise<unknown>,
   ): Promise<void> {
-    for (const chance = this.#run.chance.fork(); !this.#isStopped; ) {
+    for (const chance = this.#run.chance.fork(); !this.#isStopped;) {
       await new Promise<void>(resolve => this.#run.timeline.after(chance.exponential(THINK_MS), resolve))
       await step.call(this, machine, chance)
     }

@@ -46,35 +46,10 @@ test('V8 knows the flags that are set at run time', () => {
   const script = `
     import * as flags from '${pathToFileURL(join(import.meta.dirname, '..', '..', '..', 'src', 'server', 'heap-flags.ts'))}'
     flags.keepHeapTight()
-    flags.collectBuffersRarely()
     flags.startObjectsYoung()`
   const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
     encoding: 'utf8',
   })
   assert.equal(status, 0)
   assert.doesNotMatch(stderr, /unrecognized flag|illegal value/)
-})
-
-test('records that go through buffers do not have the heap collected each time', () => {
-  const script = `
-    import { PerformanceObserver } from 'node:perf_hooks'
-    import { collectBuffersRarely, keepHeapTight } from '${pathToFileURL(join(import.meta.dirname, '..', '..', '..', 'src', 'server', 'heap-flags.ts'))}'
-    const MAJOR = 4
-    let majors = 0
-    new PerformanceObserver(list => {
-      majors += list.getEntries().filter(({ detail }) => detail.kind === MAJOR).length
-    }).observe({ entryTypes: ['gc'] })
-    keepHeapTight()
-    if (process.argv[1] === 'tuned') collectBuffersRarely()
-    for (let i = 0; i < 500; i++) {
-      Buffer.allocUnsafeSlow(1024 * 1024)
-      await new Promise(resolve => setImmediate(resolve))
-    }
-    console.log(majors)`
-  // V8 frees buffers on a thread of its own. Where that thread waits for a core, they pile up and force collections.
-  const flags = [...HEAP_FLAGS, '--single-threaded-gc', '--input-type=module']
-  const collections = (...args: string[]): number =>
-    Number(spawnSync(process.execPath, [...flags, '-e', script, '--', ...args]).stdout)
-  const [tuned, untuned] = [collections('tuned'), collections()]
-  assert(tuned < untuned / 2, `${tuned} collections of the whole heap, ${untuned} without the flags`)
 })

@@ -23,7 +23,8 @@ test('damage is told while the journal still shows it: the process may end befor
       lost: logs => void seen.push([parts(), logs]),
       fatal: error => assert.fail(String(error)),
     })
-  const log = (await open()).create('topic', 0)
+  const killed = await open()
+  const log = killed.create('topic', 0)
   log.beginEpoch(1)
   log.append(batchOf({ payload: 'x'.repeat(2_000) }), 1)
   await durable(log)
@@ -35,9 +36,10 @@ test('damage is told while the journal still shows it: the process may end befor
   const end = bytes.lastIndexOf('x'.repeat(16))
   bytes.fill('y', end - 1_000, end)
   writeFileSync(path, bytes)
-  await open()
+  await (await open()).close()
   const [[left, logs] = []] = seen
   assert.equal(left?.length, 1)
   assert.deepEqual(logs, [{ topicId: 'topic', partition: 0 }])
+  await killed.close()
   rmSync(folder, { recursive: true })
 })

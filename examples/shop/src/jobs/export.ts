@@ -21,7 +21,7 @@ export async function exportOrders(job: Job<null>): Promise<Stored> {
 }
 
 async function addParts(job: Job<null>): Promise<void> {
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const { rows } = await database.query<{ customer: string }>(
       'select distinct customer from orders where customer > $1 order by customer limit 1000',
       [after],

@@ -27,7 +27,7 @@ async function childrenOf(
   count = Number.POSITIVE_INFINITY,
 ): Promise<Page> {
   const children: Child[] = []
-  for (let after: number | undefined; ; ) {
+  for (let after: number | undefined; ;) {
     const limit = Math.max(1, Math.min(TRACKED_LIMITS.page, count - children.length))
     const page = await link.children({
       id: `${id}`,

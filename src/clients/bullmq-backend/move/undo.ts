@@ -15,7 +15,7 @@ const STATES = ['delayed', 'prioritized', 'waiting', 'failed'] as const
 
 /** Jobs become due while the pages are read. So it ends only after a pass that has found no copy. */
 export async function removeCopies(link: Link, progress: Progress): Promise<void> {
-  for (let found = 1; found > 0; ) {
+  for (let found = 1; found > 0;) {
     found = 0
     for (const state of STATES) found += await removeCopiesIn(link, progress, state)
   }
@@ -23,7 +23,7 @@ export async function removeCopies(link: Link, progress: Progress): Promise<void
 
 async function removeCopiesIn(link: Link, progress: Progress, state: JobStatus['state']): Promise<number> {
   let found = 0
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const page = (await link.read({ page: { state, from, limit: TRACKED_LIMITS.page } })).jobs
     if (page.length === 0) return found
     // One that has run was let go by somebody who has resumed the queue. It stays, so that it is not copied again.

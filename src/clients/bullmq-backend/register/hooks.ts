@@ -75,7 +75,7 @@ function bullMqVersionIn(folder: string): string | null {
   }
 }
 
-/** Node 20 has no documented hook for `require`. */
+/** The hooks of `module.registerHooks` run before a file does, and this needs its exports. */
 function afterEachLoad(listener: (loaded: Loadable) => void): void {
   const prototype = Module.prototype as unknown as Loadable
   const { load } = prototype

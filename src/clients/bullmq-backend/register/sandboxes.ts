@@ -1,5 +1,5 @@
 // A sandboxed processor runs in a process or a thread of its own. That inherits Node's flags, but not an import, and not even the flags if
-// its worker has an `execArgv`. So each sandbox is started with `--require`, which threads obey on Node 20 too.
+// its worker has an `execArgv`. So each sandbox is started with `--require`.
 
 import { fileURLToPath } from 'node:url'
 import { withoutLogin } from './environment.ts'

@@ -81,7 +81,7 @@ export async function eventReader(session: Session, groupId: string): Promise<Ev
 
 async function followEvents(session: Session, groupId: string, flags: EventsFlags): Promise<void> {
   const read = await eventReader(session, groupId)
-  for (let { after } = flags, count = 1; flags.follow || count > 0; ) {
+  for (let { after } = flags, count = 1; flags.follow || count > 0;) {
     const { events, next, hasGap } = await read({ after, waitMs: flags.follow ? WAIT_MS : 0 })
     if (hasGap) session.note('EVENTS_MISSED', 'events before the next one are no longer kept')
     for (const event of events)

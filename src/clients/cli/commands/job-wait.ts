@@ -37,7 +37,7 @@ export function waitCommand(group: Command): void {
 
 async function waitForJob(session: Session, groupId: string, command: Command, end: number): Promise<void> {
   let watch: Watch | undefined
-  for (let which: WhichJob = whichOf(command); ; ) {
+  for (let which: WhichJob = whichOf(command); ;) {
     const job = (await findJobs(session, groupId, which, command)).jobs[0]!
     const { status, partition, offset } = job
     const phase = phaseOf(job)
@@ -81,7 +81,7 @@ async function watchEvents(session: Session, groupId: string): Promise<Watch> {
   let { next: after } = await read({})
   return async (id, end) => {
     const recheckAt = Math.min(end, Date.now() + WAIT_MS)
-    for (let isMeant = false; !isMeant && Date.now() < recheckAt; ) {
+    for (let isMeant = false; !isMeant && Date.now() < recheckAt;) {
       const { events, next } = await read({ after, waitMs: Math.max(0, recheckAt - Date.now()) })
       isMeant = events.some(event => event.id === id)
       after = next

@@ -61,7 +61,7 @@ async function inRounds(
   elect: () => Promise<{ readonly results: readonly Result[] }>,
 ): Promise<{ results: Result[] }> {
   const latest = new Map<string, Result>()
-  for (let hasElected = true; hasElected; ) {
+  for (let hasElected = true; hasElected;) {
     const { results } = await elect()
     const nameOf = ({ topic, partition }: Result): string => `${topic}-${partition}`
     hasElected = results.some(one => one.error === undefined && !latest.has(nameOf(one)))

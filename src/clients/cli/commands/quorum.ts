@@ -237,7 +237,7 @@ async function directoryOf(
 }
 
 async function caughtUp({ leaderView }: Members, id: number): Promise<void> {
-  for (let told = -1; ; ) {
+  for (let told = -1; ;) {
     const { learners, lastLogIndex } = await leaderView()
     const learner = learners.find(member => member.id === id)
     if (learner === undefined)

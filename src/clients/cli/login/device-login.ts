@@ -15,7 +15,7 @@ export async function deviceLogin({ client, note }: Session): Promise<TokenView>
   const { deviceCode, url, userCode } = begun
   note('DEVICE_LOGIN', `open ${printable(url)} and confirm the code ${printable(userCode)}`)
   const end = nodeClock.monotonic() + begun.expiresInMs
-  for (let { intervalMs } = begun; nodeClock.monotonic() < end; ) {
+  for (let { intervalMs } = begun; nodeClock.monotonic() < end;) {
     await sleep(nodeClock, intervalMs)
     const found = await client.call(routes.pollDeviceSignOn, { body: { deviceCode } })
     if ('token' in found) return found

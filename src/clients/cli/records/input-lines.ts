@@ -19,7 +19,7 @@ export async function* lineGroups(input: AsyncIterable<Buffer>, stop: AbortSigna
   const splitter = new LineSplitter()
   let coming: Promise<IteratorResult<Buffer>> | null = null
 
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     let lines: Buffer[] = []
     let bytes = 0
     let due: number | null = null

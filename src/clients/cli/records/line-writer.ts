@@ -46,7 +46,7 @@ export class LineWriter {
       if (prepared !== null) ready.push(prepared)
     }
 
-    for (let at = 0; at < ready.length; ) at += await this.#send(this.#nextRequest(ready, at))
+    for (let at = 0; at < ready.length;) at += await this.#send(this.#nextRequest(ready, at))
     this.#writtenUpTo = this.#linesRead - (fault === null ? 0 : 1)
     if (fault !== null) throw fault
   }

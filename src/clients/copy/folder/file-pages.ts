@@ -48,7 +48,7 @@ export class FilePages {
     offset = startOf(saved),
   ): AsyncGenerator<Located> {
     // Files may move into pages while the caller has one, so each is looked for by its offset.
-    for (let at = Math.max(offset, startOf(saved)); ; ) {
+    for (let at = Math.max(offset, startOf(saved)); ;) {
       const found = await this.fileAt(place, saved, at)
       if (found === null) return
       const isLast = found.file.base === saved.files.at(-1)!.base

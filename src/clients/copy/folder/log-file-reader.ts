@@ -54,7 +54,7 @@ export class LogFileReader {
   async *stretches(): AsyncGenerator<Stretch> {
     let checksum = 0
     let isSound = true
-    for (let cursor = this.start; cursor.offset < this.#end; ) {
+    for (let cursor = this.start; cursor.offset < this.#end;) {
       const stretch = await this.read(cursor, SCAN_BYTES)
       isSound &&= stretch.damage === undefined
       for (const batch of stretch.batches) checksum = checksumWith(batch, checksum)

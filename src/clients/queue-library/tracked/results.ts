@@ -102,8 +102,8 @@ export class Results {
   /** A status is read only after the cursor is known, so no end falls between the two. */
   async #checkAll(): Promise<void> {
     try {
-      for (await nextTurn(); this.#unchecked.size > 0 && this.#following?.cursor !== undefined; ) {
-        const ids = firstOf(this.#unchecked, TRACKED_LIMITS.page)
+      for (await nextTurn(); this.#unchecked.size > 0 && this.#following?.cursor !== undefined;) {
+        const ids = this.#unchecked.values().take(TRACKED_LIMITS.page).toArray()
         const all = ids.map(id => [...(this.#waiters.get(id) ?? [])])
         for (const id of ids) this.#unchecked.delete(id)
         const { jobs, tracksAll } = await throughOutages(
@@ -125,7 +125,7 @@ export class Results {
   }
 
   async #checkRuns(waiters: readonly Waiter[]): Promise<void> {
-    for (let next = 0; next < waiters.length && this.#following !== null; ) {
+    for (let next = 0; next < waiters.length && this.#following !== null;) {
       const runIds = waiters.slice(next, next + TRACKED_LIMITS.page).map(({ runId }) => runId!)
       const { jobs } = await throughOutages(() => this.#calls.read({ runIds }), this.#following.hangUp.signal)
       for (const status of jobs) {
@@ -194,7 +194,7 @@ export class Results {
     let after = this.#following?.cursor
     // A busy queue always has further events, and none of those can be meant.
     const last = Number((await this.#calls.events(undefined)).next)
-    for (let count = 1; after !== undefined && count > 0 && Number(after) !== last; ) {
+    for (let count = 1; after !== undefined && count > 0 && Number(after) !== last;) {
       const { events, next } = await this.#calls.events(after, undefined, 0)
       found = events.findLast(one => one.id === id && ENDS.includes(one.event)) ?? found
       after = next
@@ -239,11 +239,4 @@ function resultOf(
 
 function failure(id: string, reason = ''): QueueError {
   return new QueueError('JOB_FAILED', `the job ${shown(id)} has failed: ${reason}`)
-}
-
-/** Node 20 has no `take` for iterators. */
-function firstOf(ids: Iterable<string>, count: number): string[] {
-  const first: string[] = []
-  for (const id of ids) if (first.push(id) === count) break
-  return first
 }

@@ -57,7 +57,7 @@ export class StatusClient {
   }
 
   async *#eventsAfter(first: string, signal: AbortSignal): AsyncGenerator<JobEvent> {
-    for (let after = first; !signal.aborted; ) {
+    for (let after = first; !signal.aborted;) {
       const answer = await throughOutages(() => this.calls.events(after, signal), signal).catch(error =>
         signal.aborted ? null : Promise.reject(error),
       )
@@ -81,7 +81,7 @@ export class StatusClient {
     const [newest] = (await this.calls.read({ page: { state: 'completed', limit: 1, isReversed: true } }))
       .jobs
     let removed = 0
-    for (let left = newest ? 1 : 0; left > 0; ) {
+    for (let left = newest ? 1 : 0; left > 0;) {
       const { ids, count } = await this.calls.change({
         removeAll: { state: 'completed', before: newest!.finishedAt! },
       })

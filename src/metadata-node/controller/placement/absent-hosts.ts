@@ -20,7 +20,7 @@ export function placeWithAbsentHosts(brokers: readonly BrokerLoad[], request: Pl
   const loads = new Map(absent.map(broker => [broker, broker.replicas]))
   const rackOf = new Map(brokers.map(({ brokerId, rack }) => [brokerId, rack]))
   return placePartitions({ brokers }, { ...request, replicationFactor: present.size }).map(list => {
-    for (let left = absent; list.length < request.replicationFactor; ) {
+    for (let left = absent; list.length < request.replicationFactor;) {
       const inRack = ({ rack }: BrokerLoad): number => list.filter(id => rackOf.get(id) === rack).length
       const [best] = left.toSorted((a, b) => inRack(a) - inRack(b) || loads.get(a)! - loads.get(b)!)
       list.push(best!.brokerId)

@@ -53,7 +53,7 @@ export class Levelling {
     this.#open.sort((a, b) => this.#scale.with(a) - this.#scale.with(b) || a - b)
     const before = new Map([[start, start]])
 
-    for (let givers = [start]; givers.length > 0; ) {
+    for (let givers = [start]; givers.length > 0;) {
       const next: number[] = []
       for (const to of this.#open) {
         const from = before.has(to) ? null : yield* this.#giverFor(to, givers)

@@ -102,7 +102,7 @@ class Rebalance {
     if (!(yield* this.#levelTopics(topics, evened, movedFirst))) return false
 
     // A move lets other partitions of its topic go where they could not, and a search does not look back. So it is repeated.
-    for (let moves = -1; moves !== topics.moves; ) {
+    for (let moves = -1; moves !== topics.moves;) {
       moves = topics.moves
       const all = [0, this.#assignments.count] as const
       if (!(yield* this.#levelRange(clusterScale(board), topics.boundBoard(), all, movedFirst))) return false

@@ -1,5 +1,4 @@
 import { backoffMs } from '../../../shared/base/backoff.ts'
-import { deferred } from '../../../shared/base/deferred.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { httpUrl } from '../../../shared/base/node-address.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
@@ -108,7 +107,7 @@ export class Publisher {
     const broker = this.#parts.metadata.image.broker(brokerId)
     if (broker === undefined) throw new DmqError('UNKNOWN_BROKER', `broker ${brokerId} is not registered`)
     this.#subscribe(broker)
-    const answer = deferred<Acknowledged>()
+    const answer = Promise.withResolvers<Acknowledged>()
     this.#subscribers.get(brokerId)!.whole.push(answer)
     this.#retryNow(brokerId)
     return answer.promise

@@ -1,4 +1,3 @@
-import type { Deferred } from '../../../shared/base/deferred.ts'
 import type { Timer } from '../../../shared/io/clock.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 
@@ -35,7 +34,7 @@ export type Subscriber = {
   divergences: number
   lastDivergence: Divergence | null
   /** Callers that asked for everything to be sent, and wait for the result. */
-  whole: Deferred<Acknowledged>[]
+  whole: PromiseWithResolvers<Acknowledged>[]
 }
 
 export type Acknowledged = { readonly version: number; readonly stateHash: string | null }

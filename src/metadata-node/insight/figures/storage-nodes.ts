@@ -45,7 +45,7 @@ async function allPages<Kind extends string, After, Page extends Record<Kind, un
   ask: (after?: After) => Promise<Page>,
 ): Promise<Page | null> {
   const items: unknown[][] = []
-  for (let after: After | undefined; ; ) {
+  for (let after: After | undefined; ;) {
     const page = await ask(after).catch(() => null)
     if (page === null || !Array.isArray(page[kind])) return null
     items.push(page[kind])

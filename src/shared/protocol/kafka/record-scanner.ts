@@ -119,7 +119,7 @@ export class RecordScanner {
       case HEADER_VALUE:
         if (--this.#headersLeft > 0) this.#field = HEADER_NAME
     }
-    const bytes = value < 0 ? 0 : value
+    const bytes = Math.max(value, 0)
     if (position + bytes > this.#recordEnd) throw this.#wrongLength()
     return bytes
   }

@@ -78,7 +78,7 @@ export class WireWriter {
 
   /** Writes pieces without a copy. Those that lie side by side in memory become one. */
   pieces(all: readonly Piece[]): void {
-    for (let i = 0; i < all.length; ) {
+    for (let i = 0; i < all.length;) {
       const first = all[i++]!
       if (first instanceof FileRange) {
         this.#attach(first)

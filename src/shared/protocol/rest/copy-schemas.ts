@@ -38,7 +38,7 @@ export function piecesBytes(
 
 /** Throws INVALID_REQUEST. */
 export function* piecesIn(body: Buffer): Generator<Omit<Piece, 'batches'> & { readonly bytes: Buffer }> {
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const end = at + HEAD_BYTES + (at + HEAD_BYTES > body.length ? 0 : body.readUInt32BE(at + 20))
     if (end > body.length) throw new DmqError('INVALID_REQUEST', `the piece at byte ${at} is cut off`)
     yield {

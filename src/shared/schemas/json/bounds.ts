@@ -51,7 +51,7 @@ function boundsOf(node: JsonObject, side: 'Minimum' | 'Maximum', type: JsonType)
   return [side.toLowerCase(), exclusive].flatMap(keyword => {
     if (typeof node[keyword] !== 'number') return []
     const value = side === 'Minimum' ? -node[keyword] : node[keyword]
-    const isExclusive = keyword === exclusive || node[exclusive] === true
+    const isExclusive = keyword === exclusive
     if (type === 'number' || !Number.isSafeInteger(Math.ceil(value))) return { keyword, value, isExclusive }
     return { keyword, value: isExclusive ? Math.ceil(value) - 1 : Math.floor(value), isExclusive: false }
   })

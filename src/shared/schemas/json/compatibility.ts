@@ -226,7 +226,6 @@ function partsOf(document: JsonDocument, nodes: readonly Node[]): JsonObject[] |
     if (node === false) return null
     if (node === true) continue
     if (node.$ref !== undefined) all.add(document.target(node))
-    if (node.$ref !== undefined && document.ignoresRefSiblings) continue
     for (const inner of (node.allOf ?? []) as Node[]) all.add(inner)
     if (Object.keys(node).some(keyword => KEYWORDS.has(keyword))) parts.push(node)
   }

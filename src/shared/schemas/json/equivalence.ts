@@ -35,8 +35,7 @@ export class Equivalence {
         return left.length === right.size && left.every(([step, inner]) => same(inner, right.get(step)))
       })
     }
-    const isAlike = this.#ours.ignoresRefSiblings === this.#theirs.ignoresRefSiblings
-    return (isAlike || keywords !== undefined) && same(ours, theirs, keywords)
+    return same(ours, theirs, keywords)
   }
 }
 

@@ -70,6 +70,10 @@ function named(form: Form, names: string): [string, Form][] {
   return names.split(' ').map(name => [name, form])
 }
 
+export function formOf(keyword: string): Form | undefined {
+  return keyword === 'definitions' || keyword === '$defs' ? SCHEMA_MAP : KEYWORDS.get(keyword)
+}
+
 /** Throws if a keyword has a value of the wrong form. Returns all schemas that are objects. */
 export function checkKeywords(node: unknown, path = '#', found: JsonObject[] = []): JsonObject[] {
   if (typeof node === 'boolean') return found
@@ -77,7 +81,7 @@ export function checkKeywords(node: unknown, path = '#', found: JsonObject[] = [
     throw invalidSchema(`${path} is ${quoted(node)}; expected a schema: an object, true or false`)
   found.push(node)
   for (const [keyword, value] of Object.entries(node)) {
-    const form = keyword === 'definitions' || keyword === '$defs' ? SCHEMA_MAP : KEYWORDS.get(keyword)
+    const form = formOf(keyword)
     if (form === undefined) continue
     if (!form.fits(value))
       throw invalidSchema(`${path}/${keyword} is ${quoted(value)}; expected ${form.expected}`)

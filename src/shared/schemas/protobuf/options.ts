@@ -54,7 +54,7 @@ export function readOption(tokens: Tokens): WrittenOption {
   tokens.expect('=')
 
   const value: string[] = []
-  for (let depth = 0, isWhole = false; !isWhole; ) {
+  for (let depth = 0, isWhole = false; !isWhole;) {
     const { kind, text } = tokens.peek()
     if (depth === 0 && kind === 'sign' && !'{-+'.includes(text))
       throw tokens.unexpected('the value of the option')

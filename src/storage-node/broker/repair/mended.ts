@@ -14,7 +14,7 @@ export type Filler = (range: Gap, damage: UnreadableRecords) => Promise<Buffer[]
 
 /** Reads a range of a log: sound batches from this disk, and the others from `fill`. */
 export async function* mended(held: HeldPartition, { from, to }: Gap, fill: Filler): AsyncGenerator<Buffer> {
-  for (let offset = Math.max(from, held.localStart); offset < to; ) {
+  for (let offset = Math.max(from, held.localStart); offset < to;) {
     const own = await ownAt(held, offset)
     const lacking = { from: offset, to: own instanceof DamagedRange ? Math.min(own.to, to) : to }
     for (const batch of own instanceof UnreadableRecords ? await fill(lacking, own) : own) {

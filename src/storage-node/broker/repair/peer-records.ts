@@ -85,7 +85,7 @@ export class PeerRecords {
   /** Reads all committed records that another replica still has of the range, in its own batches. */
   async *all(brokerId: number, held: HeldPartition, range: Gap): AsyncGenerator<Buffer> {
     const { to } = range
-    for (let from = Math.max(range.from, held.localStart); from < to; ) {
+    for (let from = Math.max(range.from, held.localStart); from < to;) {
       const { batches, deleteHorizon } = await this.#read(brokerId, held, from)
       held.log.compaction.inheritDeleteHorizon(Math.min(deleteHorizon, to))
       // The other replica has compacted meanwhile: its later batches do not fit the earlier ones.
@@ -187,7 +187,7 @@ async function recordsFor(
 /** Returns the batches before the first one that is damaged, or that comes after a gap. */
 function unbroken(records: Buffer): Buffer[] {
   const batches: Buffer[] = []
-  for (let at = 0; at + BATCH_LENGTH_END <= records.length; ) {
+  for (let at = 0; at + BATCH_LENGTH_END <= records.length;) {
     const batch = records.subarray(at, at + batchBytes(records, at))
     const before = batches.at(-1)
     if (!isSound(batch) || (before !== undefined && baseOffsetOf(batch) !== lastOffsetOf(before) + 1)) break

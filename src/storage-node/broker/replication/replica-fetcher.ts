@@ -417,7 +417,7 @@ function isInside(held: HeldPartition, records: Buffer): boolean {
 
 /** Appends whole batches that follow what is here. Null: all is well; else what is wrong with the next one. */
 function replicate(held: HeldPartition, records: Buffer, epoch: number): string | null {
-  for (let at = 0; at + BATCH_LENGTH_END <= records.length; ) {
+  for (let at = 0; at + BATCH_LENGTH_END <= records.length;) {
     const bytes = batchBytes(records, at)
     const batch = records.subarray(at, at + bytes)
     if (!isSound(batch)) return `the batch at offset ${held.end} is damaged`

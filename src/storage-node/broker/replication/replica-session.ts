@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../../shared/base/deferred.ts'
 import { Loan } from '../../../shared/base/memory-pool.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import type { Session, SessionAnswer } from '../../../shared/io/session.ts'
@@ -44,7 +43,7 @@ export class ReplicaSession {
   readonly #ready = new Set<Position>()
   /** Positions whose follower may not know everything that is committed. */
   readonly #untold = new Set<Position>()
-  #parked: Deferred<void> | null = null
+  #parked: PromiseWithResolvers<void> | null = null
 
   constructor(parts: ReplicaSessionParts) {
     this.#parts = parts
@@ -137,7 +136,7 @@ export class ReplicaSession {
   }
 
   async #news(maxWaitMs: number): Promise<void> {
-    this.#parked = deferred()
+    this.#parked = Promise.withResolvers()
     const timer = this.#parts.clock.timer(maxWaitMs, () => this.#wake())
     await this.#parked.promise
     timer.cancel()

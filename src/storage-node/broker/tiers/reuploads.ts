@@ -49,7 +49,7 @@ export class Reuploads {
   async upload(lost: readonly OffsetRange[]): Promise<void> {
     const { uploads } = this.#parts
     for (const { from, to } of this.#stableOf(lost))
-      for (let next = from; next < to; ) next = await uploads.run(() => this.#uploadOne({ from: next, to }))
+      for (let next = from; next < to;) next = await uploads.run(() => this.#uploadOne({ from: next, to }))
   }
 
   #stableOf(lost: readonly OffsetRange[]): OffsetRange[] {

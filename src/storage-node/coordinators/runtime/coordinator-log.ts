@@ -122,7 +122,7 @@ export class CoordinatorLog<R> {
     const { end } = held
     if (!(await this.#isCommitted(end))) throw new Error('another node leads the partition')
 
-    for (let offset = held.start; offset < end; ) {
+    for (let offset = held.start; offset < end;) {
       const found = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'logEnd' })
       if (isUnreadable(found)) throw found.error
       if (found.kind === 'outOfRange' || found.batches.length === 0)

@@ -45,10 +45,7 @@ export type TransactionShardParts = {
 
 /** Reason why a request for a transaction fails: the rules forbid it, or its result cannot be written here and now. */
 export type TransactionFault =
-  | TransactionError
-  | 'POLICY_VIOLATION'
-  | 'NOT_COORDINATOR'
-  | 'COORDINATOR_NOT_AVAILABLE'
+  TransactionError | 'POLICY_VIOLATION' | 'NOT_COORDINATOR' | 'COORDINATOR_NOT_AVAILABLE'
 
 type OwnerOrFault = Owner | TransactionFault | 'COORDINATOR_LOAD_IN_PROGRESS'
 
@@ -177,7 +174,7 @@ export class TransactionShard implements Shard {
   /** Makes a decision, and writes it. Returns the state after it, or why it failed. Waits a moment for a transaction that is still being ended. */
   async #decide(id: string, decide: Decide): Promise<Transaction | TransactionFault> {
     const { clock } = this.#parts
-    for (const end = clock.monotonic() + PATIENCE_MS; ; ) {
+    for (const end = clock.monotonic() + PATIENCE_MS; ;) {
       const outcome = await this.#decideNow(id, decide)
       const kept = this.#all.get(id)
       const leftMs = end - clock.monotonic()

@@ -76,7 +76,7 @@ export class BulkChanges {
     const { walk, stepped } = run
     const stopAt = { ms: clock.monotonic() + STEP.ms, job: Math.min(walk.size, walk.next + STEP.jobs) }
     try {
-      for (let goesOn = step.boundary !== undefined; goesOn; ) {
+      for (let goesOn = step.boundary !== undefined; goesOn;) {
         // The other queues of the node have their turn during the commit.
         await store.committed(() => store.writeMany(transaction => this.#takeSome(transaction, run)))
         const leftovers = stepped.followUps.length + stepped.leftLetters.length

@@ -61,7 +61,7 @@ export class Lists {
     const jobs: ListedStatus[] = []
     let next = asked.from ?? 0
     const end = Math.min(selection.size, next + ROWS_MAX)
-    for (let bytes = 0; next < end && jobs.length < asked.limit && bytes < LISTED_BYTES; ) {
+    for (let bytes = 0; next < end && jobs.length < asked.limit && bytes < LISTED_BYTES;) {
       const { id, movedTo } = selection.at(next++)
       const status = await store.statusAt(
         movedTo === undefined ? store.table.get(id) : store.rowOf('status', movedTo),

@@ -23,7 +23,7 @@ export async function nextJobs(transaction: OpenTransaction, wanted: number): Pr
   for (const lists of RUNNABLE) {
     const lacking = wanted - ordinary
     for (const list of lists)
-      for (let from = 0, left = lacking; left > 0 && from < table.count(list); ) {
+      for (let from = 0, left = lacking; left > 0 && from < table.count(list);) {
         const rows = table.slice(list, from, from + left)
         from += rows.length
         const fetching = store.prefetch(rows.map(({ offset }) => offset))

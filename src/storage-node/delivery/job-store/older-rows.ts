@@ -50,7 +50,7 @@ function isOldRow({ list, turn }: Row): boolean {
 /** Writes the delayed and failed jobs again that older releases have stored with fewer marks, so that they are counted rightly. */
 export async function markOldRows(store: Store): Promise<void> {
   for (const list of ['failed', 'delayed'] as const)
-    for (let last: Row | undefined; hasOldRows(store, list); ) {
+    for (let last: Row | undefined; hasOldRows(store, list);) {
       const rows = store.table.following(list, last ? placeOf(last) : null, AT_ONCE, false)
       last = rows.at(-1)
       if (last === undefined) break

@@ -30,7 +30,7 @@ export async function keepUp(store: Store, history: JobHistory): Promise<number>
   store.removedRecords.dropOld()
   if (store.table.size === 0) return Number.POSITIVE_INFINITY
   await history.trimAsAsked()
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     hasMore = await expire(store)
     // Until then the rows lack the marks of the jobs that must stay.
     if (!store.rules.isDirect || hasReached(store, 'rows')) hasMore = (await history.expire()) || hasMore

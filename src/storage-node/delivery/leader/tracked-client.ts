@@ -168,7 +168,7 @@ export class TrackedClient {
     this.#readers.set(topicId, line)
     line.users += 1
     try {
-      for (let { after } = asked; ; ) {
+      for (let { after } = asked; ;) {
         const { wakes } = line
         const answer = await this.ask(
           'events',

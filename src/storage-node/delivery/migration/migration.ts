@@ -126,7 +126,7 @@ export class Migration {
     const mayGetMore = store.source !== undefined && (await mayDieOnTopic(store, store.source))
 
     let next = version.letters?.topicId === topic.id ? version.letters.next : []
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const page = await this.#parts.oldLetters(store.queue, topic, next)
       await this.#add(page.letters)
       if (page.letters.length > 0)
@@ -143,7 +143,7 @@ export class Migration {
   async #add(all: readonly OldLetter[]): Promise<void> {
     const store = this.#store
     await this.#parts.freeCapacity(all.length)
-    for (let next = 0; next < all.length; ) {
+    for (let next = 0; next < all.length;) {
       const isFull = await store.writeMany(async transaction => {
         for (; next < all.length && !transaction.isHalfFull; next++) {
           const savepoint = transaction.savepoint()

@@ -251,7 +251,7 @@ export class CoordinatorSide {
     const { clock } = this.#broker
     const end = clock.monotonic() + PEEK_TIMEOUT_MS
     const found: [number, ShownRecord][] = []
-    for (let asked = first; ; ) {
+    for (let asked = first; ;) {
       const peeked = await this.#peekOnce(asked, end)
       if (peeked === null && asked === first) return null
       if (peeked === null) throw noLeader(topic, first.partition)

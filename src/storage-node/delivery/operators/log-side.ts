@@ -110,7 +110,7 @@ async function peek(
 
   for (const offset of offsets) if ((await add(offset)) === null) return pausedAt(offset)
   const most = found.length + unmet
-  for (let offset = Math.max(next, from); offset < source.end && found.length < most; ) {
+  for (let offset = Math.max(next, from); offset < source.end && found.length < most;) {
     const following = removed.includes(offset) ? offset + 1 : await add(offset)
     if (following === null) return pausedAt(offset)
     offset = following

@@ -113,7 +113,7 @@ export class Slices {
 }
 
 function recordFrom(bytes: Buffer, start: number, offset: number, header: Buffer): ReadRecord | null {
-  for (let position = start; ; ) {
+  for (let position = start; ;) {
     const head = recordHeadAt(bytes, position, header)
     if (head === null || head.offset > offset) return null
     if (head.offset === offset) return recordAtPosition(bytes, position, header)

@@ -1,5 +1,4 @@
 import { assert } from '../../../shared/base/assert.ts'
-import { type Deferred, deferred } from '../../../shared/base/deferred.ts'
 import { type Timer, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
 import { type ShareRules, shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -48,7 +47,11 @@ export type SharePartitionLeaderParts = {
 }
 
 /** `since`: monotonic milliseconds. */
-type Commit = { readonly outcome: Deferred<boolean>; since: number; inTime: Promise<boolean> | null }
+type Commit = {
+  readonly outcome: PromiseWithResolvers<boolean>
+  since: number
+  inTime: Promise<boolean> | null
+}
 
 /**
  * A share partition at its leader, from its load until another leader or a reset fences it. Callers change
@@ -256,7 +259,7 @@ export class SharePartitionLeader implements Writable {
 
   #writeSoon(): Commit {
     if (this.#next === null) {
-      this.#next = { outcome: deferred(), since: this.#monotonic, inTime: null }
+      this.#next = { outcome: Promise.withResolvers(), since: this.#monotonic, inTime: null }
       this.#parts.writer.write(this)
     }
     return this.#next

@@ -87,7 +87,7 @@ export class DeadSet {
     const tally = new ReasonTally()
     const isInStatuses = before?.startsWith(IN_STATUSES) ?? (await this.#hasStatuses())
     const end = clock.monotonic() + SEARCH_MS
-    for (let after = isInStatuses ? (before?.slice(IN_STATUSES.length) ?? '') : null; after !== null; ) {
+    for (let after = isInStatuses ? (before?.slice(IN_STATUSES.length) ?? '') : null; after !== null;) {
       if (clock.monotonic() >= end) return tally.counts(`${IN_STATUSES}${after}`)
       const page = await this.#statusPage(after, filter)
       for (const { job } of page.jobs) tally.add(job.reason ?? '', job.diedAt!)

@@ -97,7 +97,7 @@ async function withMemory<T>(
   bytesMax: number,
   read: (terms: Terms) => Promise<T>,
 ): Promise<T> {
-  for (let reserved = bytesMax; ; ) {
+  for (let reserved = bytesMax; ;) {
     const giveBack = await memory.reserve(reserved)
     try {
       return await read({

@@ -81,7 +81,7 @@ export function readCopy(
 function* chunksOf(disk: Disk, path: string): Generator<Buffer> {
   const file = disk.open(path, 'existing')
   try {
-    for (let position = 0; position < file.size; ) {
+    for (let position = 0; position < file.size;) {
       const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
       const bytes = file.read(chunk, position)
       position += bytes

@@ -96,7 +96,7 @@ function parsed(content: Buffer, folder: string): Checkpoint | number {
 
 /** Line by line: the whole content may not fit into one string. */
 function* linesOf(content: Buffer): Generator<string, undefined> {
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const end = content.indexOf(NEWLINE, at)
     yield content.toString('utf8', at, end)
     at = end + 1

@@ -180,7 +180,7 @@ export function isUnfinished({ bytes: part, sectorBytes, unstamped = -1 }: PartC
 
 /** True if a sector from `from` to `to` is all zero, as it was before anything was written there. */
 function hasZeroSector(part: Buffer, from: number, to: number, sectorBytes: number): boolean {
-  for (let start = from; start < to; ) {
+  for (let start = from; start < to;) {
     const end = Math.min(to, start + sectorBytes - (start % sectorBytes))
     if (isZero(part, start, end)) return true
     start = end

@@ -1,5 +1,3 @@
-import type { Deferred } from '../../../shared/base/deferred.ts'
-import { deferred } from '../../../shared/base/deferred.ts'
 import type { AsyncDisk } from '../../../shared/io/async-disk.ts'
 import { blockMemory } from '../../../shared/io/async-disk.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
@@ -63,7 +61,7 @@ export class Journal {
   #nextBytes: number
   #isNextChosen = false
   /** Set while the present part is to end before the next round. */
-  #renewal: Deferred<number> | null = null
+  #renewal: PromiseWithResolvers<number> | null = null
   readonly #recent = new RecentEnds()
   #waiting: JournalEntry[] = []
   /** Memory for the round that is being written; there is only one at a time. New memory for each would keep the garbage collector busy. */
@@ -133,7 +131,7 @@ export class Journal {
     if (this.#part?.isHalfFull === false && this.#ageMs > QUICK_MS) this.#choose(this.#part.fileBytes / 4)
     await this.#files.prepare(this.#nextBytes, true)
     if (this.#hasEnded) return this.#next.sequence
-    this.#renewal ??= deferred()
+    this.#renewal ??= Promise.withResolvers()
     this.writeSoon()
     return this.#renewal.promise
   }
@@ -164,7 +162,7 @@ export class Journal {
     return this.#waiting.length > 0 || this.#renewal !== null
   }
 
-  async #endPart(renewal: Deferred<number>): Promise<void> {
+  async #endPart(renewal: PromiseWithResolvers<number>): Promise<void> {
     await this.#part?.file.close()
     this.#part = null
     await this.#files.retire()

@@ -119,7 +119,7 @@ export class AbortedIndex {
     transactions.committed(this.#log.committed)
     const { min, max } = this.#parts.pageRows
     const all = transactions.pageable(this.#log.flushedEnd)
-    for (let next = 0; all.length >= min && next < all.length && this.#pins === 0; ) {
+    for (let next = 0; all.length >= min && next < all.length && this.#pins === 0;) {
       const { pages } = transactions
       const last = pages.at(-1)
       const before = last !== undefined && last.stored.rows < max ? last : undefined
@@ -218,7 +218,7 @@ export class AbortedIndex {
 /** Reads the records between two offsets, and returns the transactions that were aborted there. */
 async function abortedBetween(log: IndexedLog, from: number, to: number): Promise<Aborted[]> {
   const found = new Transactions()
-  for (let offset = Math.max(from, log.start); offset < to; ) {
+  for (let offset = Math.max(from, log.start); offset < to;) {
     const batches = await log.read(offset, SCAN_BYTES)
     for (const batch of batches.filter(isTransactional)) {
       const { producerId, producerEpoch, baseOffset, lastOffset, count } = headerOf(batch)

@@ -57,7 +57,7 @@ function pack({ id, epoch, time, batches, coordinatorEpoch }: Producer, from: nu
 
 export function* unpackProducers(chunks: readonly Buffer[]): Generator<ProducerChange> {
   for (const bytes of chunks)
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const count = bytes[at + 8]!
       yield count === GONE ? bytes.readDoubleLE(at) : unpack(bytes, at, count)
       at += count === GONE ? GONE_BYTES : HEAD_BYTES + count * BATCH_BYTES

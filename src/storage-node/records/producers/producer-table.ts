@@ -238,7 +238,7 @@ export class ProducerTable {
 
   /** Passes over producers with an open transaction. Their markers must find them. */
   #forgetWhile(goes: (time: number) => boolean): void {
-    for (let slot = this.#oldest; slot !== NONE; ) {
+    for (let slot = this.#oldest; slot !== NONE;) {
       const { doubles, owners } = this.#pageOf(slot)
       const owner = owners[slot % PAGE_SLOTS]!
       const id = doubles[(slot % PAGE_SLOTS) * DOUBLES + ID]!

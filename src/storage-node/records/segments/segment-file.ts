@@ -95,7 +95,7 @@ export async function readBatches(
   }
 
   const batches: Buffer[] = []
-  for (let at = 0; at + BATCH_LENGTH_END <= count; ) {
+  for (let at = 0; at + BATCH_LENGTH_END <= count;) {
     const bytes = batchBytes(chunk, at)
     if (bytes < BATCH_HEADER_BYTES || at + bytes > count) break
     batches.push(chunk.subarray(at, at + bytes))

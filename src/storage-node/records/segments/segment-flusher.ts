@@ -1,5 +1,3 @@
-import type { Deferred } from '../../../shared/base/deferred.ts'
-import { deferred } from '../../../shared/base/deferred.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Patience } from '../patience.ts'
 
@@ -41,7 +39,7 @@ export class SegmentFlusher {
   /** Logs for which callers wait, each with their number. */
   readonly #urgent = new Map<PartitionLog, number>()
   readonly #writing = new Map<PartitionLog, Promise<void>>()
-  #progress: Deferred<void> | null = null
+  #progress: PromiseWithResolvers<void> | null = null
   #bytes = 0
   /** The newest part of the journal. */
   #newest = 0
@@ -50,7 +48,7 @@ export class SegmentFlusher {
   #isDropDue = false
   #takesAll = false
   #hasFailed = false
-  #capacity: Deferred<void> | null = null
+  #capacity: PromiseWithResolvers<void> | null = null
 
   constructor(parts: SegmentFlusherParts) {
     this.#parts = parts
@@ -69,7 +67,7 @@ export class SegmentFlusher {
   /** Resolves when few enough bytes wait to be flushed. Null: no need to wait. */
   capacity(): Promise<void> | null {
     if (this.#bytes <= this.#parts.unflushedBytesMax) return null
-    this.#capacity ??= deferred()
+    this.#capacity ??= Promise.withResolvers()
     const { promise } = this.#capacity
     this.runDueWork()
     return promise
@@ -116,7 +114,7 @@ export class SegmentFlusher {
   async flush(log: PartitionLog, offset = log.end): Promise<void> {
     this.#urgent.set(log, (this.#urgent.get(log) ?? 0) + 1)
     while (log.flusher.unflushedBytes > 0 && log.flushedEnd < offset && !this.#hasFailed) {
-      this.#progress ??= deferred()
+      this.#progress ??= Promise.withResolvers()
       const { promise } = this.#progress
       this.runDueWork()
       await promise

@@ -52,7 +52,7 @@ export type RunParts = {
  */
 export async function* soundRuns(parts: RunParts, from: BatchPlace, bytesMax: number): AsyncGenerator<Run> {
   const { segment, reading } = parts
-  for (let next = from; next.position < segment.bytes && !isCutOff(parts, next.offset); ) {
+  for (let next = from; next.position < segment.bytes && !isCutOff(parts, next.offset);) {
     const run = await reading(file => runAt(parts, file, next, bytesMax))
     if (run === null) return yield { position: segment.bytes, batches: [], damagedFrom: next.offset }
     yield { ...run, batches: run.batches.filter(batch => !isCutOff(parts, baseOffsetOf(batch))) }

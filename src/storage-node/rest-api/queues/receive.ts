@@ -146,7 +146,7 @@ class InOrder {
       checkRights,
     } = this.#reception
     const end = clock.monotonic() + waitMs
-    for (let retryEnd: number | undefined; ; ) {
+    for (let retryEnd: number | undefined; ;) {
       checkRights()
       if (left.aborted || this.#isOutdated()) return 'isOver'
       const leftMs = jobs.receiver.isStopped ? 0 : Math.max(0, Math.floor(end - clock.monotonic()))

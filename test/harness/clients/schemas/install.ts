@@ -1,4 +1,4 @@
-// Installs Java's Avro library into .dmq/. Needs Java 17 and Maven.
+// Installs Java's Avro library into .dmq/. Needs Java 25 and Maven.
 import { install } from '../../apache-kafka/kafka.ts'
 import { AVRO_LIBRARY } from '../../schema-clients.ts'
 

@@ -8,11 +8,11 @@ import { clockText } from '../../../../src/clients/console/text/times.ts'
 import { indented } from '../../../../src/shared/base/indented-json.ts'
 import fc from '../../../harness/fast-check.ts'
 
-test('JSON gets the margins that JSON.stringify gives it', () => {
+test('JSON gets the margins that JSON.stringify gives it', async () => {
   const property = fc.property(fc.jsonValue({ maxDepth: 5 }), value => {
     assert.equal(indented(JSON.stringify(value)), JSON.stringify(value, null, 2))
   })
-  fc.assert(property, { seed: 1, numRuns: 500 })
+  await fc.assert(property, { seed: 1, numRuns: 500 })
   assert.equal(indented('{"cut":"sho'), null)
   assert.equal(indented(`${'['.repeat(31)}1${']'.repeat(31)}`), null)
 })
@@ -24,13 +24,13 @@ test('bytes are read as numbers, a UUID and a schema id', () => {
   assert.equal(note('000000010002'), 'schema id 256')
 })
 
-test('no cell of an export begins as a formula, wherever a spreadsheet splits', () => {
+test('no cell of an export begins as a formula, wherever a spreadsheet splits', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'=+-@;\t\r\n" a') })
   const property = fc.property(text, value => {
     const file = csv([{ partition: 0, offset: 0, timestamp: -1, key: value, value, headers: [] }])
     assert.doesNotMatch(file, /([;\t\r\n]|,")[\s"]*[=+\-@]/)
   })
-  fc.assert(property, { seed: 1, numRuns: 2_000 })
+  await fc.assert(property, { seed: 1, numRuns: 2_000 })
 })
 
 test('a timestamp that is no date stays a number', () => {

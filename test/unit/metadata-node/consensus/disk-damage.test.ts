@@ -193,7 +193,7 @@ function pathsIn(disk: MemoryDisk, folder: string, suffix: string): string[] {
 /** Returns the positions of the frames in a segment. Only their lengths are read. */
 function framesIn(segment: Buffer): { start: number; end: number }[] {
   const frames: { start: number; end: number }[] = []
-  for (let start = 4096; start + 4 <= segment.length; ) {
+  for (let start = 4096; start + 4 <= segment.length;) {
     const bytes = segment.readUInt32LE(start)
     if (bytes === 0) break
     frames.push({ start, end: start + bytes })

@@ -167,15 +167,15 @@ const encode = (sent: Envelope): Buffer => encodeEnvelope(sent)!
 const anyEnvelope = fc.oneof(...Object.values(MESSAGES).map(envelope))
 
 for (const [type, message] of Object.entries(MESSAGES)) {
-  test(`a ${type} comes out as it went in`, () => {
+  test(`a ${type} comes out as it went in`, async () => {
     const same = (sent: Envelope) => assert.deepEqual(decodeEnvelope(encode(sent)), sent)
-    fc.assert(fc.property(envelope(message), same), run)
+    await fc.assert(fc.property(envelope(message), same), run)
   })
 
-  test(`a ${type} with fields of a later release behind its own is read`, () => {
+  test(`a ${type} with fields of a later release behind its own is read`, async () => {
     const same = (sent: Envelope, more: Uint8Array) =>
       assert.deepEqual(decodeEnvelope(Buffer.concat([encode(sent), more])), sent)
-    fc.assert(fc.property(envelope(message), fc.uint8Array(), same), run)
+    await fc.assert(fc.property(envelope(message), fc.uint8Array(), same), run)
   })
 }
 
@@ -207,12 +207,12 @@ function asInVersion1(sent: Envelope): Envelope {
 
 for (const [type, message] of Object.entries(MESSAGES)) {
   const known = (OF_VERSION_1 as readonly string[]).includes(type)
-  test(`in protocol 1, a ${type} is ${known ? 'what the first release knew of it' : 'not said'} (T39)`, () => {
+  test(`in protocol 1, a ${type} is ${known ? 'what the first release knew of it' : 'not said'} (T39)`, async () => {
     const same = (sent: Envelope) => {
       const bytes = encodeEnvelope(sent, 1)
       assert.deepEqual(bytes === null ? null : decodeEnvelope(bytes), known ? asInVersion1(sent) : null)
     }
-    fc.assert(fc.property(envelope(message), same), run)
+    await fc.assert(fc.property(envelope(message), same), run)
   })
 }
 
@@ -225,21 +225,21 @@ function assertReads(bytes: Buffer): void {
   }
 }
 
-test('random bytes are a message or malformed, never a crash', () => {
+test('random bytes are a message or malformed, never a crash', async () => {
   const headed = fc.tuple(fc.integer({ min: 1, max: 2 }), fc.nat(16), fc.uint8Array({ maxLength: 300 }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), bytes => assertReads(Buffer.from(bytes))),
     run,
   )
-  fc.assert(
+  await fc.assert(
     fc.property(headed, ([version, type, rest]) => assertReads(Buffer.from([version, type, ...rest]))),
     run,
   )
 })
 
-test('a message that was cut or damaged is a message or malformed, never a crash', () => {
+test('a message that was cut or damaged is a message or malformed, never a crash', async () => {
   const damage = record({ at: fc.nat(), value: fc.nat(255), cut: fc.nat() })
-  fc.assert(
+  await fc.assert(
     fc.property(anyEnvelope, fc.array(damage, { minLength: 1, maxLength: 4 }), (sent, damages) => {
       let bytes = Buffer.from(encode(sent))
       for (const { at, value, cut } of damages) {
@@ -252,8 +252,8 @@ test('a message that was cut or damaged is a message or malformed, never a crash
   )
 })
 
-test('every message that ends too early is malformed', () => {
-  fc.assert(
+test('every message that ends too early is malformed', async () => {
+  await fc.assert(
     fc.property(anyEnvelope, sent => {
       const bytes = encode(sent)
       for (let length = 0; length < Math.min(bytes.length, 400); length++)
@@ -323,9 +323,9 @@ test('an append whose entries the core could not take is malformed', () => {
   for (const text of broken) assert.throws(() => founding(text), MalformedBytes, text)
 })
 
-test('an entry comes out as it went in, and random bytes are an entry or malformed', () => {
+test('an entry comes out as it went in, and random bytes are an entry or malformed', async () => {
   const entry = record({ index: number, term: number, type: text, data })
-  fc.assert(
+  await fc.assert(
     fc.property(entry, sent => assert.deepEqual(decodeEntry(sent.index, encodeEntry(sent)), sent)),
     run,
   )
@@ -336,17 +336,17 @@ test('an entry comes out as it went in, and random bytes are an entry or malform
       assert.ok(error instanceof MalformedBytes)
     }
   }
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), read), run)
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), read), run)
 })
 
-test('a hard state comes out as it went in, and random bytes are one or malformed', () => {
+test('a hard state comes out as it went in, and random bytes are one or malformed', async () => {
   const state: fc.Arbitrary<HardState> = record({
     term: number,
     commit: number,
     votedFor: fc.option(small),
     clusterId: fc.option(fc.uuid()),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(state, sent => assert.deepEqual(decodeHardState(encodeHardState(sent)), sent)),
     run,
   )
@@ -357,5 +357,5 @@ test('a hard state comes out as it went in, and random bytes are one or malforme
       assert.ok(error instanceof MalformedBytes)
     }
   }
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), read), run)
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), read), run)
 })

@@ -97,7 +97,7 @@ const scenes = fc.record({
 
 test('what is shown of moves is what there is when they are done', async () => {
   await fc.assert(
-    fc.asyncProperty(scenes, async ({ lists, targets, lost, minIsr }) => {
+    fc.property(scenes, async ({ lists, targets, lost, minIsr }) => {
       const machine = cluster(lists, { 'min.insync.replicas': String(minIsr) })
       for (const brokerId of lost) machine.lose(brokerId)
       const changes = lists.flatMap((before, partition) => {

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, test } from 'node:test'
-import { deferred } from '../../../../src/shared/base/deferred.ts'
 import type { Clock } from '../../../../src/shared/io/clock.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import { History } from '../../shared/metadata/history.ts'
@@ -60,7 +59,7 @@ test('a database that answers, but cannot be written to, is told once, and tried
   const source = new Source()
   const history = new History(3)
   const pauses: number[] = []
-  const tried = deferred<void>()
+  const tried = Promise.withResolvers<void>()
   const clock: Clock = {
     ...nodeClock,
     timer(delayMs, callback) {

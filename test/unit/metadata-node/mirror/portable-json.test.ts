@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { portableJson } from '../../../../src/metadata-node/mirror/portable-json.ts'
 import fc from '../../../harness/fast-check.ts'
 
-test('only NUL and halves of surrogate pairs are replaced, whatever stands before them', () => {
+test('only NUL and halves of surrogate pairs are replaced, whatever stands before them', async () => {
   const pieces = [
     '\u0000',
     '\ud800',
@@ -18,7 +18,7 @@ test('only NUL and halves of surrogate pairs are replaced, whatever stands befor
     '\\ud800',
     'd',
   ]
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 12 }), parts => {
       const text = parts.join('')
       const kept = text.toWellFormed().replaceAll('\u0000', '\ufffd')

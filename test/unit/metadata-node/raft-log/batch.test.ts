@@ -48,7 +48,7 @@ test('a merged batch does what both do: every small case', t => {
   t.diagnostic(`${cases} cases`)
 })
 
-test('any number of batches can be merged, one after the other', () => {
+test('any number of batches can be merged, one after the other', async () => {
   const choices = fc.array(fc.nat(10_000), { minLength: 2, maxLength: 8 })
   const property = fc.property(fc.nat(6), choices, (length, picks) => {
     const log = logOf(length)
@@ -59,7 +59,7 @@ test('any number of batches can be merged, one after the other', () => {
     }
     assertMerged(log, batches)
   })
-  fc.assert(property, { seed: 20_240_607, numRuns: 500 })
+  await fc.assert(property, { seed: 20_240_607, numRuns: 500 })
 })
 
 test('the batches that are merged are left as they were', () => {

@@ -2,18 +2,17 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { GroupCommit } from '../../../../src/metadata-node/raft-log/group-commit.ts'
 import type { Batch } from '../../../../src/metadata-node/raft-log/raft-log.ts'
-import { type Deferred, deferred } from '../../../../src/shared/base/deferred.ts'
 import { batch, record } from './model.ts'
 
 /** A group commit whose writes end when the test says so. */
 class Bench {
-  readonly writes: (Batch & { readonly done: Deferred<void> })[] = []
+  readonly writes: (Batch & { readonly done: PromiseWithResolvers<void> })[] = []
   readonly done: string[] = []
   readonly commits: GroupCommit
 
   constructor(lastIndex = 0) {
     this.commits = new GroupCommit(lastIndex, one => {
-      const done = deferred<void>()
+      const done = Promise.withResolvers<void>()
       this.writes.push({ ...one, done })
       return done.promise
     })
@@ -59,7 +58,7 @@ test('what goes between two writes waits for those that were asked before it, an
   const bench = new Bench()
   const asked = [bench.append('1', batch(1, [record('a')]))]
   asked.push(bench.append('2', batch(2, [record('b')])))
-  const gate = deferred<void>()
+  const gate = Promise.withResolvers<void>()
   let began = false
   const between = bench.between('between', () => {
     began = true

@@ -24,7 +24,7 @@ function read(chunks: readonly Uint8Array[]): { head: unknown; pieces: string[] 
   return found
 }
 
-test('head and pieces come back, however the bytes are cut', () => {
+test('head and pieces come back, however the bytes are cut', async () => {
   const pieces = fc.array(fc.uint8Array({ minLength: 1, maxLength: 60 }), { maxLength: 10 })
   const cuts = fc.array(fc.nat({ max: 900 }), { maxLength: 20 })
   const property = fc.property(pieces, cuts, (sent, cuts) => {
@@ -36,7 +36,7 @@ test('head and pieces come back, however the bytes are cut', () => {
     const expected = { head: HEAD, pieces: sent.map(piece => Buffer.from(piece).toString('hex')) }
     assert.deepEqual(read(chunks), expected)
   })
-  fc.assert(property, { seed: SEED, numRuns: 500 })
+  await fc.assert(property, { seed: SEED, numRuns: 500 })
 })
 
 test('no bit can be changed, no byte be missing, and none follow, without being noticed', () => {

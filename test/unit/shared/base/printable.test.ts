@@ -19,8 +19,8 @@ test('escapes are those of JSON, and other text stays', () => {
   )
 })
 
-test('no text puts a control character into a value for people, or into the readable log', () => {
-  fc.assert(
+test('no text puts a control character into a value for people, or into the readable log', async () => {
+  await fc.assert(
     fc.property(nasty, text => {
       const [name, [value]] = Object.entries(printableValue({ [`-${text}`]: [text] }))[0]!
       const line = readableLine(
@@ -33,8 +33,8 @@ test('no text puts a control character into a value for people, or into the read
   )
 })
 
-test('JSON for a terminal is the same JSON', () => {
-  fc.assert(
+test('JSON for a terminal is the same JSON', async () => {
+  await fc.assert(
     fc.property(nasty, text => {
       const shown = printableLines(JSON.stringify({ text }, null, 2))
       assert.doesNotMatch(shown.replaceAll('\n', ''), CONTROL)

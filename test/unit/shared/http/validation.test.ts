@@ -51,7 +51,7 @@ const schemas = [...METADATA, ...STORAGE, ...OPERATIONS].flatMap(({ name, schema
   ),
 )
 
-test('every schema of the endpoints means to us what it means to others', () => {
+test('every schema of the endpoints means to us what it means to others', async () => {
   const ajv = new Ajv({ strict: false })
   for (const { name, schema } of schemas) {
     const isValid = ajv.compile(schema)
@@ -59,7 +59,7 @@ test('every schema of the endpoints means to us what it means to others', () => 
     const bodies = fc.oneof(validRequest(operation), oddRequest(operation)).map(({ body }) => body)
     const agrees = (body: unknown) =>
       assert.equal(faultIn(prepared(schema), body) === null, isValid(body), name)
-    fc.assert(fc.property(bodies, agrees), { numRuns: 200 })
+    await fc.assert(fc.property(bodies, agrees), { numRuns: 200 })
   }
 })
 

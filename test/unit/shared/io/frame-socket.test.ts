@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
-import { deferred } from '../../../../src/shared/base/deferred.ts'
 import { FrameSocket } from '../../../../src/shared/io/frame-socket.ts'
 
 /** Sizes around that of a socket's chunk, and of pieces that are joined. */
@@ -22,11 +21,11 @@ for (const isOneByOne of [true, false])
   test(`frames of any size arrive whole, and stay whole: sent ${isOneByOne ? 'one by one' : 'together'}`, async () => {
     const [dialled, accepted] = await connectedSockets()
     const received: Buffer[] = []
-    let arrival = deferred<void>()
+    let arrival = Promise.withResolvers<void>()
     const receive = (frame: Buffer): void => {
       received.push(frame)
       arrival.resolve()
-      arrival = deferred()
+      arrival = Promise.withResolvers()
     }
     const ignore = (): void => {}
     const [sender, receiver] = [

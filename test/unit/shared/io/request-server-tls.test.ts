@@ -44,7 +44,7 @@ async function serve(handle: Handle, pieceBytes = () => Number.POSITIVE_INFINITY
   const wire = new Duplex({
     read() {},
     async write(bytes: Buffer, _, done) {
-      for (let rest = bytes; rest.length > 0; ) {
+      for (let rest = bytes; rest.length > 0;) {
         const piece = rest.subarray(0, pieceBytes())
         plain.write(piece)
         rest = rest.subarray(piece.length)

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
-import { deferred } from '../../../../src/shared/base/deferred.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import type { Handle, Response, ServerClock } from '../../../../src/shared/io/request-client.ts'
 import { RequestServer, type RequestServerOptions } from '../../../../src/shared/io/request-server.ts'
@@ -225,7 +224,7 @@ test('who sends more than there is memory for waits until answers have gone', as
   }
   assert.ok(waiting.length < 50, `${waiting.length} requests under way`)
   const answers = received(socket, 50)
-  for (let answered = 0; answered < 50; ) {
+  for (let answered = 0; answered < 50;) {
     const ready = waiting.splice(0)
     answered += ready.length
     for (const answer of ready) answer()
@@ -514,7 +513,7 @@ test('order: requests that wait for their turn still take effect when the client
 /** Serves with a clock that stands still. `lookAt` sets it, lets the server look for overdue clients, and returns the reasons of all closings. */
 async function serveOnCue(options: Options) {
   const reasons: string[] = []
-  const asked = deferred<() => void>()
+  const asked = Promise.withResolvers<() => void>()
   let now = 0
   let look = (): void => {}
   const timer: ServerClock['timer'] = (_, callback) => {

@@ -384,8 +384,8 @@ describe('a new partition', () => {
 describe('masks', () => {
   const lists = fc.uniqueArray(fc.nat(1000), { minLength: 1, maxLength: REPLICATION_FACTOR_MAX })
 
-  test('hold any subset of the longest replica list', () => {
-    fc.assert(
+  test('hold any subset of the longest replica list', async () => {
+    await fc.assert(
       fc.property(lists, fc.array(fc.boolean(), { minLength: 30, maxLength: 30 }), (replicas, chosen) => {
         const members = replicas.filter((_, i) => chosen[i])
         const mask = maskOf(replicas, brokerId => members.includes(brokerId))

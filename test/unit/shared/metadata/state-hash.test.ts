@@ -26,9 +26,9 @@ const field = fc.oneof(fc.integer(), fc.nat(3), fc.maxSafeNat(), fc.string({ max
 const row = fc.array(field, { minLength: 1, maxLength: 6 })
 const rows = fc.array(row, { maxLength: 20 })
 
-test('the hash does not depend on the order of the rows', () => {
-  fc.assert(
-    fc.property(rows, fc.infiniteStream(fc.nat(1000)), (some, keys) => {
+test('the hash does not depend on the order of the rows', async () => {
+  await fc.assert(
+    fc.property(rows, fc.iterator(fc.nat(1000), { minLength: 20 }), (some, keys) => {
       const shuffled = some.map(one => ({ one, key: keys.next().value! }))
       shuffled.sort((a, b) => a.key - b.key)
       assert.equal(sumOf(shuffled.map(({ one }) => one)).toString(), sumOf(some).toString())
@@ -37,8 +37,8 @@ test('the hash does not depend on the order of the rows', () => {
   )
 })
 
-test('taking away what was added leaves what was there before', () => {
-  fc.assert(
+test('taking away what was added leaves what was there before', async () => {
+  await fc.assert(
     fc.property(rows, rows, (some, others) => {
       const hash = sumOf(some)
       for (const one of others) hash.add(hashOf(one))
@@ -51,8 +51,8 @@ test('taking away what was added leaves what was there before', () => {
   )
 })
 
-test('a changed row changes the hash', () => {
-  fc.assert(
+test('a changed row changes the hash', async () => {
+  await fc.assert(
     fc.property(rows, row, row, (some, before, after) => {
       const same = JSON.stringify(before) === JSON.stringify(after)
       const [one, other] = [sumOf([...some, before]), sumOf([...some, after])]
@@ -103,8 +103,8 @@ test('numbers count in all 53 bits, and with their sign', () => {
   assert.equal(new Set(numbers.map(number => textOf(hashOf([number])))).size, numbers.length)
 })
 
-test('a hash is written as sixteen hexadecimal digits', () => {
-  fc.assert(
+test('a hash is written as sixteen hexadecimal digits', async () => {
+  await fc.assert(
     fc.property(rows, some => assert.match(sumOf(some).toString(), /^[0-9a-f]{16}$/)),
     SEED,
   )

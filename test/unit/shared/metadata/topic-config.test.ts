@@ -95,13 +95,13 @@ test('every default is legal, in its one written form', () => {
     assert.deepEqual(checkTopicConfig(key, value), { value }, key)
 })
 
-test('what was written is taken again as it is', () => {
+test('what was written is taken again as it is', async () => {
   const values = fc.oneof(
     fc.integer().map(String),
     fc.constantFrom('delete', 'compact,delete', 'lz4', 'true'),
     fc.string(),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...Object.keys(TOPIC_CONFIG)), values, (key, value) => {
       const checked = checkTopicConfig(key, value)
       if ('value' in checked) assert.deepEqual(checkTopicConfig(key, checked.value), checked)

@@ -155,3 +155,67 @@ test('a pattern may have the escapes and braces that Java and Python take', () =
 test('a number beyond the range of a double is written as it came', () => {
   assert.equal(`${json({}).encode('[1e400, 1e-400]')}`, '[1e400,1e-400]')
 })
+
+const DRAFTS = [
+  undefined,
+  'http://json-schema.org/draft-04/schema#',
+  'http://json-schema.org/draft-06/schema#',
+  'https://json-schema.org/draft/2019-09/schema',
+  'https://json-schema.org/draft/2020-12/schema',
+  'https://example.invalid/our-own-draft',
+]
+
+function assertChecks(schema: object, fits: string, refused: string, imports = {}) {
+  const name = JSON.stringify(schema)
+  assert.equal(`${json(schema, imports).encode(fits)}`, fits, name)
+  assert.throws(() => json(schema, imports).encode(refused), { code: 'SCHEMA_MISMATCH' }, name)
+}
+
+test('a keyword counts whichever draft the schema names', () => {
+  const cases: [object, string, string][] = [
+    [{ prefixItems: [text] }, '["a",1]', '[1]'],
+    [{ prefixItems: [text], items: false }, '["a"]', '["a","b"]'],
+    [{ prefixItems: [text], additionalItems: false }, '["a",1]', '[1]'],
+    [{ items: [text], additionalItems: false }, '["a"]', '["a","b"]'],
+    [{ dependencies: { a: ['b'] } }, '{"a":1,"b":1}', '{"a":1}'],
+    [{ dependentRequired: { a: ['b'] } }, '{"a":1,"b":1}', '{"a":1}'],
+    [{ contains: text, minContains: 2 }, '["a","b"]', '["a",1]'],
+    [{ const: 1 }, '1', '2'],
+    [{ unevaluatedProperties: false }, '{}', '{"a":1}'],
+    [{ exclusiveMaximum: 5 }, '4', '5'],
+    [{ maximum: 5, exclusiveMaximum: true }, '4', '5'],
+    [{ minimum: 5, exclusiveMinimum: false }, '5', '4'],
+    [open({ l: { items: [text] }, a: { $ref: '#/properties/l/items/0' } }), '{"a":""}', '{"a":1}'],
+    [
+      open({ l: { prefixItems: [text] }, a: { $ref: '#/properties/l/prefixItems/0' } }),
+      '{"a":""}',
+      '{"a":1}',
+    ],
+  ]
+  for (const $schema of DRAFTS)
+    for (const [schema, fits, refused] of cases) assertChecks({ $schema, ...schema }, fits, refused)
+})
+
+test('keywords beside a $ref count from draft 2019-09 on', () => {
+  const schema = { definitions: { text }, ...open({ a: { $ref: '#/definitions/text', maxLength: 1 } }) }
+  const later = { $schema: 'https://json-schema.org/draft/2019-09/schema', ...schema }
+  assertChecks(schema, '{"a":"long"}', '{"a":1}')
+  assertChecks(later, '{"a":"a"}', '{"a":"long"}')
+  assert.deepEqual(faults('JSON', later, schema), [])
+  assert.match(faults('JSON', schema, later)[0]!, /"maxLength": 1/)
+})
+
+test('references may be of other drafts, and identifiers may repeat', () => {
+  const $id = 'https://example.invalid/root.json'
+  const both = open({ a: { $ref: 'a.json' }, b: { $ref: 'b.json' } })
+  for (const $schema of DRAFTS) {
+    const imports = { 'a.json': { $schema, $id, ...text }, 'b.json': { $id, type: 'null' } }
+    assertChecks({ $id, ...both }, '{"a":"","b":null}', '{"b":""}', imports)
+  }
+  for (const anchored of [
+    { definitions: { a: { id: '#x', ...text } } },
+    { definitions: { a: { $id: '#x', ...text }, b: { $id: '#x' } } },
+    { components: { a: { $id: '#x', ...text } } },
+  ])
+    assertChecks({ ...anchored, ...open({ a: { $ref: '#x' } }) }, '{"a":""}', '{"a":1}')
+})

@@ -24,7 +24,7 @@ function enforced(...acls: Acl[]): SecurityScene {
 const reads = (scene: SecurityScene, user: string, topic: string): boolean =>
   scene.accessOf(user).may(onTopic('READ', topic))
 
-test('the authorizer decides as a loop over all rules does, while rules come and go', () => {
+test('the authorizer decides as a loop over all rules does, while rules come and go', async () => {
   const name = fc.string({ unit: fc.constantFrom('a', 'b'), minLength: 1, maxLength: 3 })
   const operation = fc.constantFrom<Operation>(
     'ALL',
@@ -82,7 +82,7 @@ test('the authorizer decides as a loop over all rules does, while rules come and
       }
     },
   )
-  fc.assert(property, { seed: 1, numRuns: 300 })
+  await fc.assert(property, { seed: 1, numRuns: 300 })
   assert.equal(verdicts.size, 2)
 })
 

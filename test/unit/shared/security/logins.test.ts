@@ -174,7 +174,7 @@ test("Kafka's rules map a whole subject, the first that fits, and none is no use
   assert.throws(() => principalMapper('CN=(.*)'), /expected RULE:/)
 })
 
-test('what a stranger can send is parsed or refused, and nothing else happens', () => {
+test('what a stranger can send is parsed or refused, and nothing else happens', async () => {
   const pieces = [
     'n,,',
     'y,',
@@ -243,6 +243,6 @@ test('what a stranger can send is parsed or refused, and nothing else happens', 
         if (!(error instanceof LoginRefused)) throw error
       }
   })
-  fc.assert(property, { seed: 1, numRuns: 3_000, examples: [[['n,,n=', ['ada', ',', 'r=', '1'], 1]]] })
+  await fc.assert(property, { seed: 1, numRuns: 3_000, examples: [[['n,,n=', ['ada', ',', 'r=', '1'], 1]]] })
   assert.deepEqual([...parsed].sort(), ['bearer', 'claim', 'first', 'names', 'plain', 'token'])
 })

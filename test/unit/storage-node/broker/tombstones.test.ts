@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
-import { deferred } from '../../../../src/shared/base/deferred.ts'
 import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import { countOf } from '../../../../src/shared/metadata/replication.ts'
@@ -167,7 +166,7 @@ test('compaction: a volume that has missed a removed tombstone is copied anew, o
 test('compaction: a new copy goes on after a restart, and tells a stale volume of tombstones that it never had', async () => {
   const { brokers, volume } = await volumeAway()
   await using _ = brokers
-  const [disk, halfway] = [asyncDisk(new MemoryDisk()), deferred<void>()]
+  const [disk, halfway] = [asyncDisk(new MemoryDisk()), Promise.withResolvers<void>()]
   brokers.answering = async () => {
     if (!brokers.held(2).hasLog || brokers.held(2).end === 0) return
     halfway.resolve()

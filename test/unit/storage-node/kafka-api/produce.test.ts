@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { deferred } from '../../../../src/shared/base/deferred.ts'
 import { KAFKA_ERRORS } from '../../../../src/shared/protocol/kafka/error-codes.ts'
 import { isSound } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import type { KafkaContext } from '../../../../src/storage-node/kafka-api/handler.ts'
@@ -69,7 +68,7 @@ for (const acks of [-1, 1])
     await using brokers = new Brokers()
     brokers.createTopic('t', 2, { 'min.insync.replicas': '1' })
     await brokers.start(1)
-    const verified = deferred<number>()
+    const verified = Promise.withResolvers<number>()
     const writeCheck = { begin: () => verified.promise }
     const context = { ...contextOf(brokers.broker(1)), writeCheck } as unknown as KafkaContext
     const inTransaction = producedBatch({ producerId: 7, producerEpoch: 0, baseSequence: 0, codec: 0x10 })

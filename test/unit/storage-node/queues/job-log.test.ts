@@ -27,8 +27,8 @@ test('lines that the job itself lets go are not told of', () => {
   assert.deepEqual(cleared, { first: 4, end: 6, length: 2, dropped: undefined })
 })
 
-test('any log has its newest line, and stays within its limits', () => {
-  fc.assert(
+test('any log has its newest line, and stays within its limits', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(100), { minLength: 1, maxLength: 40 }), lengths => {
       const { first, end, length, dropped = 0 } = logOf(lengths)
       assert.deepEqual([end, dropped], [lengths.length, first])

@@ -57,7 +57,7 @@ function judged(state: ShareState, { rules, now, logStart }: Moment): Map<number
   return standings
 }
 
-test('job tally: after any changes, deadlines, deletions and new rules, each job stands as if it were judged anew', () => {
+test('job tally: after any changes, deadlines, deletions and new rules, each job stands as if it were judged anew', async () => {
   const job = fc.record({
     kind: fc.constantFrom('available', 'acquired', 'dead', 'done'),
     deliveryCount: fc.nat(5),
@@ -115,7 +115,7 @@ test('job tally: after any changes, deadlines, deletions and new rules, each job
       )
     }
   })
-  fc.assert(property, { numRuns: 80 })
+  await fc.assert(property, { numRuns: 80 })
 })
 
 for (const keys of [0, 1])
@@ -142,7 +142,7 @@ for (const keys of [0, 1])
     assert.ok(lookups.mock.callCount() < 10)
   })
 
-test('sorted offsets: stay a sorted set while chunks split and vanish', () => {
+test('sorted offsets: stay a sorted set while chunks split and vanish', async () => {
   const run = fc.tuple(fc.nat(3_000), fc.nat(900), fc.integer({ min: 1, max: 3 }))
   const property = fc.property(fc.array(run, { maxLength: 8 }), fc.nat(4_000), (runs, from) => {
     const [sorted, model] = [new SortedOffsets(), new Set<number>()]
@@ -161,5 +161,5 @@ test('sorted offsets: stay a sorted set while chunks split and vanish', () => {
       [all.length, all[0], all.filter(one => one >= from)],
     )
   })
-  fc.assert(property, { numRuns: 20 })
+  await fc.assert(property, { numRuns: 20 })
 })

@@ -97,7 +97,7 @@ function work(
 ) {
   const chance = new Chance(1)
   const [shares, most] = [new Map<number, number>(), new Map<number, number>()]
-  for (const end = queue.clock.now + forMs; queue.clock.now < end; ) {
+  for (const end = queue.clock.now + forMs; queue.clock.now < end;) {
     for (const job of queue.take(slots - ends.size)) {
       ends.set(job, queue.clock.now + Math.ceil((msOf(job.key) * chance.between(50, 150)) / 100))
       queue.add(job.key)

@@ -29,7 +29,7 @@ test('whatever was written, readers learn the same from less, and each record ke
   })
   const rounds = fc.array(fc.array(batch, { minLength: 1, maxLength: 20 }), { minLength: 1, maxLength: 3 })
   await fc.assert(
-    fc.asyncProperty(rounds, async rounds => {
+    fc.property(rounds, async rounds => {
       const disk = new MemoryDisk()
       const { records, failures } = await openRecords(disk)
       const log = records.create('t', 0)

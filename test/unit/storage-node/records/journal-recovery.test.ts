@@ -44,7 +44,7 @@ async function written(): Promise<{ disk: MemoryDisk; frames: Frame[] }> {
 function framesIn(file: Buffer): Frame[] {
   const content = withoutStamps(file.subarray(HEADER_BYTES), 1, 17)
   const frames: Frame[] = []
-  for (let at = 0; content.bytes.readUInt32LE(at) > 0; ) {
+  for (let at = 0; content.bytes.readUInt32LE(at) > 0;) {
     const from = positionOf(content, at)
     at += content.bytes.readUInt32LE(at)
     frames.push({ at: HEADER_BYTES + from, bytes: positionOf(content, at) - from })

@@ -16,7 +16,7 @@ test('an index leads to a place close before the batch, for each offset and each
   const index = new SegmentIndex(0)
   const batches: { readonly batch: Buffer; readonly position: number }[] = []
   let offset = 0
-  for (let position = 0; position < 10 * INTERVAL_BYTES; ) {
+  for (let position = 0; position < 10 * INTERVAL_BYTES;) {
     const batch = batchOf({ count: 1 + upTo(9), timestamp: upTo(2_000), payload: Buffer.alloc(upTo(20_000)) })
     stamp(batch, offset, 0)
     index.add(batch)

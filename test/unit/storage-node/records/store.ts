@@ -99,7 +99,7 @@ export function durable(log: PartitionLog): Promise<void> {
 /** Returns all batches of a log, read as a consumer reads them: some at a time, each time from the offset after the last one. */
 export async function contentOf(log: PartitionLog, bytesMax = 500): Promise<Buffer[]> {
   const content: Buffer[] = []
-  for (let offset = log.start; offset < log.end; ) {
+  for (let offset = log.start; offset < log.end;) {
     const batches = await log.read(offset, bytesMax)
     assert.ok(batches.length > 0, `nothing is read at ${offset} of ${log.end}`)
     content.push(...batches)

@@ -64,7 +64,7 @@ function assertSame(transactions: Transactions, log: readonly Batch[], committed
       )
 }
 
-test('whatever is written, committed, cut off and deleted: it knows what a reader of the whole log would find', () => {
+test('whatever is written, committed, cut off and deleted: it knows what a reader of the whole log would find', async () => {
   const step = fc.oneof(
     fc.record({
       do: fc.constant('write' as const),
@@ -75,7 +75,7 @@ test('whatever is written, committed, cut off and deleted: it knows what a reade
       share: fc.double({ min: 0, max: 1, noNaN: true }),
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), steps => {
       let transactions = new Transactions()
       let log: Batch[] = []

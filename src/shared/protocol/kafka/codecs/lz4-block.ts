@@ -20,7 +20,7 @@ export function lz4Block(block: Buffer, bytesMax: number): Buffer {
   const { bytes, view } = memory
   const end = block.length
   const start = outputStart(block)
-  for (let at = 0, to = start; at < end; ) {
+  for (let at = 0, to = start; at < end;) {
     const token = bytes[at++]!
     let literals = token >> 4
     if (literals === LONGER)

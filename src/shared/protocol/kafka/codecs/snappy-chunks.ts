@@ -23,7 +23,7 @@ export function* snappyChunks(compressed: Buffer): Generator<Chunk, void> {
 /** Yields the blocks of Java's format, or else the one that the bytes are. */
 export function* snappyBlocks(bytes: Buffer): Generator<Buffer, void> {
   if (!bytes.subarray(0, XERIAL.length).equals(XERIAL)) return yield bytes
-  for (let at = XERIAL_BYTES; at < bytes.length; ) {
+  for (let at = XERIAL_BYTES; at < bytes.length;) {
     const end = at + 4 + (at + 4 > bytes.length ? 0 : bytes.readUInt32BE(at))
     if (end > bytes.length) throw new Error('a block ends too early')
     yield bytes.subarray(at + 4, end)

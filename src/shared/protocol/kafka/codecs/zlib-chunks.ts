@@ -72,7 +72,7 @@ function privateDecoder({ create, flush }: ZlibCodec): Decoder {
     }
     let isReusable = false
     try {
-      for (let left = compressed.length; ; ) {
+      for (let left = compressed.length; ;) {
         engine._handle.writeSync(flush, compressed, compressed.length - left, left, output, 0, CHUNK_BYTES)
         if (fault !== undefined) throw new Error(fault)
         const room = engine._writeState[0]!
@@ -99,7 +99,7 @@ function publicDecoder({ decompress }: ZlibCodec): Decoder {
   const whole = async (compressed: Buffer): Promise<Buffer> => {
     const parts: Buffer[] = []
     // A call stops behind a frame of zstd, and before what follows the last member of gzip.
-    for (let at = 0, bytes = 0; at < compressed.length || parts.length === 0; ) {
+    for (let at = 0, bytes = 0; at < compressed.length || parts.length === 0;) {
       const result = await decompress(compressed.subarray(at), options)
       const { buffer, engine } = result as { buffer: Buffer; engine: { bytesWritten: number } }
       bytes += buffer.length

@@ -37,7 +37,7 @@ export async function changeAll(
   onProgress: (sums: ChangeSums) => void = () => {},
 ): Promise<ChangeSums> {
   let sums = NOTHING_CHANGED
-  for (let body: ChangeJobsBody = change; ; ) {
+  for (let body: ChangeJobsBody = change; ;) {
     const page = await ask(body)
     sums = withPage(sums, page)
     if (page.next === null) return sums

@@ -39,7 +39,7 @@ export class ChangeWriter {
 
   async #writeOnce(lines: readonly string[], failover: Failover): Promise<WriteOutcome<ChangeResult>> {
     const body = bodyOf(`{"client":{"id":"${this.#id}","request":${++this.#request}},"changes":[`, lines)
-    for (let isDoubtful = false; ; )
+    for (let isDoubtful = false; ;)
       try {
         failover.mayBeStored?.(true)
         const answer = await failover.ask({

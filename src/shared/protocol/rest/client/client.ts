@@ -41,7 +41,7 @@ export class RestClient {
 
     const { clock } = retry
     const timeMs = forMs ?? retry.forMs
-    for (const end = clock.monotonic() + timeMs; ; ) {
+    for (const end = clock.monotonic() + timeMs; ;) {
       const outcome = await this.#askEach(request)
       if (!(outcome instanceof RequestFailed)) return outcome
       if (clock.monotonic() + RETRY_MS > end)

@@ -12,7 +12,7 @@ export const SCHEDULE_VERSION = 'x-schedule-version'
  * names a version that its own repeat makes old. The first names none that can hold, and is told the present one.
  */
 export async function atPresentVersion<T>(change: (version: number) => Promise<T>): Promise<T> {
-  for (let version = 0; ; ) {
+  for (let version = 0; ;) {
     try {
       return await change(version)
     } catch (error) {

@@ -206,7 +206,7 @@ function* rowsIn(store: Store, which: Extract<Asked['which'], { phase: unknown }
   for (const [i, list] of LISTS_OF[phase].slice(0, hasNoneOfKeys ? 1 : undefined).entries()) {
     let place: Place | null =
       i === first && sequence !== undefined ? { sortKey: sortKey!, sequence: Math.floor(sequence) } : start
-    for (let hasMore = i >= first; hasMore; ) {
+    for (let hasMore = i >= first; hasMore;) {
       const rows = store.table.following(list, place, limit, isReversed)
       for (const row of rows)
         yield {

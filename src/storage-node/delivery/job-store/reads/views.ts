@@ -208,7 +208,7 @@ async function dataOf(store: Store, { dataAt }: Status): Promise<NonNullable<Job
 export async function logOf(store: Store, status: Status | undefined): Promise<string[]> {
   const { first = 0, end = 0, lastAt = 0, dropped } = status?.log ?? {}
   const lines: string[] = []
-  for (let offset = lastAt; lines.length < end - first; ) {
+  for (let offset = lastAt; lines.length < end - first;) {
     const value = (await store.recordAt(offset))?.value
     if (value == null) break
     const stored: StoredLine = JSON.parse(value.toString())

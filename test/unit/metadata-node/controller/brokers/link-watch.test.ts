@@ -6,7 +6,6 @@ import {
   type LinkAnswer,
 } from '../../../../../src/metadata-node/controller/brokers/broker-links.ts'
 import { LinkWatch } from '../../../../../src/metadata-node/controller/brokers/link-watch.ts'
-import { type Deferred, deferred } from '../../../../../src/shared/base/deferred.ts'
 import { FakeClock, settle } from '../../consensus/fake-clock.ts'
 
 const SESSION_MS = 6_000
@@ -18,7 +17,7 @@ class Line implements BrokerLink {
   readonly brokerEpoch = 7
   readonly asked: string[] = []
   readonly closed: string[] = []
-  #answer: Deferred<LinkAnswer> | null = null
+  #answer: PromiseWithResolvers<LinkAnswer> | null = null
 
   constructor(brokerId: number) {
     this.brokerId = brokerId
@@ -26,7 +25,7 @@ class Line implements BrokerLink {
 
   request(name: string, body: string, timeoutMs: number): Promise<LinkAnswer> {
     this.asked.push(`${name} ${body} ${timeoutMs}`)
-    this.#answer = deferred<LinkAnswer>()
+    this.#answer = Promise.withResolvers<LinkAnswer>()
     return this.#answer.promise
   }
 

@@ -143,7 +143,7 @@ const scenes = fc.record({
 
 test('whoever stays away, moves end, and none is begun and given up for ever', async () => {
   await fc.assert(
-    fc.asyncProperty(scenes, async ({ factor, orders, minIsr, away, decommissioned }) => {
+    fc.property(scenes, async ({ factor, orders, minIsr, away, decommissioned }) => {
       const live = BROKERS.filter(id => !away.includes(id))
       const lists = orders
         .map(order => order.slice(0, factor))

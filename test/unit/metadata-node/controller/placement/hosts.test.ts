@@ -70,8 +70,8 @@ function assertSpreadOverRacks(list: readonly number[], brokers: readonly Broker
   for (const { brokerId } of free) assert(Math.max(...list.map(inRackOf)) < inRackOf(brokerId) + 2, `${list}`)
 }
 
-test('hosts: new partitions have each replica on another host, spread over the racks', () => {
-  fc.assert(
+test('hosts: new partitions have each replica on another host, spread over the racks', async () => {
+  await fc.assert(
     fc.property(someBrokers, fc.nat(40), fc.nat(1_000), (given, partitions, seed) => {
       const brokers = loadsOf(given, [])
       const takers = takersOf(brokers)
@@ -89,9 +89,9 @@ test('hosts: new partitions have each replica on another host, spread over the r
   )
 })
 
-test('hosts: on equal hosts, replicas and leaders of all brokers are within one of each other, and added partitions keep apart', () => {
+test('hosts: on equal hosts, replicas and leaders of all brokers are within one of each other, and added partitions keep apart', async () => {
   const number = (min: number, max: number) => fc.integer({ min, max })
-  fc.assert(
+  await fc.assert(
     fc.property(
       number(3, 5),
       number(2, 3),
@@ -114,8 +114,8 @@ test('hosts: on equal hosts, replicas and leaders of all brokers are within one 
   )
 })
 
-test('hosts: a rebalance separates replicas where a host is free, joins none, and leaves nothing to do', () => {
-  fc.assert(
+test('hosts: a rebalance separates replicas where a host is free, joins none, and leaves nothing to do', async () => {
+  await fc.assert(
     fc.property(someCluster, ({ brokers, topics }) => {
       const { moves } = planRebalance(viewOf(brokers, topics), ALL)
       for (const { from, to } of moves) assert(hostsIn(to).length >= hostsIn(from).length, `${from} to ${to}`)
@@ -147,8 +147,8 @@ test('hosts: a rebalance gives the second broker of each host half of its replic
   assert.deepEqual([hostsIn(move!.to).length, move!.reason], [3, 'host 0 holds 2 of its 3 replicas'])
 })
 
-test('hosts: a decommission joins no replicas, and is stuck only if no other host is free and its own has no broker left', () => {
-  fc.assert(
+test('hosts: a decommission joins no replicas, and is stuck only if no other host is free and its own has no broker left', async () => {
+  await fc.assert(
     fc.property(someCluster, fc.nat(), ({ brokers, topics }, pick) => {
       const leaving = brokers[pick % brokers.length]!.brokerId
       const { moves, stuck } = planDecommission(viewOf(brokers, topics), leaving, 1_000)
@@ -169,8 +169,8 @@ test('hosts: a decommission joins no replicas, and is stuck only if no other hos
   )
 })
 
-test('hosts: another replication factor has each replica on another host, or is refused', () => {
-  fc.assert(
+test('hosts: another replication factor has each replica on another host, or is refused', async () => {
+  await fc.assert(
     fc.property(someCluster, fc.integer({ min: 1, max: 4 }), ({ brokers, topics }, factor) => {
       const partitions = topics.one.map(replicas => ({ replicas, isr: 1 }) as unknown as Partition)
       const change = () => withReplicationFactor(viewOf(brokers, topics), partitions, factor)

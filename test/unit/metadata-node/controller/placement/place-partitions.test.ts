@@ -23,8 +23,8 @@ test('leaders and replicas of a topic spread over the brokers within one of each
 })
 
 for (const racks of ['none', 'some', 'all'] as const) {
-  test(`every partition gets so many brokers that take replicas, as far apart as they can be: ${racks} with racks`, () => {
-    fc.assert(
+  test(`every partition gets so many brokers that take replicas, as far apart as they can be: ${racks} with racks`, async () => {
+    await fc.assert(
       fc.property(someBrokers(12, racks), someRequest, (given, { partitions, seed, more }) => {
         const brokers = loadsOf(given, [])
         const takers = brokers.filter(({ unavailable }) => unavailable === null)
@@ -45,8 +45,8 @@ for (const racks of ['none', 'some', 'all'] as const) {
   })
 }
 
-test('with racks, and whatever lies there, no other placement as far apart would be more even: in the topic, then in the cluster', () => {
-  fc.assert(
+test('with racks, and whatever lies there, no other placement as far apart would be more even: in the topic, then in the cluster', async () => {
+  await fc.assert(
     fc.property(
       someBrokers(9, 'some', false),
       someRequest,

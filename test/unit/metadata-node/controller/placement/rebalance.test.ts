@@ -46,8 +46,8 @@ for (const [size, clusters, numRuns] of [
   ['larger', someCluster(12, 40), 200],
   ['skewed', skewedCluster(12, 120), 300],
 ] as const) {
-  test(`a plan for a ${size} cluster moves to brokers that take replicas, and nothing closer together`, () => {
-    fc.assert(
+  test(`a plan for a ${size} cluster moves to brokers that take replicas, and nothing closer together`, async () => {
+    await fc.assert(
       fc.property(clusters, cluster => {
         const { brokers } = viewOf(cluster.brokers, cluster.topics)
         for (const { topic, partition, from, to, reason } of planRebalance(
@@ -76,8 +76,8 @@ for (const [size, clusters, numRuns] of [
     )
   })
 
-  test(`after a plan for a ${size} cluster there is nothing to do`, () => {
-    fc.assert(
+  test(`after a plan for a ${size} cluster there is nothing to do`, async () => {
+    await fc.assert(
       fc.property(clusters, ({ brokers, topics }) => {
         const plan = planRebalance(viewOf(brokers, topics), ALL)
         assert.equal(plan.complete, true)
@@ -88,8 +88,8 @@ for (const [size, clusters, numRuns] of [
     )
   })
 
-  test(`plans of a few moves at a time lead to the same loads in a ${size} cluster`, () => {
-    fc.assert(
+  test(`plans of a few moves at a time lead to the same loads in a ${size} cluster`, async () => {
+    await fc.assert(
       fc.property(clusters, fc.integer({ min: 1, max: 4 }), ({ brokers, topics }, movesMax) => {
         const whole = applied(topics, planRebalance(viewOf(brokers, topics), ALL).moves)
         const parts = inParts({ brokers, topics }, movesMax)
@@ -114,9 +114,9 @@ function inParts({ brokers, topics }: Cluster, movesMax: number): TopicGiven {
   throw new Error('no end')
 }
 
-test('no other assignment is more even in its topics, or with such topics in the cluster, and a tenth more copies than needed is the most', () => {
+test('no other assignment is more even in its topics, or with such topics in the cluster, and a tenth more copies than needed is the most', async () => {
   let [copies, needed] = [0, 0]
-  fc.assert(
+  await fc.assert(
     fc.property(someCluster(5, 3), cluster => {
       const plan = planRebalance(viewOf(cluster.brokers, cluster.topics), ALL)
       const best = bruteForce(cluster)
@@ -133,8 +133,8 @@ test('no other assignment is more even in its topics, or with such topics in the
   assert(needed > 0 && copies <= 1.1 * needed, `${copies} copies, ${needed} needed`)
 })
 
-test('without racks a large plan has as many copies as replicas are above or below the shares, and leaders are even', () => {
-  fc.assert(
+test('without racks a large plan has as many copies as replicas are above or below the shares, and leaders are even', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 4, max: 20 }),
       fc.integer({ min: 20, max: 200 }),
@@ -157,8 +157,8 @@ test('without racks a large plan has as many copies as replicas are above or bel
   )
 })
 
-test('no exchange of first places would make the leaders of a topic more even, or without harm to one those of the cluster', () => {
-  fc.assert(
+test('no exchange of first places would make the leaders of a topic more even, or without harm to one those of the cluster', async () => {
+  await fc.assert(
     fc.property(someCluster(6, 20), ({ brokers, topics }) => {
       const after = applied(topics, planRebalance(viewOf(brokers, topics), ALL).moves)
       const inCluster = new Map(loads({ brokers, topics: after }).map(one => [one.brokerId, one.leaders]))
@@ -282,8 +282,8 @@ test('brokers hold in proportion to their weights, and stay so', () => {
   assert.deepEqual(planRebalance(viewOf(brokers, after), ALL).moves, [])
 })
 
-test('with weights and racks of all kinds a plan ends, and nothing is left to do', () => {
-  fc.assert(
+test('with weights and racks of all kinds a plan ends, and nothing is left to do', async () => {
+  await fc.assert(
     fc.property(
       someCluster(8, 20),
       fc.array(fc.constantFrom(0.5, 1, 2, 3.7), { minLength: 8, maxLength: 8 }),
@@ -328,8 +328,8 @@ test('replicas on brokers that take none stay, and so does what a broker that is
     )
 })
 
-test('a plan does not depend on how a node numbers its rows, nor on the pauses while it is made', () => {
-  fc.assert(
+test('a plan does not depend on how a node numbers its rows, nor on the pauses while it is made', async () => {
+  await fc.assert(
     fc.property(someCluster(6, 20), ({ brokers, topics }) => {
       const view = viewOf(brokers, topics)
       const shifted = {

@@ -63,8 +63,8 @@ for (const [what, brokers, code, text] of [
   })
 }
 
-test('a replacement is a broker that takes replicas, and the partition comes no closer where that can be avoided', () => {
-  fc.assert(
+test('a replacement is a broker that takes replicas, and the partition comes no closer where that can be avoided', async () => {
+  await fc.assert(
     fc.property(someBrokers(8, 'some'), fc.nat(), fc.nat(), (given, length, chance) => {
       const ids = given.map(({ brokerId }) => brokerId)
       const list = ids.slice(0, 1 + (length % ids.length))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { BrokerLoad, PlacementView } from '../../../../../src/metadata-node/controller/placement/view.ts'
 
 export type BrokerGiven = Partial<BrokerLoad> & { readonly brokerId: number }

@@ -29,8 +29,8 @@ const written = (all: any[]) =>
 const batchOf = (content: Buffer, count: number, attributes: number) =>
   sealedBatch(content, { first: 0, latest: 0, lastDelta: count - 1, count, attributes })
 
-test('record scanner: finds the same records wherever the chunks end', () => {
-  fc.assert(
+test('record scanner: finds the same records wherever the chunks end', async () => {
+  await fc.assert(
     fc.property(records, fc.integer({ min: 1, max: 40 }), (all, size) => {
       const seen: unknown[] = []
       const scanner = new RecordScanner(all.length, (...facts) => seen.push(facts.slice(0, 4)))
@@ -61,7 +61,7 @@ test('batch content: records that are cut anywhere are malformed, with every cod
 test('batch content: what passes with a changed byte is what the libraries decompress to as many records', async () => {
   const change = fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 }))
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       records,
       fc.constantFrom(...Object.values(PACKINGS)),
       change,
@@ -89,7 +89,7 @@ test('batch content: large batches are scanned in turns, and side by side, with 
       const turn = new Turn()
       assert.equal(scan.advance(turn), false, name)
       assert.ok(seen < all.length, `${name}: ${seen} records in the first turn`)
-      assert.equal(await scan.finish(turn, () => new Promise(setImmediate)), null, name)
+      assert.equal(await scan.finish(turn, () => new Promise(resolve => setImmediate(resolve))), null, name)
       assert.equal(seen, all.length, name)
     })
   await Promise.all(scans)
@@ -102,8 +102,8 @@ test('batch content: a batch that decompresses to more than 1 GiB is too large',
   assert.match(fault.message, /decompresses to more than 1073741824 bytes/)
 })
 
-test('renumbered: gives records the offset deltas 0, 1, 2, and changes nothing else', () => {
-  fc.assert(
+test('renumbered: gives records the offset deltas 0, 1, 2, and changes nothing else', async () => {
+  await fc.assert(
     fc.property(records, fc.integer(), (all, delta) => {
       const odd = Buffer.concat(all.map(record => recordBytes(record, delta, record.laterMs)))
       assert.deepEqual(renumbered(batchOf(odd, all.length, 0)).subarray(61), written(all))

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { batchWith, beginAlike } from '../../../../../src/shared/protocol/kafka/records.ts'
 import fc from '../../../../harness/fast-check.ts'
 
-test('keys or values begin alike only if none is null or shorter, and no record has headers', () => {
+test('keys or values begin alike only if none is null or shorter, and no record has headers', async () => {
   const bytes = fc.oneof(
     { weight: 10, arbitrary: fc.constantFrom('ab', 'abc', `ab${'x'.repeat(200)}`).map(Buffer.from) },
     { weight: 1, arbitrary: fc.constantFrom(null, ...['', 'a', 'ac', 'bb'].map(text => Buffer.from(text))) },
@@ -19,6 +19,6 @@ test('keys or values begin alike only if none is null or shorter, and no record 
     verdicts.add(expected)
     assert.equal(beginAlike(batchWith(records, { timestamp: 1 }), part, 2), expected)
   })
-  fc.assert(property, { seed: 1, numRuns: 1_000 })
+  await fc.assert(property, { seed: 1, numRuns: 1_000 })
   assert.equal(verdicts.size, 2)
 })

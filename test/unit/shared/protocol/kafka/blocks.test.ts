@@ -27,7 +27,7 @@ const CODECS = {
 /** Returns noise and repeats, both short and long, near and far. */
 function contentOf(chance: Chance, length: number): Buffer {
   const bytes = Buffer.alloc(length)
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const distance = chance.happens(0.4)
       ? 0
       : Math.min(at, chance.between(1, chance.pick([3, 9, 70, 70_000])))

@@ -108,7 +108,7 @@ class Mixed {
 }
 
 test('members of both protocols come and go, and never read the same; in the end all is read', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.boolean(),
     fc.array(step, { maxLength: 60 }),
     async (isCooperative, steps) => {

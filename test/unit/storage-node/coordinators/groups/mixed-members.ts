@@ -209,7 +209,7 @@ export function assertNobodyShares(clients: readonly Client[]): void {
 
 /** Waits until all requests are answered. Then `ms` pass. */
 export async function pass(ms: number, { held, clock }: Coordinator): Promise<void> {
-  for (let end = -1; end !== held.end; ) {
+  for (let end = -1; end !== held.end;) {
     end = held.end
     await new Promise(resolve => held.whenCommitted(end, resolve))
     await clock.pass(0)

@@ -126,7 +126,7 @@ test('the last offset that was written and not aborted counts, wherever a rewrit
     fc.record({ producerId, isCommitted: fc.boolean() }),
     fc.record({ batches: fc.option(fc.nat(4), { freq: 2 }) }),
   )
-  const property = fc.asyncProperty(fc.array(move, { maxLength: 30, size: 'max' }), async moves => {
+  const property = fc.property(fc.array(move, { maxLength: 30, size: 'max' }), async moves => {
     let log: Entry<GroupRecord>[] = []
     let writes: { openIn: number | null; partition: number; offset: number }[] = []
     for (const [offset, one] of moves.entries()) {

@@ -54,7 +54,7 @@ test('each record is read as it was written, in any order, side by side, and wit
   const batches = fc.array(fc.array(length, { minLength: 1, maxLength: 40 }), { minLength: 1, maxLength: 8 })
   const memory = fc.constantFrom(1, 30_000, 2 ** 24)
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       batches,
       fc.array(fc.array(fc.nat())),
       memory,

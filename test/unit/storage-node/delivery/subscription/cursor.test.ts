@@ -93,9 +93,9 @@ test('only a cut moves the cursor back', () => {
   assert.throws(() => readTo(at(7), 0, 6), /only a cut/)
 })
 
-test('no run id is given twice, through reads, cuts, replays and new topics, while the clock stands still', () => {
+test('no run id is given twice, through reads, cuts, replays and new topics, while the clock stands still', async () => {
   const steps = fc.array(fc.tuple(fc.constantFrom('read', 'read', 'cut', 'replay', 'topic'), fc.nat(5)))
-  fc.assert(
+  await fc.assert(
     fc.property(steps, all => {
       let cursor = at(0)
       const runIds: string[] = []

@@ -32,8 +32,8 @@ const subscribers = fc
   .array(fc.subarray(Object.keys(TOPICS) as (keyof typeof TOPICS)[]), { minLength: 1, maxLength: 6 })
   .map(lists => lists.map((names, i) => subscriber(`member ${i}`, names)))
 
-test('every partition that somebody wants has one reader, who wants it', () => {
-  fc.assert(
+test('every partition that somebody wants has one reader, who wants it', async () => {
+  await fc.assert(
     fc.property(subscribers, fc.constantFrom(range, uniform), (all, assignor) => {
       const shares = assignor(all)
       for (const { id, topics } of all)
@@ -50,9 +50,9 @@ test('every partition that somebody wants has one reader, who wants it', () => {
   )
 })
 
-test('uniform gives everybody as many, and moves no more than that takes', () => {
+test('uniform gives everybody as many, and moves no more than that takes', async () => {
   const names = ['t', 'u', 'v', 'w'] as const
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 12 }), (before, after) => {
       const all = (count: number, shares?: ReadonlyMap<string, Partitions>) =>
         Array.from({ length: count }, (_, i) => subscriber(`${i}`, names, shares?.get(`${i}`)))

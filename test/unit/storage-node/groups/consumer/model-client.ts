@@ -142,7 +142,7 @@ export class ModelGroup {
   }
 
   pass(ms: number, ...alive: readonly ModelClient[]): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now = Math.min(end, this.now + HEARTBEAT_MS)
       for (const client of alive) client.heartbeat(this.now)
       this.group.pass(this.now)

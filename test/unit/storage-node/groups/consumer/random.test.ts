@@ -15,8 +15,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ does: fc.constant('is silent'), id: fc.constantFrom(...IDS) }) },
 )
 
-test('whatever happens, nobody reads what another one reads, and in the end all is read', () => {
-  fc.assert(
+test('whatever happens, nobody reads what another one reads, and in the end all is read', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), steps => {
       const model = new ModelGroup(SIZES)
       const clients = new Map(IDS.map(id => [id, model.client(id)]))
