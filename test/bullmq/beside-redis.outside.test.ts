@@ -184,7 +184,12 @@ async function play(
     changePriority: onSome(job => job?.changePriority({ priority: chance.between(0, 3) })),
     // With BullMQ 6.0 Redis passes over the priority of a job that is retried. DMQ does as the newest release.
     retry: onSome(job => !(isOldest && job?.priority) && job?.retry(chance.pick(['failed', 'completed']))),
-    retryAll: () => chance.happens(0.2) && queue.retryJobs({ state: chance.pick(['failed', 'completed']) }),
+    async retryAll() {
+      if (!chance.happens(0.2)) return false
+      const state = chance.pick(['failed', 'completed'])
+      const hasPriorities = (await queue.getJobs(state)).some((job: any) => job.priority > 0)
+      return !(isOldest && hasPriorities) && queue.retryJobs({ state })
+    },
     remove: () => queue.remove(someId()),
     state: () => queue.getJobState(someId()),
     key: () => queue.getDeduplicationJobId(`key-${chance.between(1, 2)}`),

@@ -401,7 +401,7 @@ test('an idle worker only waits, and asks nothing between two waits', async () =
   await worker.close()
 })
 
-test('job.retry() keeps the priority of a job, and retryJobs lets it wait among those without one', async () => {
+test('job.retry(), retryJobs and promoteJobs keep the priority of a job', async () => {
   const name = newName()
   const [queue, worker] = [app.queue(name), byHand(name)]
   const job = await queue.add('mail', {}, { priority: 3 })
@@ -411,5 +411,8 @@ test('job.retry() keeps the priority of a job, and retryJobs lets it wait among 
   assert.equal(await job.getState(), 'prioritized')
   await fail()
   await queue.retryJobs()
-  assert.equal(await job.getState(), 'waiting')
+  assert.equal(await job.getState(), 'prioritized')
+  const delayed = await queue.add('mail', {}, { priority: 3, delay: 3_600_000 })
+  await queue.promoteJobs()
+  assert.equal(await delayed.getState(), 'prioritized')
 })

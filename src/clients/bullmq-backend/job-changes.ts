@@ -24,12 +24,12 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
         : notInState(id, from![0]!, command)
   }
 
-  /** On Redis, jobs that are moved together wait among those without a priority, and a parent runs without its failed children. */
+  /** On Redis, a parent that is moved with others runs without its failed children. */
   async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
     // Cancelled jobs stay, and BullMQ keeps no cursor. If they fill a whole page, each of its calls would meet only those.
     for (let from = 0; ;) {
       const { ids, count, passed } = await link.change('manage', {
-        moveAll: { ...given, skipsPriority: true, leavesChildren: true, from },
+        moveAll: { ...given, leavesChildren: true, from },
       })
       if (count === 0 || ids!.length > 0) return count! > 0 ? 1 : 0
       from = passed!
