@@ -1,6 +1,6 @@
 // A consumer group reads the same events as the queues, and keeps the table `sales`. None takes anything from another.
 
-import { addAbortSignal } from 'node:stream'
+import { addAbortSignal, type Readable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
 import { SpanKind } from '@opentelemetry/api'
 import { Consumer, stringDeserializers } from '@platformatic/kafka'
@@ -44,7 +44,8 @@ async function consume(
     autocommit: false,
   })
   consumer.on('error', error => stream.destroy(error))
-  for await (const message of addAbortSignal(signal, stream)) {
+  addAbortSignal<Readable>(signal, stream)
+  for await (const message of stream) {
     const { topic, partition, offset, leaderEpoch } = message
     const sale = saleIn(message.value)
     const headers = Object.fromEntries(message.headers)

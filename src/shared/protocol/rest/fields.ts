@@ -16,12 +16,12 @@ export const Text = (maxLength: number) => Type.String({ minLength: 1, maxLength
 export const Term = Type.Integer({ minimum: 0, maximum: 2 ** 52 })
 export const Nullable = <T extends Type.TSchema>(schema: T) => Type.Union([schema, Type.Null()])
 
-/** A map from text. It is closed: else a name that does not match the pattern could bring in any value. */
+/** A map from names of one line. It is closed: else a name that does not match the pattern could bring in any value. */
 export const MapOf = <T extends Type.TSchema>(
   value: T,
   count: { keyLengthMax: number; entriesMax: number },
 ) =>
-  Type.Record(Type.String(), value, {
+  Type.Record(Type.String({ pattern: '^.*$' }), value, {
     ...closed,
     propertyNames: { maxLength: count.keyLengthMax },
     maxProperties: count.entriesMax,
