@@ -1,7 +1,7 @@
 // What does the check of produced batches cost? npm run bench -- batch-check [--brokers N] ...
 //
 // A light client writes batches of 16 KB of JSON to a topic of DMQ that checks them, to one that leaves compressed batches closed, and to
-// Apache Kafka, which always checks. Each table also has the time of the check alone. Needs Java 17 and Maven.
+// Apache Kafka, which always checks. Each table also has the time of the check alone. Needs Java 25 and Maven.
 
 import { BatchScan, Turn } from '../src/shared/protocol/kafka/batch-content.ts'
 import { CODECS } from '../src/shared/protocol/kafka/compression.ts'

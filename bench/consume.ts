@@ -1,7 +1,7 @@
 // How fast is a topic read from its start, beside Apache Kafka? npm run bench -- consume [--megabytes N] ...
 //
 // Light clients read the topic again and again, when Kafka is warm. The last row is the limit: from memory, the processor time that
-// `sendfile` needs to send a file; from the disk, what dd reads. Needs Java 17, Maven and Python, and root for the disk.
+// `sendfile` needs to send a file; from the disk, what dd reads. Needs Java 25, Maven and Python, and root for the disk.
 
 import { readLightly } from '../test/harness/kafka/light-consumer.ts'
 import { writeLightly } from '../test/harness/kafka/light-producer.ts'

@@ -1,7 +1,7 @@
 // How fast is a topic copied from Apache Kafka into DMQ, beside MirrorMaker 2? npm run bench -- copy [--partitions 10,1000] ...
 //
 // One broker of each. Time and CPU count from the first record that arrives, so that the start of the JVM is left out. CPU and memory
-// are those of the copying process. Needs Linux, Java 17 and Maven.
+// are those of the copying process. Needs Linux, Java 25 and Maven.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -1,7 +1,7 @@
 // What does a broker cost when it holds ten times as much, beside Apache Kafka? npm run bench -- growth [--only NAME] ...
 //
 // One broker and one partition. Each case fills them, measures, fills them to ten times the size, and measures again. The broker is
-// killed before each measurement. Bytes that are read are those of the whole process; a fetch asks for 100 KB. Needs Linux, Java 17,
+// killed before each measurement. Bytes that are read are those of the whole process; a fetch asks for 100 KB. Needs Linux, Java 25,
 // Maven, and 25 GB of disk.
 
 import { statSync } from 'node:fs'

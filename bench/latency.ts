@@ -1,7 +1,7 @@
 // How long does a record take from its producer to its consumer, beside Apache Kafka? npm run bench -- latency [--rate N] ...
 //
 // A light client writes single records at a fixed rate, with acks=all, and reads them. DMQ has synced each record on all brokers before
-// anybody reads it. Kafka has not, unless it is told to: that is the third row. Needs Java 17 and Maven.
+// anybody reads it. Kafka has not, unless it is told to: that is the third row. Needs Java 25 and Maven.
 //
 // In the second table, others write records of 1 KB to another topic meanwhile. In the third, the consumer reads 500 partitions of one broker, of which one gets the records.
 import { setTimeout } from 'node:timers/promises'

@@ -2,7 +2,7 @@
 //
 // Three brokers each, with default settings. One client writes record after record with acks=all. The leader of the partition is killed
 // (SIGKILL), and the client tries the others until one takes its next record. A lost machine closes no connection, and is
-// played by a process that stands still (SIGSTOP). Needs Java 17 and Maven.
+// played by a process that stands still (SIGSTOP). Needs Java 25 and Maven.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../test/harness/until.ts'

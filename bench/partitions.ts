@@ -1,7 +1,7 @@
 // How much do 10,000 partitions cost a broker, beside Apache Kafka? npm run bench -- partitions [--topics N]
 //
 // One broker, one copy, a record in each partition. The same broker is measured before it has them. Kafka's process is its controller, too.
-// Needs Java 17 and Maven, and a descriptor for each of Kafka's partitions (`ulimit -n`).
+// Needs Java 25 and Maven, and a descriptor for each of Kafka's partitions (`ulimit -n`).
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'

@@ -2,7 +2,7 @@
 //
 // Both clusters have the same number of brokers, and a copy of each record on every broker. A light client writes to them in turns, with
 // acks=all, when Kafka is warm. DMQ syncs before it acknowledges. Kafka does so only if it is told to. The limit of the disk is what dd
-// writes to it, synced, shared by all copies. Needs Java 17, Maven, kcat, and about 70 GB of disk.
+// writes to it, synced, shared by all copies. Needs Java 25, Maven, kcat, and about 70 GB of disk.
 //
 // Each rate stands twice: as acknowledged, and until the bytes are on the disk. A few seconds of Kafka fit into its page cache.
 // The last table is about one client that waits for each acknowledgement. Its limit is one synced write and two round trips.

@@ -1,7 +1,7 @@
 // How long does a test wait for a cluster? npm run bench -- start [--rounds N]
 //
 // Measures the time from `startCluster()` to the first acknowledged record, in a new process and in one that has had a cluster before; and a
-// `reset()` with 50 topics. For comparison: a broker of Apache Kafka with a prepared folder, from the start of its process on. Needs Java 17 and
+// `reset()` with 50 topics. For comparison: a broker of Apache Kafka with a prepared folder, from the start of its process on. Needs Java 25 and
 // Maven.
 
 import { execFile, spawnSync } from 'node:child_process'

@@ -54,7 +54,7 @@ type Stop = () => Promise<unknown>
 
 /**
  * Starts DMQ, the other versions of `beside`, Apache Kafka with its defaults, and Apache Kafka that syncs each record as DMQ does; in this order. Removes them
- * and their data when `work` is done. Kafka needs Java 17 and Maven.
+ * and their data when `work` is done. Kafka needs Java 25 and Maven.
  */
 export async function withTargets(
   shape: Shape,

@@ -53,10 +53,15 @@ test('the next run of cron leaves a dead flow, which a redrive runs under its ow
 
   isFixed = true
   await dmq('queue', 'redrive', invoices.name)
-  await until('the child has succeeded', async () => (await invoices.counts()).completed === 2)
+  // Runs are not counted: there is one more if a full hour strikes during the test.
+  await until('the child has succeeded', async () => {
+    const done = await Array.fromAsync(invoices.jobs({ state: 'completed' }))
+    return done.some(({ value }) => value === first)
+  })
   assert.equal(await dmq('queue', 'redrive', billing.name), '1 job redriven\n')
-  await until('the dead run has ended', async () => closed.length === 2)
-  assert.deepEqual(closed[1], ['hourly', first, 'sent'])
+  const ofFirst = () => closed.filter(([, runId]) => runId === first)
+  await until('the dead run has ended', async () => ofFirst().length > 0)
+  assert.deepEqual(ofFirst(), [['hourly', first, 'sent']])
   await untilDead(billing, 0)
 })
 

@@ -1,7 +1,7 @@
 // JSON with integers of any size.
 
 /** A double keeps 15 digits. */
-const MANY_DIGITS = /\d{16}/
+const MANY_DIGITS = /\d{16,}/g
 const LONG_INTEGER = /^-?\d{16,}$/
 
 type Replacer = (this: object, key: string, value: unknown) => unknown
@@ -9,7 +9,7 @@ type Replacer = (this: object, key: string, value: unknown) => unknown
 /** An integer whose digits `JSON.parse` would change becomes a `bigint`. */
 export function parseExactly(json: string): unknown {
   // A reviver makes the parser many times slower.
-  if (!MANY_DIGITS.test(json)) return JSON.parse(json)
+  if (!json.match(MANY_DIGITS)?.some(digits => `${Number(digits)}` !== digits)) return JSON.parse(json)
   return JSON.parse(json, (_, value, { source = '' }) =>
     typeof value === 'number' && LONG_INTEGER.test(source) && `${value}` !== source ? BigInt(source) : value,
   )
