@@ -17,7 +17,7 @@ const OPAQUE: readonly (readonly [JsonType | null, ...string[]])[] = [
   ['object', 'dependentSchemas'],
 ]
 /** Keywords whose meaning depends on all that is around them. */
-const CONTEXTUAL = ['unevaluatedItems', 'unevaluatedProperties', '$recursiveRef', '$dynamicRef']
+const CONTEXTUAL = ['unevaluatedItems', 'unevaluatedProperties', '$dynamicRef']
 
 /**
  * Returns why the reader may refuse a value that the writer takes. Where it cannot tell, it reports a fault. Like Confluent's

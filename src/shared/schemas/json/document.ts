@@ -1,71 +1,72 @@
 import { type Schema as Subschema, Validator } from '@cfworker/json-schema'
-import { DmqError, lineOf } from '../../base/errors.ts'
+import { lineOf } from '../../base/errors.ts'
 import { isObject, type JsonObject, parseExact } from '../exact-json.ts'
 import { invalidSchema, quoted, type SchemaSource } from '../schema.ts'
-import { dialectOf, draftOf, translate } from './drafts.ts'
-import { Identifiers } from './identifiers.ts'
-import { checkKeywords } from './keywords.ts'
-import { META_SCHEMA, metaSchema } from './meta-schema.ts'
+import { DIALECT, FORMATS, isUpToDraft7, translate } from './drafts.ts'
+import { checkKeywords, innerNodes } from './keywords.ts'
 import { unicodePattern } from './patterns.ts'
+import { References } from './references.ts'
 import { replaceUnevaluated } from './unevaluated.ts'
 
 /** A schema, or one inside it. `true` takes every value, and `false` none. */
 export type Node = boolean | JsonObject
 
-/** The base of schemas that have no `$id`. No address is ever fetched. */
-const BASE = 'schema://registry/'
-
-/** A JSON Schema with its references, in which every `$ref` leads somewhere. */
+/** A JSON Schema with its references, in which every `$ref` leads somewhere. Its nodes are in the words of one draft. */
 export class JsonDocument {
   readonly root: Node
+  readonly #targets = new Map<JsonObject, Node>()
   readonly #validator: Validator
 
   constructor({ text, imports }: SchemaSource) {
     this.root = parseNode(text)
-    const draft = draftOf(this.root)
-    const nodes = checkKeywords(this.root)
-    try {
-      const identifiers = new Identifiers()
-      const bases = [BASE, identifiers.settle(this.root, BASE)]
-      // Those that import come first: the names of their references are relative to them.
-      const documents = imports.toReversed().map(({ name, text }) => {
-        const root = parseNode(text)
-        for (const node of checkKeywords(root)) nodes.push(node)
-        const addresses = bases.map(base => new URL(name, base).href)
-        bases.push(identifiers.settle(root, addresses[1]!))
-        return { root, addresses: [bases.at(-1)!, ...addresses] }
-      })
-      const options = { defaultDraft: dialectOf(draft), schemaKeywords: identifiers.otherKeywords }
-      this.#validator = new Validator(this.root as Subschema, { ...options, retrievalURI: BASE })
-      for (const { root, addresses } of documents) this.#add(root, addresses[0]!)
-      for (const { root, addresses } of documents) for (const address of addresses) this.#add(root, address)
-      for (const node of nodes) this.#addMetaSchema(node)
-      this.#checkRefs(nodes)
-    } catch (error) {
-      if (error instanceof DmqError) throw error
-      throw invalidSchema(`an $id, a $ref or the name of a reference is wrong: ${lineOf(error)}`)
-    }
-    for (const node of nodes) respellPatterns(node)
-    for (const node of nodes) translate(node, draft)
+    const isOld = isUpToDraft7(this.root)
+    const files = imports.map(({ name, text }) => ({ name, root: parseNode(text) }))
+    const checked = new Set([this, ...files].flatMap(({ root }) => checkKeywords(root)))
+    const nodes = this.#link(checked, referencesOf(this.root, files))
+    this.#refuseLoops()
+
+    for (const node of checked) respellPatterns(node)
+    for (const node of nodes) translate(node, isOld)
     // Earlier drafts do not have these keywords, and their validators leave such an object open.
-    if (draft !== 'up to 7') for (const node of nodes) replaceUnevaluated(node, inner => this.target(inner))
+    if (!isOld) for (const node of checked) replaceUnevaluated(node, inner => this.target(inner))
+    this.#validator = new Validator(this.#flatten(), { defaultDraft: DIALECT, formats: FORMATS })
   }
 
-  #addMetaSchema(node: JsonObject): void {
-    const address = META_SCHEMA.exec(String(node.$ref))?.[0]
-    if (address !== undefined) this.#add(metaSchema(), address)
+  /** Returns where the `$ref` of this node leads. */
+  target(node: JsonObject): Node {
+    return this.#targets.get(node)!
   }
 
-  /** The first document with an address keeps it. */
-  #add(root: Node, address: string): void {
-    const retrievalURI = address.split('#')[0]!
-    if (this.#validator.resolve(retrievalURI) === undefined)
-      this.#validator.addSchema(root as Subschema, { retrievalURI })
+  /** Finds the targets. Returns all nodes, also those under keywords of no draft that only a `$ref` shows to be schemas. */
+  #link(checked: ReadonlySet<JsonObject>, references: References): Set<JsonObject> {
+    const nodes = new Set(checked)
+    for (const node of nodes) {
+      for (const inner of innerNodes(node)) nodes.add(inner)
+      if (node.$recursiveRef === '#') this.#addRef(node, references.recursiveTarget(node))
+      if (node.$ref === undefined) continue
+      const target = references.target(node)
+      if (target === undefined && checked.has(node)) {
+        const remedy = 'Nothing is fetched: register that schema, and name it among the references'
+        throw invalidSchema(`the $ref ${quoted(node.$ref)} leads nowhere. ${remedy}`)
+      }
+      // Stored schemas may have such a `$ref` in the other nodes. They open, and no value fits there.
+      this.#targets.set(node, target ?? false)
+      if (isObject(target)) nodes.add(target)
+    }
+    return nodes
   }
 
-  #checkRefs(nodes: readonly JsonObject[]): void {
+  /** Replaces a `$recursiveRef`. */
+  #addRef(node: Record<string, unknown>, target: Node): void {
+    const ref = { $ref: '#' }
+    this.#targets.set(ref, target)
+    node.allOf = [...(Array.isArray(node.allOf) ? node.allOf : []), ref]
+    delete node.$recursiveRef
+  }
+
+  #refuseLoops(): void {
     const sound = new Set<Node>()
-    for (const first of nodes) {
+    for (const first of this.#targets.keys()) {
       const chain = new Set<Node>()
       for (let node: Node = first; isObject(node) && node.$ref !== undefined && !sound.has(node);) {
         if (chain.has(node)) throw invalidSchema(`the $ref ${quoted(node.$ref)} leads back to itself`)
@@ -76,12 +77,12 @@ export class JsonDocument {
     }
   }
 
-  /** Returns where the `$ref` of this node leads. */
-  target(node: JsonObject): Node {
-    const target = this.#validator.resolve(String(node.$ref), node as Subschema) as Node | undefined
-    if (target !== undefined) return target
-    const remedy = 'Nothing is fetched: register that schema, and name it among the references'
-    throw invalidSchema(`the $ref ${quoted(node.$ref)} leads nowhere. ${remedy}`)
+  /** Returns one schema that has the root and all targets as its definitions. Each `$ref` names its target there. */
+  #flatten(): Subschema {
+    const numbers = new Map<Node, number>([[this.root, 0]])
+    for (const [node, target] of this.#targets)
+      Object.assign(node, { $ref: `#/$defs/${numbers.getOrInsert(target, numbers.size)}` })
+    return { $defs: { ...[...numbers.keys()] } } as unknown as Subschema
   }
 
   /** Returns why a value does not fit, with its path; null: it fits. */
@@ -94,6 +95,14 @@ export class JsonDocument {
     const { instanceLocation, error } =
       worded.findLast(({ instanceLocation }) => instanceLocation.split('/').length === depth) ?? errors[0]!
     return `${decodeURI(instanceLocation).slice(2).replaceAll('/', '.') || 'the value'}: ${error}`
+  }
+}
+
+function referencesOf(...files: ConstructorParameters<typeof References>): References {
+  try {
+    return new References(...files)
+  } catch (error) {
+    throw invalidSchema(`an $id or the name of a reference is wrong: ${lineOf(error)}`)
   }
 }
 

@@ -2,31 +2,48 @@
 // So each keyword counts in every draft. The validator knows those of one draft only, and gets each node in the words of that one.
 
 import { isObject } from '../exact-json.ts'
-import { KEYWORDS } from './keywords.ts'
+import { formOf, KEYWORDS } from './keywords.ts'
 
-export type Draft = 'up to 7' | '2019-09' | '2020-12'
 type Node = Record<string, unknown>
 
+/** The draft that the validator works by. It has all keywords of the earlier ones. */
+export const DIALECT = '2019-09'
+
+const LABEL = /^(?!-)[a-z0-9-]{1,63}(?<!-)$/i
+
+/** Formats that are checked less strictly than the validator would. Producers' records have passed so. */
+export const FORMATS: Readonly<Record<string, (text: string) => boolean>> = {
+  ...Object.fromEntries(
+    ['iri', 'iri-reference', 'idn-email', 'idn-hostname'].map(name => [name, () => true]),
+  ),
+  // The validator refuses a label such as `db--1`, which RFC 1123 allows.
+  hostname: name => name.length <= 253 && name.split('.').every(label => LABEL.test(label)),
+}
+
 /** Draft 7 is the default, as in Confluent's registry. */
-export function draftOf(root: unknown): Draft {
-  const named = isObject(root) ? String(root.$schema) : ''
-  return (['2019-09', '2020-12'] as const).find(draft => named.includes(draft)) ?? 'up to 7'
+export function isUpToDraft7(root: unknown): boolean {
+  return !(isObject(root) && /2019-09|2020-12/.test(String(root.$schema)))
 }
 
-/** Returns the draft that the validator works by. 2019-09 has all keywords of the earlier ones. */
-export function dialectOf(draft: Draft): '2019-09' | '2020-12' {
-  return draft === '2020-12' ? draft : '2019-09'
-}
-
-/** Changes a node of this draft so that it means the same in its dialect. */
-export function translate(node: Node, draft: Draft): void {
-  if (draft === 'up to 7' && node.$ref !== undefined) dropRefSiblings(node)
+/** Changes a node so that it means the same in the dialect, and drops what decides nothing. Up to draft 7, keywords beside a `$ref` do not count. */
+export function translate(node: Node, ignoresRefSiblings: boolean): void {
+  const isOnlyRef = ignoresRefSiblings && node.$ref !== undefined
+  for (const [keyword, value] of Object.entries(node)) {
+    const counts = keyword === 'format' || (KEYWORDS.has(keyword) && formOf(keyword)!.fits(value))
+    const isKept = keyword === '$ref' || keyword === 'default' || (counts && !isOnlyRef)
+    if (!isKept) delete node[keyword]
+  }
   numberForFlag(node, 'exclusiveMinimum', 'minimum')
   numberForFlag(node, 'exclusiveMaximum', 'maximum')
-  if (draft === '2020-12') {
-    if (Array.isArray(node.items)) rename(node, { items: 'prefixItems', additionalItems: 'items' })
-  } else if (node.prefixItems !== undefined && !Array.isArray(node.items))
+  if (node.prefixItems !== undefined && !Array.isArray(node.items))
     rename(node, { items: 'additionalItems', prefixItems: 'items' })
+}
+
+/** In draft 4, `exclusiveMinimum` is a flag of `minimum`. */
+function numberForFlag(node: Node, exclusive: string, bound: string): void {
+  if (typeof node[exclusive] !== 'boolean') return
+  if (node[exclusive]) rename(node, { [bound]: exclusive })
+  else delete node[exclusive]
 }
 
 function rename(node: Node, names: Readonly<Record<string, string>>): void {
@@ -35,16 +52,4 @@ function rename(node: Node, names: Readonly<Record<string, string>>): void {
     else delete node[to]
     delete node[from]
   }
-}
-
-/** Up to draft 7, keywords beside a `$ref` do not count. */
-function dropRefSiblings(node: Node): void {
-  for (const keyword of [...KEYWORDS.keys(), 'format']) if (keyword !== '$ref') delete node[keyword]
-}
-
-/** In draft 4, `exclusiveMinimum` is a flag of `minimum`. */
-function numberForFlag(node: Node, exclusive: string, bound: string): void {
-  if (typeof node[exclusive] !== 'boolean') return
-  if (node[exclusive]) rename(node, { [bound]: exclusive })
-  else delete node[exclusive]
 }

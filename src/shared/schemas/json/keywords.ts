@@ -74,6 +74,14 @@ export function formOf(keyword: string): Form | undefined {
   return keyword === 'definitions' || keyword === '$defs' ? SCHEMA_MAP : KEYWORDS.get(keyword)
 }
 
+/** Returns the schemas directly inside a node that are objects. Keywords with a value of the wrong form have none. */
+export function innerNodes(node: JsonObject): JsonObject[] {
+  return Object.entries(node).flatMap(([keyword, value]) => {
+    const form = KEYWORDS.get(keyword)
+    return form?.fits(value) ? (form.inner?.(value) ?? []).map(([, inner]) => inner).filter(isObject) : []
+  })
+}
+
 /** Throws if a keyword has a value of the wrong form. Returns all schemas that are objects. */
 export function checkKeywords(node: unknown, path = '#', found: JsonObject[] = []): JsonObject[] {
   if (typeof node === 'boolean') return found

@@ -1,15 +1,7 @@
 import { isObject, type JsonObject } from '../exact-json.ts'
 
 /** With one of these, it depends on the value which of its properties and items are evaluated. */
-const CONDITIONAL = [
-  'anyOf',
-  'oneOf',
-  'if',
-  'dependencies',
-  'dependentSchemas',
-  '$recursiveRef',
-  '$dynamicRef',
-]
+const CONDITIONAL = ['anyOf', 'oneOf', 'if', 'dependencies', 'dependentSchemas', '$dynamicRef']
 const OF_OTHER_PROPERTIES = ['additionalProperties', 'unevaluatedProperties']
 const OF_ITEMS = ['items', 'prefixItems', 'contains', 'unevaluatedItems']
 

@@ -219,3 +219,48 @@ test('references may be of other drafts, and identifiers may repeat', () => {
   ])
     assertChecks({ ...anchored, ...open({ a: { $ref: '#x' } }) }, '{"a":""}', '{"a":1}')
 })
+
+test('schemas under a keyword of no draft, as in OpenAPI, are read like all others', () => {
+  const api = (A: object) => ({
+    ...open({ a: { $ref: '#/components/schemas/A' } }),
+    components: { schemas: { A } },
+  })
+  const positive = { type: 'number', minimum: 0, exclusiveMinimum: true }
+  assertChecks(api(positive), '{"a":0.5}', '{"a":0}')
+  assertChecks(api({ items: { prefixItems: [text], items: false } }), '{"a":[["x"]]}', '{"a":[[1]]}')
+  assertChecks(api({ ...text, required: true }), '{"a":""}', '{"a":1}')
+  assertChecks(api(open({ b: { $ref: 'gone.json' } })), '{"a":{}}', '{"a":{"b":1}}')
+  assert.deepEqual(faults('JSON', api({ type: 'number', minimum: 0 }), api(positive)), [
+    '#/properties/a: the new has "exclusiveMinimum": 0, and the old allows more',
+  ])
+  assert.throws(() => json(open({ a: { $ref: '#/properties' } })), { message: /leads nowhere/ })
+})
+
+test('the identifier of a root, and the name of a reference, may have a fragment', () => {
+  for (const $id of ['#node', '#/definitions/Node', 'https://example.invalid/a.json#root'])
+    assertChecks({ $id, ...open({ next: { $ref: $id } }) }, '{"next":{}}', '{"next":1}')
+  const names = {
+    '#/components/schemas/Name': text,
+    'c.json#/definitions/name': { definitions: { name: text } },
+    'c.json#/definitions/a%20b~1c': { definitions: { 'a b/c': text } },
+  }
+  for (const [$ref, imported] of Object.entries(names))
+    assertChecks(open({ a: { $ref } }), '{"a":""}', '{"a":1}', { [$ref]: imported })
+})
+
+test('a $recursiveRef leads to the schema that extends its own, in every draft', () => {
+  const tree = { $recursiveAnchor: true, ...open({ name: text, kids: { items: { $recursiveRef: '#' } } }) }
+  for (const $schema of DRAFTS) {
+    const extended = { $schema, $recursiveAnchor: true, allOf: [{ $ref: 'tree.json' }], required: ['name'] }
+    assertChecks(extended, '{"name":"","kids":[{"name":""}]}', '{"name":"","kids":[{}]}', {
+      'tree.json': tree,
+    })
+    const user = { $schema, ...open({ t: { $ref: 'tree.json' } }), required: ['t'] }
+    assertChecks(user, '{"t":{"kids":[{}]}}', '{"t":{"kids":[{"name":1}]}}', { 'tree.json': tree })
+  }
+})
+
+test('a host name may have two dashes in a row, and international formats are not checked', () => {
+  assertChecks({ format: 'hostname' }, '"db--1.internal"', '"-db.internal"')
+  assertChecks({ ...text, format: 'iri' }, '"/path"', '1')
+})
