@@ -9,6 +9,8 @@ import { until } from '../harness/until.ts'
 const ROLES = { admin: ['admin'], operator: ['operator'], viewer: ['viewer'] }
 const NAMES = [...Object.keys(ROLES), 'sender', 'worker', 'owner', 'stranger']
 
+const HOUR_MS = 3_600_000
+
 describe('rights on queues', () => {
   let cluster: InnerCluster
 
@@ -51,7 +53,12 @@ describe('rights on queues', () => {
       allowing('User:stranger', 'ALL', 'GROUP', 'mails'),
     ]
     await done('admin', 'POST', '/security/acls', { acls })
-    await done('operator', 'POST', '/queues', { name: 'mails', lockMs: 3_600_000 })
+    await done('operator', 'POST', '/queues', {
+      name: 'mails',
+      lockMs: HOUR_MS,
+      backoff: 'fixed',
+      backoffMs: HOUR_MS,
+    })
 
     const later = { key: 'id', value: 'secret', headers: [{ name: 'dmq-delay-ms', value: '1d' }] }
     await done('sender', 'POST', '/storage/records/mails.scheduled', JSON.stringify(later))

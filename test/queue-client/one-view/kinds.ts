@@ -52,7 +52,13 @@ export function driverOf(scene: Scene, kind: JobKind, options: QueueOptions = {}
 }
 
 async function ownDriver(scene: Scene, track: boolean, options: QueueOptions): Promise<Driver> {
-  const name = await scene.newQueue({ attempts: 1_000, backoff: 'fixed', backoffMs: HOUR_MS, ...options })
+  const name = await scene.newQueue({
+    attempts: 1_000,
+    backoff: 'fixed',
+    backoffMs: HOUR_MS,
+    lockMs: HOUR_MS,
+    ...options,
+  })
   const queue = scene.connect().queue<Value>(name)
   const post = async (path: string, body: object): Promise<any> => {
     const answer = await ask('POST', `${scene.cluster.urls[0]}/api/v1/storage/queues/${name}/${path}`, body)
