@@ -18,6 +18,7 @@ const QUEUES = {
 }
 const TIMEOUT_MS = 150_000
 const IN_TRANSACTION = 100
+const IN_BATCH = 5
 
 type Run = { readonly queue: string; readonly runId: string; readonly key: string | null; readonly n: number }
 
@@ -46,10 +47,12 @@ export async function assertOneJobForEachEvent(
       })
       const transaction = await producer.transaction()
       const messages = await Array.fromAsync(events, async one => ({
-        key: `doc-${one.n % 41}`,
+        key: `doc-${Math.floor(one.n / IN_BATCH) % 41}`,
         value: await serialize(one),
       }))
-      await transaction.send({ topic: 'uploads', messages })
+      // One partition in each call: kafkajs silently leaves out a partition whose leader moves to a broker that has answered already.
+      for (let at = 0; at < messages.length; at += IN_BATCH)
+        await transaction.send({ topic: 'uploads', messages: messages.slice(at, at + IN_BATCH) })
       await transaction[end]()
       if (end === 'commit') committed.push(...events)
     }
@@ -68,13 +71,21 @@ export async function assertOneJobForEachEvent(
   }
 
   async function drained(connection: Connection): Promise<void> {
-    for (const [name, { matches }] of Object.entries(QUEUES))
-      await until(`${name} is drained`, async () => {
+    for (const [name, { matches }] of Object.entries(QUEUES)) {
+      const missing = (): number[] => {
         const seen = new Set(runs.filter(({ queue }) => queue === name).map(({ n }) => n))
-        if (!committed.filter(matches).every(({ n }) => seen.has(n))) return false
-        const { unread, available, running, retrying, blocked } = await connection.queue(name).counts()
+        return committed.filter(one => matches(one) && !seen.has(one.n)).map(({ n }) => n)
+      }
+      const counts = () => connection.queue(name).counts()
+      await until(`${name} is drained`, async () => {
+        if (missing().length > 0) return false
+        const { unread, available, running, retrying, blocked } = await counts()
         return unread + available + running + retrying + blocked === 0
+      }).catch(async cause => {
+        const state = JSON.stringify({ written, missing: missing(), counts: await counts() })
+        throw new Error(`${name} is not drained: ${state}`, { cause })
       })
+    }
   }
 
   await using live = connect({ urls: cluster.storage.map(({ url }) => url), timeoutMs: TIMEOUT_MS })
