@@ -1,7 +1,6 @@
 // The registry takes schemas that the validator would refuse or misread: files of several drafts, files to which a generator has given the
 // same `$id`, and references that are named like their `$ref`. So references are followed here, and the validator sees no identifier.
 
-import { unescape as percentDecoded } from 'node:querystring'
 import { isObject, type JsonObject, own } from '../exact-json.ts'
 import type { Node } from './document.ts'
 import { formOf } from './keywords.ts'
@@ -101,4 +100,13 @@ function follow(root: unknown, fragment: string): unknown {
     node = own(node as JsonObject, step.replaceAll('~1', '/').replaceAll('~0', '~'))
   }
   return node
+}
+
+/** A `%` that begins no escape stands for itself. */
+function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return text
+  }
 }

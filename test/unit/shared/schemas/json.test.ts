@@ -241,6 +241,7 @@ test('the identifier of a root, and the name of a reference, may have a fragment
     assertChecks({ $id, ...open({ next: { $ref: $id } }) }, '{"next":{}}', '{"next":1}')
   const names = {
     '#/components/schemas/Name': text,
+    'c.json#/definitions/100%': { definitions: { '100%': text } },
     'c.json#/definitions/name': { definitions: { name: text } },
     'c.json#/definitions/a%20b~1c': { definitions: { 'a b/c': text } },
   }
