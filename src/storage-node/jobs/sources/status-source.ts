@@ -213,10 +213,7 @@ export class StatusSource implements JobSource {
     const reading = this.#access.jobs.tracked.ask('read', schedule, { body: { ids: [id], withData: true } })
     const [status] = (await served(schedule, reading)).jobs
     if (status == null) return []
-    const found = this.#foundOf(schedule, status)
-    return [
-      (await this.#isBlocked(found.job)) ? { ...found, job: { ...found.job, phase: 'blocked' } } : found,
-    ]
+    return [await this.#withBlocked(this.#foundOf(schedule, status))]
   }
 
   async #findAll(which: LeaderRequest<'list'>['which']): Promise<Found[]> {
@@ -231,8 +228,9 @@ export class StatusSource implements JobSource {
     return jobs.map(one => this.listedOf(schedule, one))
   }
 
-  ofRun(runId: string): Promise<Found[]> {
-    return this.#findAll({ runId })
+  async ofRun(runId: string): Promise<Found[]> {
+    const all = await this.#findAll({ runId })
+    return this.#topics.isDirect ? all : Array.fromAsync(all, one => this.#withBlocked(one))
   }
 
   /** Finds the job that has an id, and then the newest others that were sent with it. */
@@ -291,10 +289,12 @@ export class StatusSource implements JobSource {
   }
 
   /** Only the queue knows of the other jobs with its key. */
-  async #isBlocked({ phase, partition, offset }: AnyJob): Promise<boolean> {
+  async #withBlocked(found: Found): Promise<Found> {
+    const { phase, partition, offset } = found.job
     const { runningPerKey } = shareRulesOf(this.#access.node.image.cluster, this.#topics.queue)
-    if (runningPerKey === 0 || offset === null || phase !== 'available') return false
-    return (await this.#others.topic.phaseAt(partition!, offset)) === 'blocked'
+    if (runningPerKey === 0 || offset === null || phase !== 'available') return found
+    const isBlocked = (await this.#others.topic.phaseAt(partition!, offset)) === 'blocked'
+    return isBlocked ? { ...found, job: { ...found.job, phase: 'blocked' } } : found
   }
 
   /**
