@@ -18,14 +18,21 @@ export async function startWithTopics(
   topics: Readonly<Record<string, object>>,
   losesPower = false,
   beforeStart?: (cluster: Cluster) => Promise<void>,
+  args: readonly string[] = [],
 ): Promise<Cluster> {
   const cutOff = import.meta.resolve('./cut-off.ts')
   const disks = losesPower ? [import.meta.resolve('./volatile-disk.ts')] : []
   const preloaded = { metadata: [cutOff], storage: [cutOff, ...disks, import.meta.resolve('./strained.ts')] }
-  const cluster = await startKafkaCluster(STORAGE_NODES, QUICK, 3, preloaded, async prepared => {
-    await beforeStart?.(prepared)
-    if (losesPower) startAsAfterBoot(prepared)
-  })
+  const cluster = await startKafkaCluster(
+    STORAGE_NODES,
+    [...QUICK, ...args],
+    3,
+    preloaded,
+    async prepared => {
+      await beforeStart?.(prepared)
+      if (losesPower) startAsAfterBoot(prepared)
+    },
+  )
   for (const [topicName, config] of Object.entries(topics)) {
     const body = { topicName, numPartitions: PARTITIONS, replicationFactor: REPLICAS, config }
     await cluster.write('POST', '/topics', body)

@@ -19,6 +19,8 @@ const QUEUES = {
 const TIMEOUT_MS = 150_000
 const IN_TRANSACTION = 100
 const IN_BATCH = 5
+/** kafkajs gives up a transaction whose coordinator moves while it ends. So leaders change only by the losses of power. */
+const LEADERS_STAY = ['--leader-balance-delay-ms', '0']
 
 type Run = { readonly queue: string; readonly runId: string; readonly key: string | null; readonly n: number }
 
@@ -28,7 +30,7 @@ export type Serialize = (event: Upload) => Buffer | Promise<Buffer>
 export async function assertOneJobForEachEvent(
   serializerAt: (url: string) => Promise<Serialize>,
 ): Promise<void> {
-  await using cluster = await startWithTopics({ uploads: {} }, true)
+  await using cluster = await startWithTopics({ uploads: {} }, true, undefined, LEADERS_STAY)
   const serialize = await until('the registry serves', () =>
     serializerAt(cluster.metadata[0]!.url).catch(() => null),
   )
