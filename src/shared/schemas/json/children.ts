@@ -27,8 +27,8 @@ function matches(pattern: string, name: string): boolean {
   }
 }
 
-/** Returns the schemas of an array's first items, and that of all others, in the spelling of any draft. */
+/** Returns the schemas of an array's first items, and that of all others. */
 export function itemsOf(node: JsonObject): { readonly first: readonly Node[]; readonly rest: Node } {
   if (Array.isArray(node.items)) return { first: node.items, rest: (node.additionalItems ?? true) as Node }
-  return { first: (node.prefixItems ?? []) as Node[], rest: (node.items ?? true) as Node }
+  return { first: [], rest: (node.items ?? true) as Node }
 }

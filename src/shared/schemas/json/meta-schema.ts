@@ -7,7 +7,7 @@ export const META_SCHEMA =
 
 /**
  * Returns a schema that stands for every meta-schema. It has the names that a `$ref` may point to in any draft, and takes what
- * any draft takes. Each call makes new objects, since the validator gives each one address.
+ * any draft takes. Each call makes new objects, since a document changes its nodes.
  */
 export function metaSchema(): JsonObject {
   const schema = { $ref: '#' }
