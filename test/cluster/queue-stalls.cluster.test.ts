@@ -21,7 +21,7 @@ before(async () => {
   await cluster.ready()
   // The only storage node knows a queue when its creation is answered.
   scene = new QueueScene(Object.assign(cluster, { caughtUp: async () => {} }))
-  await scene.create({ name: 'full' })
+  await scene.createOnTopic({ name: 'full' })
   for (let first = 0; first < UNFINISHED_MAX; first += AT_ONCE) {
     await scene.send(
       'full',

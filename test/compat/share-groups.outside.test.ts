@@ -29,7 +29,7 @@ describe(
     after(() => cluster?.[Symbol.asyncDispose]())
 
     async function fill(name: string, count: number): Promise<string[]> {
-      await queues.create({ name, partitions: 1, attempts: 1_000, backoff: 'off' })
+      await queues.createOnTopic({ name, partitions: 1, attempts: 1_000, backoff: 'off' })
       const values = Array.from({ length: count }, (_, i) => `${i}`)
       // librdkafka takes whole batches.
       for (const value of values) await queues.send(name, [value])

@@ -458,7 +458,7 @@ describe('jobs and their ids', () => {
 
   test('by default a job is tried for over an hour, and is dead after five stalls', async () => {
     const { scene } = shared
-    const { attempts, retryMs } = await scene.create({ name: 'usual', direct: true })
+    const { attempts, retryMs } = await scene.createOnTopic({ name: 'usual', direct: true })
     assert.ok(attempts === 20 && retryMs! / 1.1 > HOUR_MS, `${attempts} attempts in ${retryMs} ms`)
     const { queue } = await queueOf('usual')
     await queue.send(0, { id: 'poison' })
@@ -467,15 +467,15 @@ describe('jobs and their ids', () => {
       await scene.advance(HOUR_MS + 10_000)
     }
     await until('it is dead', async () => (await queue.job('poison'))!.phase === 'dead')
-    await scene.known(scene.create({ name: 'usual', backoffMs: HOUR_MS / 2 }))
-    await scene.known(scene.create({ name: 'usual', backoffMs: HOUR_MS }))
+    await scene.known(scene.createOnTopic({ name: 'usual', backoffMs: HOUR_MS / 2 }))
+    await scene.known(scene.createOnTopic({ name: 'usual', backoffMs: HOUR_MS }))
     assert.equal((await scene.describe('usual')).settings!.backoffMaxMs, HOUR_MS)
   })
 
   describe('a queue that has counted on its dead letters', () => {
     async function oldQueue(name: string, records: (string | object)[]) {
       const { scene } = shared
-      await scene.known(scene.create({ name, direct: false }))
+      await scene.known(scene.createOnTopic({ name, direct: false }))
       await scene.send(name, records)
       const jobs = await scene.take(name, records.length)
       await scene.acknowledge(name, {

@@ -17,7 +17,7 @@ describe('jobs on a topic, over HTTP', () => {
 
   test('a job comes with its key, headers and bytes, once, and max is exact over all partitions', async () => {
     const { scene } = shared
-    await scene.create({ name: 'plain', partitions: 3 })
+    await scene.createOnTopic({ name: 'plain', partitions: 3 })
     const job = {
       key: 'k',
       value: { base64: '/w==' },
@@ -35,7 +35,7 @@ describe('jobs on a topic, over HTTP', () => {
 
   test('bad requests say what is wrong, and lose no job', async () => {
     const { scene } = shared
-    for (const name of ['strict', 'other']) await scene.create({ name, partitions: 1 })
+    for (const name of ['strict', 'other']) await scene.createOnTopic({ name, partitions: 1 })
     await scene.send('strict', ['a', 'b'])
     const [a, b] = receiptsOf(await scene.take('strict', 2))
     await scene.known(
@@ -81,7 +81,7 @@ describe('jobs on a topic, over HTTP', () => {
       'segment.ms': '1000',
       'min.cleanable.dirty.ratio': '0',
     }
-    await scene.create({ name: 'thin', partitions: 1, topicConfig })
+    await scene.createOnTopic({ name: 'thin', partitions: 1, topicConfig })
     await scene.send(
       'thin',
       ['a', 'b', 'c', 'b', 'd'].map((key, i) => ({ key, value: `${key}${i}` })),
@@ -101,7 +101,7 @@ describe('jobs on a topic, over HTTP', () => {
 
   test('a topic that is deleted and created again has new jobs at the old offsets', async () => {
     const { scene } = shared
-    await scene.create({ name: 'anew', partitions: 1 })
+    await scene.createOnTopic({ name: 'anew', partitions: 1 })
     await scene.send('anew', ['old', 'older'])
     const [done, held] = await scene.take('anew', 2)
     await scene.accept('anew', [done!])
@@ -117,7 +117,7 @@ describe('jobs on a topic, over HTTP', () => {
   test('a queue whose coordinator is stuck does not keep the places of other queues', async t => {
     const { scene } = shared
     for (const name of ['stuck', 'sound']) {
-      await scene.create({ name, partitions: 1 })
+      await scene.createOnTopic({ name, partitions: 1 })
       await scene.send(name, ['v'])
     }
     const renew = receiptsOf(await scene.take('stuck', 1))
@@ -137,7 +137,7 @@ describe('jobs on a topic, over HTTP', () => {
 
   test('a partition whose write waits behind a stuck one hands out nothing either', async t => {
     const { scene } = shared
-    await scene.create({ name: 'lined', partitions: 2 })
+    await scene.createOnTopic({ name: 'lined', partitions: 2 })
     await scene.send(
       'lined',
       [0, 1].map(partition => ({ value: 'v', partition })),
@@ -161,7 +161,7 @@ describe('jobs on a topic, over HTTP', () => {
 
   test('jobs whose locks are nearly over when the last leader answers are not handed out', async t => {
     const { scene } = shared
-    await scene.create({ name: 'stale', partitions: 1 })
+    await scene.createOnTopic({ name: 'stale', partitions: 1 })
     await scene.send('stale', ['first', 'second'])
     const accept = receiptsOf(await scene.take('stale', 1))
     const { jobs } = scene.cluster.nodes.running[0]!
@@ -178,7 +178,7 @@ describe('jobs on a topic, over HTTP', () => {
 
   test('a job whose lock would end before it is committed uses no attempt', async t => {
     const { scene } = shared
-    await scene.create({ name: 'slow', partitions: 1 })
+    await scene.createOnTopic({ name: 'slow', partitions: 1 })
     await scene.send('slow', ['v'])
     const share = [...scene.cluster.nodes.running[0]!.jobs.delivery.shares].find(
       ({ key }) => key.group === 'slow',
@@ -199,7 +199,7 @@ describe('jobs on a topic, over HTTP', () => {
 
   test('a letter has its record, its reason and the time of the death', async () => {
     const { scene } = shared
-    await scene.create({ name: 'fails', partitions: 1, attempts: 2 })
+    await scene.createOnTopic({ name: 'fails', partitions: 1, attempts: 2 })
     await scene.send('fails', [{ key: 'k', value: 'v', headers: [{ name: 'trace', value: 't' }] }])
     const [first] = await scene.take('fails', 1)
     await scene.acknowledge('fails', { release: [{ receipt: first!.receipt, reason: 'first' }] })
@@ -222,7 +222,7 @@ describe('jobs on a topic, over HTTP', () => {
 
   test('the largest record, and one that unpacks beyond all limits, get a letter without the value that says so', async () => {
     const { scene } = shared
-    await scene.create({ name: 'huge', partitions: 1 })
+    await scene.createOnTopic({ name: 'huge', partitions: 1 })
     await scene.known(
       scene.write('PATCH', '/topics/dlq.huge', { config: { 'max.message.bytes': '1048588' } }),
     )

@@ -147,7 +147,7 @@ describe('a direct queue', () => {
     await scene.advance(2 * HOUR_MS)
     assert.deepEqual(await limitedBy(), [[], null])
 
-    await scene.known(scene.create({ name: 'limited', maxRunning: 9, rate: '1/1h', burst: 3 }))
+    await scene.known(scene.createOnTopic({ name: 'limited', maxRunning: 9, rate: '1/1h', burst: 3 }))
     await scene.known(scene.write('POST', '/queues/limited/resume'))
     assert.deepEqual(
       [(await scene.receive('limited', { max: 9 })).length, await limitedBy()],
@@ -279,7 +279,7 @@ describe('a direct queue', () => {
   test('a worker of several queues gets the jobs of the first that has any', async () => {
     const { scene } = shared
     const [first, last] = [await newQueue('first'), await newQueue('last')]
-    await scene.known(scene.create({ name: 'middle', partitions: 1 }))
+    await scene.known(scene.createOnTopic({ name: 'middle', partitions: 1 }))
     const queues = [{ name: 'first' }, { name: 'middle' }, { name: 'last' }]
     const receive = async (body: object) =>
       (await scene.atStorage('POST', '/jobs/receive', { queues, worker: 'w', ...body })).queues.map(
@@ -314,8 +314,8 @@ describe('a direct queue', () => {
       (await create({ name: 'keyed', direct: false, fair: true })).body.error.message,
       /fair needs a direct queue.*--direct/,
     )
-    await scene.known(scene.create({ name: 'old' }))
-    for (const name of ['old', 'new']) await scene.known(scene.create({ name, direct: 'ifNew' }))
+    await scene.known(scene.createOnTopic({ name: 'old' }))
+    for (const name of ['old', 'new']) await scene.known(scene.createOnTopic({ name, direct: 'ifNew' }))
     const created = await Promise.all(['old', 'new', 'usual'].map(name => create({ name })))
     assert.deepEqual(
       created.map(({ body }) => body.isDirect),

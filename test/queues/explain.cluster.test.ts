@@ -32,7 +32,7 @@ describe('explanations and metrics of queues', () => {
   const configure = (topic: string, config: object) => scene.write('PATCH', `/topics/${topic}`, { config })
 
   test('the oldest unfinished job is named with its holder, its count and its next attempt', async () => {
-    await scene.create({ name: 'slow' })
+    await scene.createOnTopic({ name: 'slow' })
     await told('slow', /^\[\{"code":"HEALTHY"[^{]*$/)
     await scene.send('slow', ['a', 'b'])
     const [job] = await scene.take('slow', 1, { worker: 'mailer-7' })
@@ -44,7 +44,7 @@ describe('explanations and metrics of queues', () => {
   })
 
   test('old jobs without a worker are a finding of the cluster; a pause takes its place', async () => {
-    await scene.create({ name: 'idle', topicConfig: { 'retention.ms': '1h' } })
+    await scene.createOnTopic({ name: 'idle', topicConfig: { 'retention.ms': '1h' } })
     await scene.send('idle', [{ value: 'a', timestamp: Date.now() - 3 * HOUR_MS }])
     const text = await told(
       'idle',
@@ -59,14 +59,14 @@ describe('explanations and metrics of queues', () => {
   })
 
   test('the limit of locks is named when it holds jobs back', async () => {
-    await scene.create({ name: 'tight', config: { 'share.partition.max.record.locks': 1 } })
+    await scene.createOnTopic({ name: 'tight', config: { 'share.partition.max.record.locks': 1 } })
     await scene.send('tight', ['a', 'b'])
     await scene.take('tight', 1)
     await told('tight', /tight-0 hands out no more jobs: 1 are running/)
   })
 
   test('the limit of unfinished jobs is told from a lack of memory at the leader or the coordinator', async () => {
-    await scene.create({ name: 'full' })
+    await scene.createOnTopic({ name: 'full' })
     await scene.send('full', ['a'])
     const view = await scene.describe('full')
     const findingsWith = (partition: Partial<QueuePartition>, isCoordinatorFull = false): string => {
@@ -82,7 +82,7 @@ describe('explanations and metrics of queues', () => {
   })
 
   test('a key that blocks many jobs is named', async () => {
-    await scene.create({ name: 'keyed', order: 'key' })
+    await scene.createOnTopic({ name: 'keyed', order: 'key' })
     await scene.send('keyed', [...Array(151).fill({ key: 'ada', value: 'x' }), { key: 'bob', value: 'y' }])
     await scene.take('keyed', 2)
     await told(
@@ -92,14 +92,14 @@ describe('explanations and metrics of queues', () => {
   })
 
   test('while the topic for letters is missing, explain says so; then the letters arrive', async () => {
-    await scene.create({ name: 'mute' })
+    await scene.createOnTopic({ name: 'mute' })
     await scene.write('DELETE', '/topics/dlq.mute')
     await scene.send('mute', ['a'])
     await scene.acknowledge('mute', { reject: [{ receipt: (await scene.take('mute', 1))[0]!.receipt }] })
     await told('mute', /mute keeps 1 dead job.*dlq.mute, does not exist/)
     await explained('/explain', /LETTERS_UNWRITTEN/)
 
-    await scene.create({ name: 'mute' })
+    await scene.createOnTopic({ name: 'mute' })
     await scene.untilDead('mute', 1)
     assert.doesNotMatch(
       await told('mute', /mute has 1 dead job.*dmq queue redrive mute/),
@@ -109,7 +109,7 @@ describe('explanations and metrics of queues', () => {
   })
 
   test('lost jobs and a topic that is being copied are named', async () => {
-    await scene.create({ name: 'cut' })
+    await scene.createOnTopic({ name: 'cut' })
     await scene.send('cut', ['a', 'b'])
     await scene.atStorage('DELETE', '/records/cut?before=latest')
     await configure('cut', { 'dmq.copy.of': 'elsewhere' })
@@ -117,7 +117,7 @@ describe('explanations and metrics of queues', () => {
   })
 
   test('a scheduler whose target takes nothing is named, and so are jobs that the target refuses', async () => {
-    await scene.create({ name: 'timed' })
+    await scene.createOnTopic({ name: 'timed' })
     await configure('timed', { 'dmq.copy.of': 'elsewhere' })
     await scene.schedule('timed', 'x'.repeat(90), 0)
     await told('timed', /scheduled jobs are late.*timed, is being copied/)
@@ -126,7 +126,7 @@ describe('explanations and metrics of queues', () => {
   })
 
   test('metrics have the jobs by state at the controller, and their outcomes at the leader', async () => {
-    await scene.create({ name: 'counted' })
+    await scene.createOnTopic({ name: 'counted' })
     await scene.send('counted', ['a', 'b', { value: 'c', timestamp: Date.now() - HOUR_MS }, 'd'])
     await scene.schedule('counted', 'later', HOUR_MS)
     await scene.kill('counted', 1)

@@ -10,7 +10,7 @@ describe('queues while nodes fail', () => {
 
   test('locks, receipts, backoffs and holes outlive a rolling restart, and nothing else comes again', async () => {
     const { scene } = shared
-    await scene.create({ name: 'long', partitions: 1, replicationFactor: 3 })
+    await scene.createOnTopic({ name: 'long', partitions: 1, replicationFactor: 3 })
     await scene.produce('long', batch(8))
     const jobs = await scene.take('long', 7)
     const of = (...offsets: number[]) => receiptsOf(offsets.map(offset => jobs[offset]!))
@@ -35,7 +35,7 @@ describe('queues while nodes fail', () => {
 
   test('a new leader ends locks and writes letters though no worker asks', async () => {
     const { scene } = shared
-    await scene.create({ name: 'alone', partitions: 1, replicationFactor: 3, attempts: 1 })
+    await scene.createOnTopic({ name: 'alone', partitions: 1, replicationFactor: 3, attempts: 1 })
     await scene.send('alone', ['forgotten'])
     await scene.take('alone', 1)
     await scene.bounce(await scene.leaderOf('alone'), ['alone', 'dlq.alone'])
@@ -52,7 +52,7 @@ describe('queues while nodes fail', () => {
     const { nodes } = scene.cluster
     const config = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' }
     await scene.known(scene.write('POST', '/topics', { topicName: 'lossy', assignments: [[2, 3]], config }))
-    await scene.create({ name: 'lossy' })
+    await scene.createOnTopic({ name: 'lossy' })
     await scene.send('lossy', ['kept'])
     await scene.cluster.kill(3)
     await until(

@@ -15,7 +15,7 @@ for (const direct of [true, false])
 
     test('for its last attempt, a job of a crashed worker shares its next worker with no other such job', async () => {
       const { scene } = shared
-      await scene.create({ direct, name: 'poison', partitions: 1, attempts: 2, backoff: 'off' })
+      await scene.createOnTopic({ direct, name: 'poison', partitions: 1, attempts: 2, backoff: 'off' })
       await scene.send('poison', ['a', 'b', 'c'])
       assert.equal(
         (await scene.receive('poison', { worker: 'crashed', max: 3, lockMs: 3_000, waitMs: 60_000 })).length,
@@ -29,7 +29,7 @@ for (const direct of [true, false])
 
     test('a crowd that waits is served as jobs come, each job to one worker', async () => {
       const { scene } = shared
-      await scene.create({ direct, name: 'crowd', partitions: 2 })
+      await scene.createOnTopic({ direct, name: 'crowd', partitions: 2 })
       const waiting = Array.from({ length: 100 }, (_, i) => scene.take('crowd', 1, { worker: `w${i}` }))
       await scene.send(
         'crowd',
@@ -40,7 +40,7 @@ for (const direct of [true, false])
 
     test('acknowledgements in a receive free the locks that it waits for', async () => {
       const { scene } = shared
-      await scene.create({
+      await scene.createOnTopic({
         direct,
         name: 'narrow',
         partitions: 1,
@@ -55,7 +55,7 @@ for (const direct of [true, false])
 
     test('a repeated receive gets the same receipts, and leave gives back all uncounted', async () => {
       const { scene } = shared
-      await scene.create({ direct, name: 'again', partitions: 1 })
+      await scene.createOnTopic({ direct, name: 'again', partitions: 1 })
       await scene.send('again', ['a', 'b', 'c'])
       const asked = { requestId: 'r', max: 2, waitMs: 60_000 }
       const first = await scene.receive('again', asked)
@@ -73,7 +73,7 @@ for (const direct of [true, false])
 
     test('a client that hangs up during a receive leaves nothing locked, and uses no attempt', async () => {
       const { scene } = shared
-      await scene.create({ direct, name: 'hung', partitions: 1 })
+      await scene.createOnTopic({ direct, name: 'hung', partitions: 1 })
       await scene.send('hung', ['first'])
       const accept = receiptsOf(await scene.take('hung', 1))
       const url = `${scene.cluster.storage[0]!.url}/api/v1/storage/queues/hung/receive`
@@ -89,7 +89,7 @@ for (const direct of [true, false])
 
     test('jobs count towards the consumer_byte_rate of their worker', async () => {
       const { scene } = shared
-      await scene.create({ direct, name: 'metered', partitions: 1 })
+      await scene.createOnTopic({ direct, name: 'metered', partitions: 1 })
       await scene.send('metered', ['x'.repeat(500_000), 'next'])
       const limit = (rate: number | null) =>
         scene.known(scene.write('PATCH', '/quotas', { user: null, limits: { consumer_byte_rate: rate } }))
@@ -104,7 +104,7 @@ for (const direct of [true, false])
 
     test('a stream that does not read its responses stops no other worker of its queue', async () => {
       const { scene } = shared
-      await scene.create({ direct, name: 'clogged', partitions: 1 })
+      await scene.createOnTopic({ direct, name: 'clogged', partitions: 1 })
       const large = 'x'.repeat(900_000)
       using deaf = await RawStream.open(scene.cluster.storage[0]!.url)
       deaf.socket.pause()
@@ -126,7 +126,7 @@ for (const direct of [true, false])
 
     test('nor does one whose requests arrive together, when the jobs are there already', async () => {
       const { scene } = shared
-      await scene.create({ direct, name: 'burst', partitions: 1 })
+      await scene.createOnTopic({ direct, name: 'burst', partitions: 1 })
       for (let i = 0; i < 60; i++) await scene.send('burst', ['x'.repeat(900_000)])
       await scene.send('burst', ['last'])
       using deaf = await RawStream.open(scene.cluster.storage[0]!.url)
@@ -146,7 +146,7 @@ for (const direct of [true, false])
 
     test('a queue gives single jobs while 32 MiB of its responses are not read, and none at 256', async () => {
       const { scene } = shared
-      await scene.create({ direct, name: 'unread', partitions: 1 })
+      await scene.createOnTopic({ direct, name: 'unread', partitions: 1 })
       await scene.send('unread', ['u', 'v'])
       const { unsent } = scene.cluster.nodes.running[0]!.jobs.receiver
       const response = new AbortController()

@@ -29,7 +29,7 @@ describe('the list of all jobs', () => {
 
   async function newQueue(name: string, more: Partial<CreateQueueBody> = {}) {
     const { scene } = shared
-    await scene.known(scene.create({ name, partitions: 1, ...more }))
+    await scene.known(scene.createOnTopic({ name, partitions: 1, ...more }))
     const get = (route: string, query: object) =>
       scene.write('GET', `/queues/${name}/${route}?${new URLSearchParams(JSON.parse(JSON.stringify(query)))}`)
     const post = (route: string, body: object) => scene.write('POST', `/queues/${name}/${route}`, body)

@@ -319,12 +319,12 @@ describe('the keys of a direct queue', () => {
     const { scene } = shared
     const name = 'switched'
     await scene.createPlain(name)
-    await scene.known(scene.create({ name, order: 'key' }))
+    await scene.known(scene.createOnTopic({ name, order: 'key' }))
     const direct = true
     const steps = `${name} --order none && dmq queue create ${name} --direct --order key`
-    await assert.rejects(scene.create({ name, direct }), new RegExp(`has order by key.*${steps}`))
-    await scene.known(scene.create({ name, order: 'none' }))
-    await scene.known(scene.create({ name, direct, order: 'key' }))
+    await assert.rejects(scene.createOnTopic({ name, direct }), new RegExp(`has order by key.*${steps}`))
+    await scene.known(scene.createOnTopic({ name, order: 'none' }))
+    await scene.known(scene.createOnTopic({ name, direct, order: 'key' }))
     assert.partialDeepStrictEqual((await scene.describe(name)).settings, { direct, order: 'key' })
   })
 

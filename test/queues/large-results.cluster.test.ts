@@ -22,7 +22,7 @@ describe('large results', () => {
 
   async function newQueue(name: string, topicConfig = {}) {
     const { scene } = shared
-    await scene.known(scene.create({ name, partitions: 1, topicConfig }))
+    await scene.known(scene.createOnTopic({ name, partitions: 1, topicConfig }))
     const post = (route: string, body: object) =>
       scene.atStorage('POST', `/queues/${name}/tracked/${route}`, body)
     const change = async (one: object) => (await post('change', { changes: [one] })).results[0]

@@ -52,7 +52,7 @@ describe('queues at their limits', () => {
 
   test('a million jobs pass one that runs and 50,000 that wait, and none of them returns after a restart', async () => {
     const { scene } = shared
-    await scene.create({ name: 'busy', partitions: 1, lockMs: 12 * HOUR_MS })
+    await scene.createOnTopic({ name: 'busy', partitions: 1, lockMs: 12 * HOUR_MS })
     await fill('busy', 1_060_000, () => ({ key: null, value: Buffer.from('v') }))
     const running = await scene.take('busy', 1)
     for (let i = 0; i < 50; i++) {
@@ -74,7 +74,7 @@ describe('queues at their limits', () => {
 
   test('a key with 200,000 jobs fills its partition, and everything goes on once it moves', async () => {
     const { scene } = shared
-    await scene.create({ name: 'hot', partitions: 1, order: 'key' })
+    await scene.createOnTopic({ name: 'hot', partitions: 1, order: 'key' })
     await fill('hot', 200_000, () => ({ key: Buffer.from('whale'), value: Buffer.from('v') }))
     await scene.send('hot', [{ key: 'minnow', value: 'last' }])
     const head = await scene.take('hot', 1)
@@ -98,7 +98,7 @@ describe('queues at their limits', () => {
   test('a million jobs are due at once while their target is away: other topics are served, and then all arrive', async () => {
     const { scene } = shared
     const { nodes } = scene.cluster
-    for (const name of ['flood', 'calm']) await scene.create({ name, partitions: 1 })
+    for (const name of ['flood', 'calm']) await scene.createOnTopic({ name, partitions: 1 })
     const headers = [
       { name: 'dmq-deliver-at', value: Buffer.from(`${Math.floor(nodes.expiryClock.epoch()) + HOUR_MS}`) },
     ]

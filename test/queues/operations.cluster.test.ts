@@ -34,7 +34,7 @@ describe('operating queues over REST', () => {
   const deleteRecords = (topic: string) => scene.atStorage('DELETE', `/records/${topic}?before=latest`)
 
   test('jobs are counted and listed by state, before any fetch and after', async () => {
-    await scene.create({ name: 'states', order: 'key' })
+    await scene.createOnTopic({ name: 'states', order: 'key' })
     await scene.send(
       'states',
       ['a', 'a', 'b', 'c', 'd'].map((key, i) => ({ key, value: `${i}` })),
@@ -68,7 +68,7 @@ describe('operating queues over REST', () => {
   })
 
   test('jobs whose records are deleted count as deleted, before a fetch finds that out and after', async () => {
-    await scene.create({ name: 'lost' })
+    await scene.createOnTopic({ name: 'lost' })
     await scene.send('lost', ['a', 'b', 'c'])
     const [job] = await scene.take('lost', 1)
     await scene.acknowledge('lost', { release: [{ receipt: job!.receipt, delayMs: 0 }] })
@@ -81,7 +81,7 @@ describe('operating queues over REST', () => {
   })
 
   test('a paused queue takes jobs and acknowledgements, and hands out nothing until it is resumed', async () => {
-    await scene.create({ name: 'paused', partitions: 2 })
+    await scene.createOnTopic({ name: 'paused', partitions: 2 })
     await scene.send('paused', ['a'])
     const [job] = await scene.take('paused', 1)
     await scene.write('POST', '/queues/paused/pause')
@@ -95,7 +95,7 @@ describe('operating queues over REST', () => {
   })
 
   test('a purge while leaders hold state: the lag is 0 at once; backoffs, receipts and scheduled jobs are gone', async () => {
-    await scene.create({ name: 'purged', partitions: 2 })
+    await scene.createOnTopic({ name: 'purged', partitions: 2 })
     await scene.send(
       'purged',
       [0, 0, 1, 1].map(partition => ({ partition, value: 'old' })),
@@ -120,8 +120,8 @@ describe('operating queues over REST', () => {
   })
 
   test('a redriven job has all its attempts and gets a new letter; another queue on the topic sees nothing', async () => {
-    await scene.create({ name: 'twice', attempts: 2, backoff: 'off' })
-    await scene.create({ name: 'beside', topic: 'twice' })
+    await scene.createOnTopic({ name: 'twice', attempts: 2, backoff: 'off' })
+    await scene.createOnTopic({ name: 'beside', topic: 'twice' })
     await scene.send('twice', [{ key: 'k', value: 'v', headers: [{ name: 'trace', value: '7' }] }])
     await scene.acknowledge('beside', {
       accept: [(await scene.take('beside', 1, { topic: 'twice' }))[0]!.receipt],
@@ -148,7 +148,7 @@ describe('operating queues over REST', () => {
 
   test('a redrive ends although its jobs die again at once', async () => {
     await cluster.write('POST', '/topics', { topicName: 'dlq.loop', numPartitions: 2, replicationFactor: 1 })
-    await scene.create({ name: 'loop' })
+    await scene.createOnTopic({ name: 'loop' })
     await scene.send('loop', Array<string>(2_200).fill('x'))
     await scene.kill('loop', 2_200)
 
@@ -158,7 +158,7 @@ describe('operating queues over REST', () => {
   })
 
   test('two letters of one death are redriven once, even by two redrives', async () => {
-    await scene.create({ name: 'double' })
+    await scene.createOnTopic({ name: 'double' })
     await scene.send('double', ['a'])
     await scene.kill('double', 1)
     const [{ key, value, headers, timestamp }] = await scene.recordsOf('dlq.double')
@@ -173,7 +173,7 @@ describe('operating queues over REST', () => {
   })
 
   test('a retry that is repeated drops the dead letter that the first one has left, and the job runs once', async () => {
-    await scene.create({ name: 'halfway' })
+    await scene.createOnTopic({ name: 'halfway' })
     await scene.send('halfway', ['a'])
     await scene.kill('halfway', 1)
     const [{ key, value, headers, timestamp }] = await scene.recordsOf('dlq.halfway')
@@ -197,7 +197,7 @@ describe('operating queues over REST', () => {
   })
 
   test('a job that is removed after half a retry leaves no dead letter', async () => {
-    await scene.create({ name: 'abandoned' })
+    await scene.createOnTopic({ name: 'abandoned' })
     await scene.send('abandoned', ['a'])
     await scene.kill('abandoned', 1)
     const [{ key, value, headers, timestamp }] = await scene.recordsOf('dlq.abandoned')
@@ -213,7 +213,7 @@ describe('operating queues over REST', () => {
   test('a redrive leaves the letters of another queue to that one, and passes records that are no letters', async () => {
     const config = { 'errors.deadletterqueue.topic.name': 'dlq.shared' }
     for (const name of ['one', 'other']) {
-      await scene.create({ name, config })
+      await scene.createOnTopic({ name, config })
       await scene.send(name, [name])
       await scene.kill(name, 1)
     }
@@ -225,7 +225,7 @@ describe('operating queues over REST', () => {
   })
 
   test('a letter whose record is deleted stays dead, until append sends it as a new job', async () => {
-    await scene.create({ name: 'gone' })
+    await scene.createOnTopic({ name: 'gone' })
     const record = { key: 'k', value: { base64: '/wA=' }, headers: [{ name: 'trace', value: '7' }] }
     await scene.send('gone', [record])
     await scene.kill('gone', 1)
@@ -239,18 +239,18 @@ describe('operating queues over REST', () => {
   })
 
   test('a letter of a topic that was created again does not reopen the new record at its offset', async () => {
-    await scene.create({ name: 'reborn' })
+    await scene.createOnTopic({ name: 'reborn' })
     await scene.send('reborn', ['old'])
     await scene.kill('reborn', 1)
     await cluster.write('DELETE', '/topics/reborn')
-    await scene.create({ name: 'reborn' })
+    await scene.createOnTopic({ name: 'reborn' })
     await scene.send('reborn', ['new'])
     await scene.acknowledge('reborn', { accept: [(await scene.take('reborn', 1))[0]!.receipt] })
     assert.deepEqual(await redrive('reborn'), { ...NOTHING_REDRIVEN, deleted: 1 })
   })
 
   test('a redrive takes over the letters that a killed one has left locked', async () => {
-    await scene.create({ name: 'killed' })
+    await scene.createOnTopic({ name: 'killed' })
     await redrive('killed')
     await scene.send('killed', ['a', 'b'])
     await scene.kill('killed', 2)
@@ -260,7 +260,7 @@ describe('operating queues over REST', () => {
   })
 
   test('a purge of the dead jobs leaves the others', async () => {
-    await scene.create({ name: 'buried' })
+    await scene.createOnTopic({ name: 'buried' })
     await scene.send('buried', ['a', 'b'])
     await scene.kill('buried', 1)
     await scene.write('POST', '/queues/buried/purge', { dead: true })
@@ -269,8 +269,8 @@ describe('operating queues over REST', () => {
   })
 
   test('delete takes the topics of a queue, unless another queue uses them; a new queue with its name is empty', async () => {
-    await scene.create({ name: 'ended', attempts: 9 })
-    await scene.create({ name: 'guest', topic: 'ended', direct: false })
+    await scene.createOnTopic({ name: 'ended', attempts: 9 })
+    await scene.createOnTopic({ name: 'guest', topic: 'ended', direct: false })
     assert.deepEqual(await scene.write('DELETE', '/queues/ended?validateOnly=true'), {
       deletedTopics: ['dlq.ended'],
       keptTopics: ['ended.scheduled', 'ended'],
@@ -283,7 +283,7 @@ describe('operating queues over REST', () => {
     const { deletedTopics } = await scene.write('DELETE', '/queues/ended')
     assert.deepEqual(deletedTopics, ['ended.scheduled', 'ended', 'dlq.ended'])
     await until('no queue', async () => (await cluster.read('/queues/ended')).status === 404 || undefined)
-    await scene.create({ name: 'ended' })
+    await scene.createOnTopic({ name: 'ended' })
     const { lag, dead, settings } = await scene.describe('ended')
     assert.deepEqual([lag, dead, settings!.attempts], [0, 0, 5])
   })

@@ -18,7 +18,7 @@ async function withDyingJob(
   name: string,
   partitions = 1,
 ): Promise<() => void> {
-  await scene.known(scene.create({ name, partitions }))
+  await scene.known(scene.createOnTopic({ name, partitions }))
   const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
   const send = t.mock.method(letters, 'send', async () => 'it is away')
   await scene.send(name, ['a'])
@@ -124,7 +124,7 @@ describe('a purge of dead jobs', () => {
 
   test('waits for a dead letter that is being written, and takes it too', async t => {
     const { scene } = shared
-    await scene.known(scene.create({ name: 'in-flight', partitions: 1 }))
+    await scene.known(scene.createOnTopic({ name: 'in-flight', partitions: 1 }))
     const { delivery } = scene.cluster.nodes.running[0]!.jobs
     const [made, allowed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     t.after(() => allowed.resolve())
@@ -162,7 +162,7 @@ describe('a purge of dead jobs', () => {
 
   test('needs no leader for a partition in which no job waits for its dead letter', async t => {
     const { scene } = shared
-    await scene.known(scene.create({ name: 'leaderless', partitions: 1, attempts: 1 }))
+    await scene.known(scene.createOnTopic({ name: 'leaderless', partitions: 1, attempts: 1 }))
     await scene.send('leaderless', ['dead'])
     await scene.kill('leaderless', 1)
     await scene.send('leaderless', ['its last lock ends'])

@@ -14,7 +14,7 @@ test('a record that was locked just before a purge gets no status after it', asy
     ['all', {}, []],
     ['one-key', { key: 'a' }, ['b']],
   ] as const) {
-    await scene.create({ name, track: true, partitions: 1 })
+    await scene.createOnTopic({ name, track: true, partitions: 1 })
     await scene.send(name, ['first'])
     await scene.acknowledge(name, { accept: [(await scene.take(name, 1))[0]!.receipt] })
     await scene.send(

@@ -35,8 +35,12 @@ export class QueueScene {
     return served(() => this.#cluster.write(method, path, body))
   }
 
-  /** Most of these tests are about share groups, so a new queue with only a name has its jobs in its topic. */
-  async create(body: CreateQueueBody): Promise<CreatedQueue> {
+  create(body: CreateQueueBody): Promise<CreatedQueue> {
+    return this.write('POST', '/queues', { lockMs: HOUR_MS, ...body })
+  }
+
+  /** For the tests that still count on it: a new queue with only a name has its jobs in its topic. */
+  async createOnTopic(body: CreateQueueBody): Promise<CreatedQueue> {
     const { status } = await this.#cluster.write('GET', `/queues/${body.name}`)
     const isPlain = status === 404 && [body.topic, body.where, body.keyBy].every(one => one === undefined)
     return this.write('POST', '/queues', { lockMs: HOUR_MS, ...(isPlain && { direct: false }), ...body })
@@ -47,7 +51,7 @@ export class QueueScene {
     name: string,
     { partitions = 1, replicationFactor }: Partial<CreateQueueBody> = {},
   ): Promise<void> {
-    await this.create({ name, partitions, ...(replicationFactor && { replicationFactor }) })
+    await this.createOnTopic({ name, partitions, ...(replicationFactor && { replicationFactor }) })
   }
 
   async send(topic: string, records: readonly (string | object)[]): Promise<void> {

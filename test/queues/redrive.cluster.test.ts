@@ -14,7 +14,7 @@ test('a redrive goes on when the coordinator of its queue is killed, and every d
     write: (...call) => cluster.write(...call),
     caughtUp: async () => {},
   })
-  await scene.create({ name: 'mails', partitions: 3 })
+  await scene.createOnTopic({ name: 'mails', partitions: 3 })
   await scene.send(
     'mails',
     Array.from({ length: JOBS }, (_, i) => ({ key: `${i}`, value: `${i}` })),

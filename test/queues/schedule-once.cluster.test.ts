@@ -23,7 +23,7 @@ describe('a schedule delivers each job once', () => {
   /** A job of each kind waits. `makeDue` brings all of them into one round. */
   async function prepare(name: string) {
     const { scene } = shared
-    await scene.create({ name })
+    await scene.createOnTopic({ name })
     const at = `/schedules/${name}.scheduled`
     const { nextRuns } = await scene.atStorage('PUT', `${at}/repeats`, {
       name: 'r',

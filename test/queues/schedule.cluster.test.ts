@@ -195,7 +195,7 @@ describe('scheduled records', () => {
 
   test('taken ids and repeating jobs share that memory; beyond it new ones are refused, and none is forgotten', async t => {
     const { scene } = shared
-    await scene.create({ name: 'tight' })
+    await scene.createOnTopic({ name: 'tight' })
     const at = '/schedules/tight.scheduled'
     const define = (name: string, value: string) =>
       ask('PUT', `${scene.cluster.storage[0]!.url}/api/v1/storage${at}/repeats`, {

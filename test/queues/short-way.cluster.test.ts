@@ -39,7 +39,7 @@ describe('a job for a worker that waits', () => {
   }
 
   test('is stored and locked in one sync', async () => {
-    await shared.scene.create({ name: 'idle', partitions: 1 })
+    await shared.scene.createOnTopic({ name: 'idle', partitions: 1 })
     assert.equal(await syncsIn(shared.scene, 'idle'), 1)
   })
 
@@ -60,7 +60,7 @@ describe('a job for a worker that waits', () => {
   })
 
   test('takes two where keys matter', async () => {
-    await shared.scene.create({ name: 'ordered', partitions: 1, order: 'key' })
+    await shared.scene.createOnTopic({ name: 'ordered', partitions: 1, order: 'key' })
     assert.equal(await syncsIn(shared.scene, 'ordered'), 2)
   })
 })
@@ -70,7 +70,7 @@ describe('the parts of a queue on three brokers', () => {
 
   test("a queue and its schedule are led by its coordinator's node, until leaders would become uneven", async () => {
     const { scene } = shared
-    await scene.create({ name: 'first', partitions: 1 })
+    await scene.createOnTopic({ name: 'first', partitions: 1 })
     const coordinator = await scene.coordinatorOf('first')
     assert.deepEqual(
       [await scene.leaderOf('first'), await scene.leaderOf('first.scheduled')],
@@ -79,7 +79,7 @@ describe('the parts of a queue on three brokers', () => {
 
     for (let i = 0, made = 0; made < 8; i++)
       if ((await scene.coordinatorOf(`crowd-${i}`)) === coordinator) {
-        await scene.create({ name: `crowd-${i}`, partitions: 1 })
+        await scene.createOnTopic({ name: `crowd-${i}`, partitions: 1 })
         made += 1
       }
     const { image } = scene.cluster.nodes
@@ -93,7 +93,7 @@ describe('the parts of a queue on three brokers', () => {
 
   test('the library goes to the leader, and on to the next one', async t => {
     const { scene } = shared
-    await scene.create({ name: 'near', partitions: 1 })
+    await scene.createOnTopic({ name: 'near', partitions: 1 })
     const urlOf = (id: number) => scene.cluster.storage.find(({ entry }) => entry.id === id)!.url
     const leader = await scene.leaderOf('near')
     const others = [1, 2, 3].filter(id => id !== leader)

@@ -13,7 +13,7 @@ describe('conflicts of tracked jobs', () => {
 
   async function newQueue(name: string) {
     const { scene } = shared
-    await scene.known(scene.create({ name, partitions: 1 }))
+    await scene.known(scene.createOnTopic({ name, partitions: 1 }))
     const post = (route: string, body: object) =>
       scene.atStorage('POST', `/queues/${name}/tracked/${route}`, body)
     return {

@@ -53,7 +53,7 @@ test('a partition without a leader: a worker goes on with the others, and its ou
 test('late acceptances: finish a job that another worker holds, and are lost for a dead one and after its redrive', async () => {
   await using cluster = await InnerCluster.start(1)
   const scene = new QueueScene(cluster)
-  await scene.create({ name: 'late', attempts: 2, backoff: 'off' })
+  await scene.createOnTopic({ name: 'late', attempts: 2, backoff: 'off' })
   await scene.send('late', ['finished'])
   const [first] = await scene.take('late', 1, { worker: 'slow', lockMs: 1_000 })
   await scene.take('late', 1, { worker: 'next' })
@@ -73,7 +73,7 @@ test('late acceptances: finish a job that another worker holds, and are lost for
 test('late originals: undo neither a later move nor a later resume', async () => {
   await using cluster = await InnerCluster.start(1)
   const scene = new QueueScene(cluster)
-  await scene.create({ name: 'moved' })
+  await scene.createOnTopic({ name: 'moved' })
   await scene.schedule('moved', 'id', HOUR_MS)
   const url = cluster.storage[0]!.url
   await using connection = connect({ urls: url })
@@ -109,7 +109,7 @@ test('the configs of all brokers are the defaults of share groups', async () => 
   const scene = new QueueScene(cluster)
   await scene.write('PATCH', '/configs', { config: { 'group.share.record.lock.duration.ms': 600_000 } })
   await scene.write('POST', '/queues', { name: 'usual' })
-  await scene.create({ name: 'own' })
+  await scene.createOnTopic({ name: 'own' })
   for (const [name, lockMs] of [
     ['usual', 600_000],
     ['own', HOUR_MS],

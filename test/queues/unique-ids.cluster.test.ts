@@ -25,7 +25,7 @@ describe('the ids of unique jobs', () => {
 
   test('a finished job gives its room back before any kind of job is refused, and an unfinished one keeps it', async t => {
     const { scene } = shared
-    await scene.create({ name: 'busy' })
+    await scene.createOnTopic({ name: 'busy' })
     scene.leaveRoom(t, 'busy.scheduled', 4)
     const jobs = await start('busy', 'a', 'b', 'c', 'd')
     assert.deepEqual(await send('busy', 'e'), ['SCHEDULE_FULL'])
@@ -47,7 +47,7 @@ describe('the ids of unique jobs', () => {
 
   test('a full schedule leaves room to another, and loads although it has more ids than its node takes', async t => {
     const { scene } = shared
-    for (const name of ['greedy', 'modest']) await scene.create({ name })
+    for (const name of ['greedy', 'modest']) await scene.createOnTopic({ name })
     scene.leaveRoom(t, 'greedy.scheduled', 100)
     const ids = (count: number) => Array.from({ length: count }, (_, i) => `${i}`)
     const stored = async (name: string) =>
@@ -64,7 +64,7 @@ describe('the ids of unique jobs', () => {
 
   test('while room is short, finished jobs give theirs back within a minute, without a send', async t => {
     const { scene } = shared
-    await scene.create({ name: 'short' })
+    await scene.createOnTopic({ name: 'short' })
     const jobs = await start('short', 'a', 'b')
     await scene.accept('short', [jobs[0]!])
     await scene.advance(60_000)
@@ -93,7 +93,7 @@ describe('the ids of unique jobs', () => {
 
   test('a dead job that is retried takes its id again, or is refused while a newer job has it', async () => {
     const { scene } = shared
-    await scene.create({ name: 'retried' })
+    await scene.createOnTopic({ name: 'retried' })
     const [dead] = await kill('retried', 'a')
     const newer = await start('retried', 'a')
     assert.equal(await retry('retried', dead!), 'JOB_ID_TAKEN')
@@ -106,7 +106,7 @@ describe('the ids of unique jobs', () => {
 
   test('a redrive brings back one job for each id, also as a new record, and counts the others', async () => {
     const { scene } = shared
-    await scene.create({ name: 'redriven' })
+    await scene.createOnTopic({ name: 'redriven' })
     await kill('redriven', 'gone')
     await scene.cluster.nodes.leaderOf('redriven', 0)!.deleteBefore(1)
     await kill('redriven', 'a', 'b')
@@ -123,8 +123,8 @@ describe('the ids of unique jobs', () => {
 
   test('a dead job of another queue on the topic takes no id of this one', async () => {
     const { scene } = shared
-    await scene.create({ name: 'first' })
-    await scene.create({ name: 'second', topic: 'first' })
+    await scene.createOnTopic({ name: 'first' })
+    await scene.createOnTopic({ name: 'second', topic: 'first' })
     await scene.accept('first', await start('first', 'a'))
     const work = (action: string, body: object) => scene.atStorage('POST', `/queues/second/${action}`, body)
     const [{ receipt, partition, offset }] = (
