@@ -7,6 +7,7 @@ import type {
   GroupView,
   ResetAnswer,
   ResetBody,
+  SharePartition,
 } from '../../../shared/protocol/rest/group-schemas.ts'
 import { isNearRetention } from '../../../shared/protocol/rest/near-retention.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -27,11 +28,11 @@ type ResetOptions = {
 export function group(program: Command): void {
   const group = program
     .command('group')
-    .description('consumer groups: members, offsets and lag. For share groups, see dmq queue')
+    .description('consumer groups and share groups: members, offsets and lag')
 
   clusterOptions(group.command('list'))
     .alias('ls')
-    .description('list consumer groups')
+    .description('list consumer groups and share groups')
     .addHelpText('after', '\nExample:\n  dmq group list')
     .action(async (_options: object, command: Command) => {
       await inSession(command, async ({ client, print, note }) => {
@@ -128,13 +129,14 @@ function shiftOf(text: string): number {
 
 function listText({ groups }: GroupList): string {
   if (groups.length === 0) return 'there are no consumer groups'
-  const rows = groups.map(({ groupId, state, members, coordinator }) => [
+  const rows = groups.map(({ groupId, state, members, coordinator, protocolType }) => [
     groupId,
     state,
     members,
     coordinator,
+    protocolType || 'consumer',
   ])
-  return table(['GROUP', 'STATE', 'MEMBERS', 'COORDINATOR'], rows)
+  return table(['GROUP', 'STATE', 'MEMBERS', 'COORDINATOR', 'TYPE'], rows)
 }
 
 /** A topic that the user may not describe, or that is deleted, has none. */
@@ -147,7 +149,16 @@ async function partitionsWithoutCommit(client: Session['client'], { offsets }: G
   return count
 }
 
-function groupText({ groupId, state, protocol, members, offsets, coordinator, lag }: GroupView): string {
+function groupText({
+  groupId,
+  state,
+  protocol,
+  members,
+  offsets,
+  coordinator,
+  lag,
+  share,
+}: GroupView): string {
   const owners = new Map<string, string>(
     members.flatMap(({ memberId, assignment }) =>
       assignment.flatMap(({ topic, partitions }) =>
@@ -165,6 +176,7 @@ function groupText({ groupId, state, protocol, members, offsets, coordinator, la
     ['coordinator', coordinator],
   ])
 
+  if (share !== undefined) return `${head}\n\n${shareText(share.partitions)}`
   const rows = offsets.map(({ topic, partition, offset, end, lag, lagMs }) => {
     const name = `${topic}-${partition}`
     return [
@@ -179,6 +191,21 @@ function groupText({ groupId, state, protocol, members, offsets, coordinator, la
 
   if (rows.length === 0) return `${head}\n\nit has committed nothing`
   return `${head}\n\n${table(['PARTITION', 'COMMITTED', 'END', 'LAG', 'BEHIND', 'MEMBER'], rows)}`
+}
+
+function shareText(partitions: readonly SharePartition[]): string {
+  if (partitions.length === 0) return 'this share group has read nothing'
+  const rows = partitions.map(one => [
+    `${one.topic}-${one.partition}`,
+    one.start,
+    one.end,
+    one.lag,
+    one.available,
+    one.running,
+    one.waiting,
+    one.blocked,
+  ])
+  return table(['PARTITION', 'START', 'END', 'LAG', 'AVAILABLE', 'ACQUIRED', 'IN BACKOFF', 'BLOCKED'], rows)
 }
 
 function retentionText({ losses = [], offsets }: GroupView): string {

@@ -74,7 +74,10 @@ export class GroupLags {
       countAt: committed => this.#counts.get(keyOf(committed)),
     })
     const losses = this.losses.of(name, offsets, place => this.#startOf(nameOf(place), ends))
-    const lags = offsets.map(one => ({ topic: one.topic, ...this.#lagAt(one, ends.get(nameOf(one)), now) }))
+    const lags = offsets.map(one => {
+      const { lag, ...ages } = this.#lagAt(one, ends.get(nameOf(one)), now)
+      return { topic: one.topic, lag: lag && Math.max(0, lag - (one.done ?? 0)), ...ages }
+    })
 
     const lagsIn = Map.groupBy(lags, ({ topic }) => topic)
     const lossesIn = Map.groupBy(losses, ({ topic }) => topic)

@@ -61,12 +61,13 @@ export async function groupWithLag(
     group.offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
   )
 
+  const shareLags = new Map(group.share?.partitions.map(one => [nameOf(one), one.lag]))
   const offsets = group.offsets.toSorted(byPartition).map(each => {
     const at = found.get(nameOf(each))
     if (at === undefined) return { ...each, end: null, ...UNKNOWN_LAG }
     const waits = at.waitsForTransaction ? { waitsForTransaction: true } : {}
     const lag = {
-      lag: at.lag!,
+      lag: shareLags.get(nameOf(each)) ?? at.lag!,
       lagMs: at.ageMs,
       retentionUsed: retentionUsedBy(at.ageMs, at),
     }

@@ -8,6 +8,8 @@ import { drainProgress } from '../../controller/moves/drain-progress.ts'
 import { explainBroker } from '../../insight/explain/explain-broker.ts'
 import { explainGroup } from '../../insight/explain/explain-group.ts'
 import { explainPartition } from '../../insight/explain/explain-partition.ts'
+import { explainShareGroup } from '../../insight/explain/explain-share-group.ts'
+import type { Finding } from '../../insight/explain/finding.ts'
 import { removalEntry } from '../../insight/explain/past.ts'
 import { recoveryVerdicts } from '../../insight/explain/restore-findings.ts'
 import { lostTransaction } from '../../insight/explain/storage-findings.ts'
@@ -85,12 +87,14 @@ export const handleExplainGroup = lookoutEndpoint(
         (sum, [topic, { length }]) => sum + Math.max(0, (image.topic(topic)?.rows.length ?? 0) - length),
         0,
       )
-    const findings = explainGroup({ ...group, uncommitted }, (topic, id) =>
-      // Offsets that were committed for a topic stay for a while when it is deleted.
+    // Offsets that were committed for a topic stay for a while when it is deleted.
+    const whyNoLeader = (topic: string, id: number): Finding[] =>
       image.topic(topic) === undefined
         ? []
-        : explainPartition(image, history, knownPartition(context, { topic, id })),
-    )
+        : explainPartition(image, history, knownPartition(context, { topic, id }))
+    const findings = group.share
+      ? explainShareGroup(group, image, whyNoLeader)
+      : explainGroup({ ...group, uncommitted }, whyNoLeader)
     return { version: image.version, findings: [...lost, ...findings] }
   },
 )

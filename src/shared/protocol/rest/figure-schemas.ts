@@ -50,7 +50,16 @@ export const CoordinatedGroups = Type.Object({
       members: Count,
       topics: Type.Array(Type.String(), { description: 'assigned, or with offsets' }),
       committedAt: Nullable(Time),
-      offsets: Type.Array(Type.Object({ topic: Type.String(), partition: Id, offset: Count })),
+      offsets: Type.Array(
+        Type.Object({
+          topic: Type.String(),
+          partition: Id,
+          offset: Count,
+          done: Type.Optional(
+            Type.Integer({ description: 'of a share group: the later records that it has finished' }),
+          ),
+        }),
+      ),
     }),
   ),
   hasQueues: Type.Optional(

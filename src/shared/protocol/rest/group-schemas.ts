@@ -12,7 +12,7 @@ export const GroupParams = Type.Object({ groupId: Type.String({ minLength: 1, ma
 export const GroupRow = Type.Object({
   groupId: Type.String(),
   state: Type.String(),
-  protocolType: Type.String(),
+  protocolType: Type.String({ description: 'share for a share group' }),
   members: Type.Integer(),
   coordinator: Type.Integer({ description: 'the broker that coordinates the group' }),
 })
@@ -35,6 +35,28 @@ const Member = Type.Object({
   assignment: Type.Array(Type.Object({ topic: Type.String(), partitions: Type.Array(Type.Integer()) })),
 })
 
+const count = (description: string) => Type.Integer({ description })
+
+export const SharePartition = Type.Object({
+  topic: Type.String(),
+  partition: Type.Integer(),
+  available: count('records that a consumer can get now'),
+  running: count('records that a consumer has acquired'),
+  waiting: count('records in a backoff'),
+  blocked: count('records that wait for their key'),
+  dying: count('records whose dead letters are not written yet'),
+  lag: count('all of these'),
+  deleted: count('records that were deleted before the group had finished them, since its last reset'),
+  oldestAvailableMs: count('the age of the oldest available record; 0: there is none'),
+  start: Nullable(count('the first offset that is not finished')),
+  end: Nullable(count('null: no leader answers, and the records that nobody has fetched are not counted')),
+  unfinished: count('records that the group has met and not finished; they take memory'),
+  unfinishedMax: count('with this number of them, the partition hands out no new record'),
+  waitsForTransaction: Type.Boolean({ description: 'an open transaction holds records back' }),
+  letterFault: Nullable(Type.String({ description: 'why dead letters are not written' })),
+})
+export type SharePartition = Static<typeof SharePartition>
+
 /** A group, as its coordinator knows it. */
 export const GroupAnswer = Type.Object({
   groupId: Type.String(),
@@ -52,6 +74,12 @@ export const GroupAnswer = Type.Object({
       metadata: Type.String(),
       committedAt: Type.Integer(),
     }),
+  ),
+  share: Type.Optional(
+    Type.Object(
+      { partitions: Type.Array(SharePartition) },
+      { description: 'of a share group, which commits no offsets' },
+    ),
   ),
 })
 export type GroupAnswer = Static<typeof GroupAnswer>

@@ -29,6 +29,7 @@ export function visibleGroup(access: Access, group: GroupAnswer): GroupAnswer {
       assignment: visibleTopics(access, member.assignment),
     })),
     offsets: visibleTopics(access, group.offsets),
+    ...(group.share && { share: { partitions: visibleTopics(access, group.share.partitions) } }),
   }
 }
 

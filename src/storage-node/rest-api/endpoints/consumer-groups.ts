@@ -1,5 +1,8 @@
 import { DmqError, type ErrorCode } from '../../../shared/base/errors.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { Answer } from '../../../shared/http/answer.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { GroupAnswer, GroupRow } from '../../../shared/protocol/rest/group-schemas.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -7,7 +10,9 @@ import { visibleGroup } from '../../../shared/rest/rights/visible.ts'
 import type { CoordinatorError, GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { GroupShard } from '../../coordinators/groups/group-shard.ts'
 import type { KeptGroup } from '../../coordinators/groups/kept-group.ts'
+import type { CreationError, ShareReset } from '../../coordinators/groups/share/share-groups.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
+import { describeShareGroup, SHARE_PROTOCOL, shareGroupsIn } from '../share-groups.ts'
 
 export const handleListCoordinatedGroups = storageEndpoint(routes.listCoordinatedGroups, async context => {
   const coordinated = context.coordinators.groups
@@ -20,15 +25,27 @@ export const handleListCoordinatedGroups = storageEndpoint(routes.listCoordinate
       return { groupId: kept.id, state, protocolType, members: members.length, coordinator }
     }),
   )
-  return { groups }
+  const shareGroups = shards
+    .flatMap(shard => shareGroupsIn(context, shard))
+    .map(({ id, state, members }) => ({
+      groupId: id,
+      state,
+      protocolType: SHARE_PROTOCOL,
+      members: members.size,
+      coordinator,
+    }))
+  return { groups: [...groups, ...shareGroups] }
 })
 
 export const handleDescribeCoordinatedGroup = storageEndpoint(
   routes.describeCoordinatedGroup,
   async (context, { params, query, caller }) => {
     const groupId = nameIn(params.groupId, query)
-    const { kept } = await found(context, groupId)
-    const group = described(kept, context.coordinators.groups, context.node.brokerId)
+    const shard = await shardOf(context, groupId)
+    const shareGroup = shard.shares.group(groupId)
+    const group = shareGroup
+      ? await describeShareGroup(context, shareGroup)
+      : described(groupIn(shard, groupId), context.coordinators.groups, context.node.brokerId)
     return visibleGroup(context.security.accessOf(caller), group)
   },
 )
@@ -40,9 +57,17 @@ export const handleCommitForGroup = storageEndpoint(
     const { groups } = context.coordinators
     if (groups.partitionOf(groupId) === undefined) await groups.createTopic()
     const shard = await shardOf(context, groupId)
-    const kept = shard.group(groupId)
-    if (kept !== undefined) refuseMembers(kept)
+    refuseMembers(shard, groupId)
     const { image } = context.node
+    if (shard.shares.group(groupId) !== undefined) {
+      check(
+        await shard.shares.reset(
+          groupId,
+          body.offsets.map(one => shareResetOf(image, one)),
+        ),
+      )
+      return new Answer(204)
+    }
     const time = context.clock.epoch()
     const offsets = body.offsets.map(each => {
       const topicId = image.topic(each.topic)?.id ?? null
@@ -63,38 +88,52 @@ export const handleDeleteCoordinatedGroup = storageEndpoint(
   routes.deleteCoordinatedGroup,
   async (context, { params, query }) => {
     const groupId = nameIn(params.groupId, query)
-    const { shard, kept } = await found(context, groupId)
-    refuseMembers(kept)
-    check(await shard.delete(groupId))
+    const shard = await shardOf(context, groupId)
+    refuseMembers(shard, groupId)
+    check(
+      await (shard.shares.group(groupId)
+        ? shard.shares.delete(groupId)
+        : shard.delete(groupIn(shard, groupId).id)),
+    )
     return new Answer(204)
   },
 )
 
-async function found(
-  context: StorageContext,
-  groupId: string,
-): Promise<{ readonly shard: GroupShard; readonly kept: KeptGroup }> {
-  const shard = await shardOf(context, groupId)
+function groupIn(shard: GroupShard, groupId: string): KeptGroup {
   const kept = shard.group(groupId)
   if (kept === undefined) throw new DmqError('UNKNOWN_GROUP', `there is no consumer group ${groupId}`)
-  return { shard, kept }
+  return kept
+}
+
+function shareResetOf(
+  image: Image,
+  { topic: name, partition, offset }: TopicPartition & { readonly offset: number },
+): ShareReset {
+  const topic = image.topic(name)
+  const row = topic?.rows[partition]
+  if (topic === undefined || row === undefined)
+    throw unavailable(`the coordinator does not know ${name}-${partition} yet`)
+  return { topicId: topic.id, partition, next: offset, leaderEpoch: image.partition(row).leaderEpoch }
 }
 
 /** Throws if the id is that of a queue. */
 async function shardOf(context: StorageContext, groupId: string): Promise<GroupShard> {
   const shard = await context.coordinators.groups.shardOf(groupId)
   if (typeof shard === 'string') throw unavailable(`this node cannot tell of group ${groupId}: ${shard}`)
-  if (shard.group(groupId) !== undefined || shard.shares.group(groupId) === undefined) return shard
+  if (shard.group(groupId) !== undefined || !hasSubscription(context.node.image, groupId)) return shard
   throw new DmqError(
     'UNKNOWN_GROUP',
-    `${groupId} is a queue (a share group), and no consumer group. dmq queue describes, purges and deletes it`,
+    `${groupId} is a queue, and no consumer group. dmq queue describes, purges and deletes it`,
     { isQueue: true },
   )
 }
 
-function refuseMembers({ id, group }: KeptGroup): void {
-  if (group.state === 'Empty') return
-  const members = [...group.members].map(({ id }) => id)
+function refuseMembers(shard: GroupShard, id: string): void {
+  const members = [
+    ...Array.from(shard.group(id)?.group.members ?? [], (member: { readonly id: string }) => member.id),
+    ...(shard.shares.group(id)?.members.keys() ?? []),
+  ]
+  if (members.length === 0 && (shard.group(id)?.group.state ?? 'Empty') === 'Empty') return
   throw new DmqError(
     'GROUP_NOT_EMPTY',
     `group ${id} has members, which would go on as before: stop them first`,
@@ -102,7 +141,7 @@ function refuseMembers({ id, group }: KeptGroup): void {
   )
 }
 
-function check(error: CoordinatorError | null): void {
+function check(error: CoordinatorError | CreationError | null): void {
   if (error !== null) throw unavailable(`it could not be kept: ${error}`)
 }
 

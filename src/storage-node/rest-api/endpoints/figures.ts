@@ -4,6 +4,7 @@ import type { CoordinatedGroups, LedTopics } from '../../../shared/protocol/rest
 import type { VersionTimes } from '../../../shared/protocol/rest/overview-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { ledHere, storageEndpoint } from '../context.ts'
+import { figuresOfShareGroup, shareGroupsIn } from '../share-groups.ts'
 
 /** A page ends after the topic, or the partition of the groups' topic, that passes this: it takes a few milliseconds. */
 const PAGE = { topics: 2_000, partitions: 10_000, offsets: 10_000 }
@@ -62,6 +63,10 @@ export const handleCoordinatedGroups = storageEndpoint(
           offsets: offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
         })
         size += 1 + offsets.length
+      }
+      for (const group of shareGroupsIn(context, shards[next]!)) {
+        groups.push(figuresOfShareGroup(context, group))
+        size += 1 + group.shares.size
       }
       if (size >= PAGE.offsets) return { groups, next }
     }

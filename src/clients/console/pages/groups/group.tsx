@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
-import type { GroupView } from '../../../../shared/protocol/rest/group-schemas.ts'
+import type { GroupView, SharePartition } from '../../../../shared/protocol/rest/group-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
@@ -46,7 +46,7 @@ export function GroupPage({ group }: { readonly group: string }): VNode {
       </Title>
       {error?.details?.isQueue === true ? (
         <p class="notice">
-          This is a share group. <a href={href(['queues', group])}>Open it as a queue</a>
+          This is a queue. <a href={href(['queues', group])}>Open its page</a>
         </p>
       ) : (
         <Problem error={error} />
@@ -56,8 +56,27 @@ export function GroupPage({ group }: { readonly group: string }): VNode {
   )
 }
 
+function SharePartitions({ partitions }: { readonly partitions: readonly SharePartition[] }): VNode {
+  return (
+    <Table
+      label="Partitions"
+      rows={partitions}
+      keyOf={({ topic, partition }) => `${topic}-${partition}`}
+      columns={[
+        { title: 'Partition', is: 'long', cell: ({ topic, partition }) => `${topic}-${partition}` },
+        { title: 'Start', is: 'number wide', cell: one => count(one.start) },
+        { title: 'End', is: 'number wide', cell: one => count(one.end) },
+        { title: 'Lag', is: 'number', cell: one => count(one.lag) },
+        { title: 'Acquired', is: 'number', cell: one => count(one.running) },
+        { title: 'In backoff', is: 'number wide', cell: one => count(one.waiting) },
+        { title: 'Blocked', is: 'number wide', cell: one => count(one.blocked) },
+      ]}
+    />
+  )
+}
+
 function Group({ group }: { readonly group: GroupView }): VNode {
-  const { groupId, members, offsets, coordinator, lag, lagMs = null, lostOffsets } = group
+  const { groupId, members, offsets, coordinator, lag, lagMs = null, lostOffsets, share } = group
   const skip = useSkip()
   const committed = new Set(offsets.map(({ topic, partition }) => `${topic}-${partition}`))
   const uncommitted = members
@@ -86,8 +105,10 @@ function Group({ group }: { readonly group: GroupView }): VNode {
         {groupId !== '' && <Charts of={{ group: groupId }} titles={{ lag: 'Lag', lagMs: 'Behind' }} />}
       </div>
       <Explanation request={requestOf(routes.explainGroup, ofGroup(groupId))} />
-      <h2>Offsets</h2>
-      {offsets.length === 0 ? (
+      <h2>{share ? 'Partitions' : 'Offsets'}</h2>
+      {share ? (
+        <SharePartitions partitions={share.partitions.slice(skip, skip + PAGE_ROWS)} />
+      ) : offsets.length === 0 ? (
         <p class="notice">
           It has committed nothing, so its lag is not known. Its consumers may wait for new records only, be
           stuck on their first, or never commit.
@@ -121,7 +142,7 @@ function Group({ group }: { readonly group: GroupView }): VNode {
           ]}
         />
       )}
-      <Pager total={offsets.length} />
+      <Pager total={(share?.partitions ?? offsets).length} />
       {offsets.length > 0 && uncommitted.length > 0 && (
         <p class="faint">
           Nothing is committed for {printable(uncommitted.slice(0, 20).join(', '))}
