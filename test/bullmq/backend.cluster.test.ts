@@ -16,7 +16,6 @@ import fc from '../harness/fast-check.ts'
 import { ask } from '../harness/http.ts'
 import { storedStatus } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'
-import { holdsOn, KIND, NEW_QUEUES, testOnce } from '../queue-client/kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 
@@ -45,7 +44,6 @@ function as(user: string, options = {}): Application {
     user,
     password: 'secret',
     timeoutMs: PATIENTLY.withinMs,
-    newQueues: NEW_QUEUES,
     ...options,
   })
   apps.push(new Application(bullmq, backend))
@@ -69,7 +67,7 @@ afterEach(async () => {
 })
 after(() => scene?.[Symbol.asyncDispose]())
 
-testOnce('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong options at once', async t => {
+test('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong options at once', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-bullmq-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const sources = await bundleBullMq(folder)
@@ -89,7 +87,7 @@ testOnce('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong optio
   assert.throws(() => built.dmqBackend({ url: 'http://a' }), /has no option 'url'/)
 })
 
-testOnce('any name and prefix gives a queue of its own, and usual names stay', async () => {
+test('any name and prefix gives a queue of its own, and usual names stay', async () => {
   assert.deepEqual(
     [
       queueNameOf('email_queue.v2'),
@@ -135,7 +133,7 @@ test('a queue appears at its first use; its jobs are jobs of DMQ, and time can b
 test('a record of a Kafka producer reaches a worker, and one that is no JSON fails with that reason', async () => {
   const name = newName()
   await scene.cluster.createTopic(name, { partitions: 2 })
-  await scene.cluster.createQueue(name, { ...NEW_QUEUES, topic: name, track: true, attempts: 100 })
+  await scene.cluster.createQueue(name, { topic: name, attempts: 100 })
   await scene.cluster.produce(
     name,
     { value: '{"n":1}', partition: 0, headers: { 'dmq-job-name': 'order' } },
@@ -151,21 +149,20 @@ test('a record of a Kafka producer reaches a worker, and one that is no JSON fai
   assert.match(failed.failedReason, /not valid JSON/)
 })
 
-for (const direct of [undefined, true, 'ifNew'] as const)
-  testOnce(`a new queue is refused beside a Kafka topic of its name; direct: ${direct}`, async () => {
-    const name = newName()
-    await scene.cluster.createTopic(name, { partitions: 2 })
-    await scene.cluster.produce(name, { value: '"event"' })
-    const queue = as('root', { newQueues: { direct } })
-      .queue(name)
-      .on('error', () => {})
-    const { message } = await failureOf(queue.add('invoice', 'job'))
-    assert.match(message, /the Kafka topic \S+ exists.*or a prefix.*create \S+ --attempts 100/)
-    assert.equal((await scene.cluster.records(name)).length, 1)
-    assert.equal((await asRoot('GET', `/queues/${name}`)).status, 404)
-  })
+test('a new queue is refused beside a Kafka topic of its name', async () => {
+  const name = newName()
+  await scene.cluster.createTopic(name, { partitions: 2 })
+  await scene.cluster.produce(name, { value: '"event"' })
+  const queue = as('root')
+    .queue(name)
+    .on('error', () => {})
+  const { message } = await failureOf(queue.add('invoice', 'job'))
+  assert.match(message, /the Kafka topic \S+ exists.*or a prefix.*create \S+ --attempts 100/)
+  assert.equal((await scene.cluster.records(name)).length, 1)
+  assert.equal((await asRoot('GET', `/queues/${name}`)).status, 404)
+})
 
-testOnce('so is one that the library of 0.8 asks for', async () => {
+test('so is one that the library of 0.8 asks for', async () => {
   const name = newName()
   await scene.cluster.createTopic(name)
   const { status, body } = await asRoot('POST', '/queues', {
@@ -178,7 +175,7 @@ testOnce('so is one that the library of 0.8 asks for', async () => {
   assert.match(JSON.stringify(body), /the Kafka topic \S+ exists/)
 })
 
-testOnce('a queue that was deleted without its topics is made again at its next use', async () => {
+test('a queue that was deleted without its topics is made again at its next use', async () => {
   const name = newName()
   await app.queue(name).waitUntilReady()
   assert.equal((await asRoot('DELETE', `/queues/${name}?keepTopics=true`)).status, 200)
@@ -216,17 +213,6 @@ test('what is left out fails at once, by its name, and the jobs beside it are ad
     [queue.add('a', {}, { jobId: 'x'.repeat(501) }), /jobId has 501/],
     [queue.add('a', 'x'.repeat(2 ** 20)), /max.message.bytes/],
   ]
-  if (holdsOn(['tracked'], 'lifo and flows need a direct queue'))
-    calls.push(
-      [queue.add('a', {}, { lifo: true }), /lifo needs a direct queue.*dmq queue create bull-\d+ --direct/],
-      [queue.add('a', {}, { parent: { id: '1', queue: 'bull:other' } }), /a flow needs a direct queue/],
-      [
-        app
-          .flows()
-          .add({ name: 'a', queueName: queue.name, children: [{ name: 'b', queueName: queue.name }] }),
-        /a flow needs a direct queue.*--direct/,
-      ],
-    )
   const [errors] = await Promise.all([
     Promise.all(calls.map(([call]) => failureOf(call))),
     queue.add('good', {}),
@@ -250,9 +236,7 @@ test('with logins, a refusal names the permission and the command that gives it'
   )
   assert.match(
     (await failureOf(as('sender').queue('missing').add('a', {}))).message,
-    new RegExp(
-      `does not exist.*dmq queue create missing ${KIND === 'direct' ? '' : '--no-direct --track '}--attempts 100$`,
-    ),
+    /does not exist.*dmq queue create missing --attempts 100$/,
   )
   as('runner').worker('guarded', async (job: any) =>
     Promise.all([job.updateProgress(1), job.log('a line')]).then(() => 'done'),
@@ -273,7 +257,7 @@ test('with logins, a refusal names the permission and the command that gives it'
 test('a sender and a worker need no further permission for the options of their jobs, and a refusal fails no job beside it', async () => {
   await app.queue('shared').waitUntilReady()
   const queue = as('web').queue('shared')
-  const own = scene.connect({ user: 'web', password: 'secret' }).queue('shared', { track: true })
+  const own = scene.connect({ user: 'web', password: 'secret' }).queue('shared')
   await queue.pause()
   const options = { deduplication: { id: 'a', ttl: HOUR_MS }, removeOnComplete: 10, priority: 1 }
   const { id } = await queue.add('a', {}, options)
@@ -403,11 +387,6 @@ test('a job that goes back to the queue waits behind more urgent ones, and first
   const next = () => until<any>('a job is fetched', () => worker.getNextJob('token'))
   const givenBack = await next()
   await queue.add('more urgent', {}, { priority: 1 })
-  if (KIND !== 'direct')
-    await until('the more urgent job is the next in the topic', async () => {
-      const [first] = (await asRoot('GET', `/queues/${name}/jobs?state=available`)).body.jobs
-      return first?.id === '3'
-    })
   await givenBack.moveToWait('token')
   const jobs = [await next(), await next(), await next()]
   assert.deepEqual(
@@ -473,8 +452,6 @@ test('a handler that hangs is named with its process when other jobs wait for it
   using _ = { [Symbol.dispose]: hang.resolve }
   app.worker(name, () => hang.promise, { lockDuration: HOUR_MS })
   await until('one runs', async () => (await queue.getActiveCount()) === 1)
-  if (KIND !== 'direct')
-    await until('the other is in the topic', async () => (await library(name).job('2'))?.offset != null)
   await scene.cluster.advance(HOUR_MS / 4)
   const told = await explained(name)
   assert.match(told, /JOB_RUNS_LONG.*1 job that no worker takes/)
@@ -536,7 +513,7 @@ test('a worker that has given jobs back fetches for all its slots again when it 
   others.resolve()
 })
 
-testOnce('a job whose outcome cannot be stored for a while is not failed for that', async () => {
+test('a job whose outcome cannot be stored for a while is not failed for that', async () => {
   const name = newName()
   const relay = await scene.relay()
   const { id } = await app.queue(name).add('a', {})
@@ -565,7 +542,7 @@ test('a handler that outlives its job does not end a new job with the same id', 
   assert.equal(await library(name).result('1'), 'new')
 })
 
-testOnce('waitUntilFinished outlasts an outage, and a refusal fails only that wait', async () => {
+test('waitUntilFinished outlasts an outage, and a refusal fails only that wait', async () => {
   const name = newName()
   const relay = await scene.relay()
   const job = await as('root', { urls: relay.url, timeoutMs: 3_000 }).queue(name).add('a', {})
@@ -619,23 +596,19 @@ test('waitUntilFinished ends when its reader has lost the event, and other liste
   assert.deepEqual(await waits[3], { pages: 1 })
 })
 
-testOnce(
-  'a wait that was asked for before an interrupt does not begin after it, so a close is quick',
-  async () => {
-    const asked: number[] = []
-    const response = Promise.withResolvers<object>()
-    const link = {
-      params: { groupId: 'q' },
-      nodes: { timeoutMs: HOUR_MS, answerMs: HOUR_MS },
-      ask: (_: unknown, { body }: { body: string }) =>
-        asked.push(JSON.parse(body).waitMs) && response.promise,
-    }
-    const fetcher = new Fetcher(link as never, {}, () => 0)
-    const [fetching, waiting] = [fetcher.next('token'), fetcher.wait(5_000)]
-    await fetcher.interrupt()
-    response.resolve({ records: [] })
-    assert.deepEqual([(await fetching).job, await waiting, asked], [null, false, [0]])
-    await fetcher.wait(5_000)
-    assert.deepEqual(asked, [0, 5_000])
-  },
-)
+test('a wait that was asked for before an interrupt does not begin after it, so a close is quick', async () => {
+  const asked: number[] = []
+  const response = Promise.withResolvers<object>()
+  const link = {
+    params: { groupId: 'q' },
+    nodes: { timeoutMs: HOUR_MS, answerMs: HOUR_MS },
+    ask: (_: unknown, { body }: { body: string }) => asked.push(JSON.parse(body).waitMs) && response.promise,
+  }
+  const fetcher = new Fetcher(link as never, {}, () => 0)
+  const [fetching, waiting] = [fetcher.next('token'), fetcher.wait(5_000)]
+  await fetcher.interrupt()
+  response.resolve({ records: [] })
+  assert.deepEqual([(await fetching).job, await waiting, asked], [null, false, [0]])
+  await fetcher.wait(5_000)
+  assert.deepEqual(asked, [0, 5_000])
+})

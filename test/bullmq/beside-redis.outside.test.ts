@@ -222,12 +222,8 @@ async function play(
   return { steps, events }
 }
 
-for (const [version, direct] of [
-  ['bullmq', false],
-  ['bullmq-oldest', false],
-  ['bullmq', true],
-] as const)
-  describe(`${version} does the same on Redis and on DMQ${direct ? ', in a direct queue' : ''}`, () => {
+for (const version of ['bullmq', 'bullmq-oldest'] as const)
+  describe(`${version} does the same on Redis and on DMQ`, () => {
     for (let seed = 1; seed <= SEEDS; seed++)
       test(`seed ${seed}`, async t => {
         const bullmq = peerClient(version)
@@ -255,13 +251,9 @@ for (const [version, direct] of [
           () => new Application(bullmq, undefined, { connection: redis.connection }),
         )
         const onDmq = [scene.cluster.urls, relay.url, relay.url].map(
-          urls =>
-            new Application(
-              bullmq,
-              dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs, newQueues: { direct } }),
-            ),
+          urls => new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs })),
         )
-        const name = `${version}-${direct}-${seed}`
+        const name = `${version}-${seed}`
         const isOldest = version === 'bullmq-oldest'
         const [theirs, ours] = await Promise.all([
           play(onRedis, () => {}, name, seed, isOldest),
@@ -272,17 +264,14 @@ for (const [version, direct] of [
       })
   })
 
-describe('flows do the same on Redis and in direct queues', () => {
+describe('flows do the same on Redis and on DMQ', () => {
   for (let seed = 1; seed <= Math.ceil(SEEDS / 4); seed++)
     test(`flows of seed ${seed}`, async t => {
       const bullmq = peerClient('bullmq')
       const { urls } = scene.cluster
       const apps = [
         new Application(bullmq, undefined, { connection: redis.connection }),
-        new Application(
-          bullmq,
-          dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs, newQueues: { direct: true } }),
-        ),
+        new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs })),
       ]
       t.after(() => Promise.all(apps.map(app => app.close())))
       const [theirs, ours] = apps.map(app => new RandomFlows(app, `flows-${seed}`, seed))

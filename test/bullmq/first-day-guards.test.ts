@@ -32,13 +32,6 @@ test('register refuses an address with a login, and does not repeat the password
   )
 })
 
-test('register makes only new queues direct, and DMQ_NEW_QUEUES switches that off', () => {
-  assert.deepEqual(optionsIn({ DMQ_URL: URL }).newQueues, { direct: 'ifNew' })
-  assert.deepEqual(optionsIn({ DMQ_URL: URL, DMQ_NEW_QUEUES: '{"direct":false}' }).newQueues, {
-    direct: false,
-  })
-})
-
 test('register refuses at its start a setting with which no queue could be created', () => {
   const optionsWith = (settings: object) =>
     optionsIn({ DMQ_URL: URL, DMQ_NEW_QUEUES: JSON.stringify(settings) })
@@ -49,7 +42,7 @@ test('register refuses at its start a setting with which no queue could be creat
   assert.throws(() => optionsWith({ historyMax: 10_000_001 }), /historyMax is 10000001; expected/)
   assert.throws(() => optionsWith({ historyMs: 1e15 }), /historyMs is 1000000000000000; expected/)
   const most = { replicationFactor: 30, historyMax: 10_000_000, historyMs: 0 }
-  assert.deepEqual(optionsWith(most).newQueues, { direct: 'ifNew', ...most })
+  assert.partialDeepStrictEqual(optionsWith(most).newQueues, most)
 })
 
 test("a sandbox with an environment of its own gets the address and no login, and the program's flags stay", async t => {

@@ -25,7 +25,7 @@ let queues = 0
 
 function as(user: string): Application {
   const options = { urls: scene.cluster.urls, user, password, timeoutMs: PATIENTLY.withinMs }
-  apps.push(new Application(bullmq, dmqBackend({ ...options, newQueues: { direct: true } })))
+  apps.push(new Application(bullmq, dmqBackend(options)))
   return apps.at(-1)!
 }
 const newQueue = () => app.queue(`{flow ${++queues}}`)
@@ -42,7 +42,7 @@ const failing = () => Promise.reject(new Error('boom'))
 before(async () => {
   scene = await Scene.start({ security: { users } })
   app = as('root')
-  for (const name of ['upper', 'lower']) await scene.cluster.createQueue(name, { direct: true })
+  for (const name of ['upper', 'lower']) await scene.cluster.createQueue(name)
 })
 afterEach(async () => {
   for (const one of apps) await one.close()

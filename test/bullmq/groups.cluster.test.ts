@@ -14,7 +14,7 @@ let scene: Scene
 let app: Application
 before(async () => {
   scene = await Scene.start({ brokers: 1 })
-  const newQueues = { direct: true, fair: true, maxJobsPerKey: 20 }
+  const newQueues = { fair: true, maxJobsPerKey: 20 }
   app = new Application(
     bullmq,
     dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs, newQueues }),

@@ -8,7 +8,6 @@ import { after, afterEach, before, type TestContext, test } from 'node:test'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { freePorts } from '../harness/ports.ts'
 import { until } from '../harness/until.ts'
-import { holdsOn, KIND, NEW_QUEUES, testOnce } from '../queue-client/kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 
@@ -23,7 +22,6 @@ function newApp(options = {}): Application {
   const backend = dmqBackend({
     urls: scene.cluster.urls,
     timeoutMs: PATIENTLY.withinMs,
-    newQueues: NEW_QUEUES,
     ...options,
   })
   apps.push(new Application(bullmq, backend))
@@ -73,22 +71,21 @@ test('a result as large as a job reaches its job and its event, also if the job 
   assert.equal(await queue.getJob(jobs[1].id), undefined)
 })
 
-if (holdsOn(['direct'], 'only a direct queue hands out a job so soon that it could overtake its add'))
-  test('an add resolves before its job begins in the same process', async () => {
-    const name = newName()
-    const queue = app.queue(name)
-    const steps: string[] = []
-    for (let i = 0; i < 3; i++) {
-      // Its first request for jobs is sent with the add.
-      const worker = app.worker(name, async (job: any) => void steps.push(`runs ${job.id}`))
-      await worker.waitUntilReady()
-      const completed = once(worker, 'completed')
-      steps.push(`added ${(await queue.add('a', {})).id}`)
-      await completed
-      await worker.close()
-    }
-    assert.deepEqual(steps, ['added 1', 'runs 1', 'added 2', 'runs 2', 'added 3', 'runs 3'])
-  })
+test('an add resolves before its job begins in the same process', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  const steps: string[] = []
+  for (let i = 0; i < 3; i++) {
+    // Its first request for jobs is sent with the add.
+    const worker = app.worker(name, async (job: any) => void steps.push(`runs ${job.id}`))
+    await worker.waitUntilReady()
+    const completed = once(worker, 'completed')
+    steps.push(`added ${(await queue.add('a', {})).id}`)
+    await completed
+    await worker.close()
+  }
+  assert.deepEqual(steps, ['added 1', 'runs 1', 'added 2', 'runs 2', 'added 3', 'runs 3'])
+})
 
 test('a job whose result is too large runs once, and its reason names the setting', async () => {
   const name = newName()
@@ -104,43 +101,37 @@ test('a job whose result is too large runs once, and its reason names the settin
   assert.equal(runs, 1)
 })
 
-testOnce('a bulk with one job that is too large adds none, and newQueues raises the limit', async () => {
+test('a bulk with one job that is too large adds none, and newQueues raises the limit', async () => {
   const bulk = [1, 2 ** 21, 1].map(length => ({ name: 'a', data: 'x'.repeat(length) }))
   const small = app.queue(newName())
   assert.match((await failureOf(small.addBulk(bulk))).message, /no job of the bulk is added.*index 1 has/)
   assert.equal(await small.count(), 0)
-  const large = newApp({ newQueues: { ...NEW_QUEUES, jobBytesMax: 3 * 2 ** 20 } }).queue(newName())
+  const large = newApp({ newQueues: { jobBytesMax: 3 * 2 ** 20 } }).queue(newName())
   await large.addBulk(bulk)
   assert.equal(await large.count(), 3)
 })
 
-testOnce(
-  'a full log drops its oldest lines and says so; a long line is cut; large progress is an event of the worker',
-  async () => {
-    const name = newName()
-    const queue = app.queue(name)
-    const { id } = await queue.add('a', {})
-    const worker = byHand(name)
-    const errors = errorsOf(worker)
-    const job = await next(worker)
-    await Promise.all(Array.from({ length: 1_005 }, (_, i) => job.log(`line ${i}`)))
-    const { logs, count } = await queue.getJobLogs(id)
-    assert.match(logs[0], /dropped the oldest 5 lines/)
-    assert.deepEqual([count, logs[1], logs.at(-1)], [1_001, 'line 5', 'line 1004'])
+test('a full log drops its oldest lines and says so; a long line is cut; large progress is an event of the worker', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  const { id } = await queue.add('a', {})
+  const worker = byHand(name)
+  const errors = errorsOf(worker)
+  const job = await next(worker)
+  await Promise.all(Array.from({ length: 1_005 }, (_, i) => job.log(`line ${i}`)))
+  const { logs, count } = await queue.getJobLogs(id)
+  assert.match(logs[0], /dropped the oldest 5 lines/)
+  assert.deepEqual([count, logs[1], logs.at(-1)], [1_001, 'line 5', 'line 1004'])
 
-    for (const line of ['x'.repeat(300_000), '\0'.repeat(250_000)]) {
-      await job.log(line)
-      const [last] = (await queue.getJobLogs(id, -1, -1)).logs
-      assert.ok(last.endsWith(`[DMQ has cut this line, which had ${line.length} characters]`))
-    }
-    await job.updateProgress('x'.repeat(20_000))
-    assert.match(
-      errors.join(),
-      /the progress of the job 1 is not stored, and the job goes on.*limit is 16384/,
-    )
-    assert.match((await failureOf(queue.updateJobProgress(id, 'x'.repeat(20_000)))).message, /limit is 16384/)
-  },
-)
+  for (const line of ['x'.repeat(300_000), '\0'.repeat(250_000)]) {
+    await job.log(line)
+    const [last] = (await queue.getJobLogs(id, -1, -1)).logs
+    assert.ok(last.endsWith(`[DMQ has cut this line, which had ${line.length} characters]`))
+  }
+  await job.updateProgress('x'.repeat(20_000))
+  assert.match(errors.join(), /the progress of the job 1 is not stored, and the job goes on.*limit is 16384/)
+  assert.match((await failureOf(queue.updateJobProgress(id, 'x'.repeat(20_000)))).message, /limit is 16384/)
+})
 
 test('a job can fail whatever its options and its backoff are, and its event has the reason that it has', async () => {
   const name = newName()
@@ -188,7 +179,7 @@ test('the calls of a handler outlast an outage, and its reports are stored once,
   assert.deepEqual([progress, data, (await queue.getJobLogs(id)).logs], [50, { step: 2 }, ['one', 'two']])
 })
 
-testOnce('when too many reports wait, the oldest go, the worker says so, and no call fails', async () => {
+test('when too many reports wait, the oldest go, the worker says so, and no call fails', async () => {
   const name = newName()
   const queue = app.queue(name)
   const { id } = await queue.add('a', {})
@@ -249,21 +240,18 @@ test("errors have BullMQ's codes", async () => {
   )
 })
 
-testOnce(
-  'close waits for each add that has begun, a closed queue adds nothing, and a backend says when it is ready',
-  async () => {
-    const name = newName()
-    const queue = newApp().queue(name)
-    await once(queue.getBackend(), 'ready')
-    for (let i = 0; i < 10; i++)
-      void queue.add('a', {}, { delay: HOUR_MS, deduplication: { id: `${i}`, ttl: HOUR_MS, replace: true } })
-    await queue.close()
-    assert.equal(await app.queue(name).getDelayedCount(), 10)
-    assert.equal((await failureOf(queue.add('a', {}))).message, 'Connection is closed.')
-  },
-)
+test('close waits for each add that has begun, a closed queue adds nothing, and a backend says when it is ready', async () => {
+  const name = newName()
+  const queue = newApp().queue(name)
+  await once(queue.getBackend(), 'ready')
+  for (let i = 0; i < 10; i++)
+    void queue.add('a', {}, { delay: HOUR_MS, deduplication: { id: `${i}`, ttl: HOUR_MS, replace: true } })
+  await queue.close()
+  assert.equal(await app.queue(name).getDelayedCount(), 10)
+  assert.equal((await failureOf(queue.add('a', {}))).message, 'Connection is closed.')
+})
 
-testOnce('with skipWaitingForReady an add does not wait for a cluster that is away', async () => {
+test('with skipWaitingForReady an add does not wait for a cluster that is away', async () => {
   const away = newApp({ urls: `http://127.0.0.1:${(await freePorts(1))[0]}`, timeoutMs: HOUR_MS })
   const fails = (from: Application) => from.queue(newName(), { skipWaitingForReady: true })
   assert.equal((await failureOf(fails(away).add('a', {}))).code, 'UNREACHABLE')
@@ -275,7 +263,7 @@ testOnce('with skipWaitingForReady an add does not wait for a cluster that is aw
   assert.equal((await failureOf(queue.add('a', {}))).code, 'UNREACHABLE')
 })
 
-testOnce('a process asks once for a new queue, however many of its objects use that', async () => {
+test('a process asks once for a new queue, however many of its objects use that', async () => {
   const name = newName()
   const relay = await scene.relay()
   const own = newApp({ urls: relay.url })
@@ -288,7 +276,7 @@ testOnce('a process asks once for a new queue, however many of its objects use t
   assert.equal(relay.bodiesOf('/queues').length, 1)
 })
 
-testOnce('replicas declare one scheduler at once, though one reads the job of the other', async () => {
+test('replicas declare one scheduler at once, though one reads the job of the other', async () => {
   const name = newName()
   const relay = await scene.relay()
   const slow = newApp({ urls: relay.url }).queue(name)
@@ -305,7 +293,7 @@ testOnce('replicas declare one scheduler at once, though one reads the job of th
   assert.equal(await slow.getDelayedCount(), 1)
 })
 
-testOnce('calls that read before they write share their reads, and few connections', async t => {
+test('calls that read before they write share their reads, and few connections', async t => {
   const queue = newApp({ stream: false }).queue(newName())
   await queue.waitUntilReady()
   // One that was idle for a while is closed, and another opened.
@@ -383,9 +371,8 @@ test('an age or a count of removeOnFail holds for its job alone, and outlasts th
       return JSON.stringify(ids) === wanted
     })
   await scene.cluster.advance(8 * DAY_MS)
-  await reach(KIND === 'direct' ? '[["2","1"],["2","1"]]' : '[["1"],["1"]]')
+  await reach('[["2","1"],["2","1"]]')
   await scene.cluster.advance(23 * DAY_MS)
-  if (KIND !== 'direct') return void (await reach('[[],["1"]]'))
   // As on Redis, only the next failure with that option trims.
   await reach('[["2","1"],["2","1"]]')
   await failed(byAge, { removeOnFail: { age: 30 * 86_400 } })

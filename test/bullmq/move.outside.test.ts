@@ -7,11 +7,9 @@ import { join } from 'node:path'
 import { after, afterEach, before, type TestContext, test } from 'node:test'
 import { dmqBackend, moveFromRedis } from '../../src/clients/bullmq-backend/index.ts'
 import { optionsIn } from '../../src/clients/bullmq-backend/register/environment.ts'
-import { ask } from '../harness/http.ts'
 import { peerClient } from '../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../harness/redis.ts'
 import { until } from '../harness/until.ts'
-import { NEW_QUEUES } from '../queue-client/kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 import { moveScript } from './move-script.ts'
@@ -26,10 +24,7 @@ const releases: Application[] = []
 before(async () => {
   ;[scene, redis] = await Promise.all([Scene.start(), startRedis(folder, { syncs: false })])
   old = new Application(bullmq, undefined, { connection: redis.connection })
-  present = new Application(
-    bullmq,
-    dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs, newQueues: NEW_QUEUES }),
-  )
+  present = new Application(bullmq, dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs }))
 })
 afterEach(() => Promise.all([old!, present!, ...releases.splice(0)].map(app => app.close())))
 after(async () => {
@@ -58,10 +53,6 @@ function beforeWrites(t: TestContext, to: any, before: (changes: any[]) => unkno
 function atJob(t: TestContext, to: any, id: string, act: () => Promise<unknown>): void {
   const acts = [act]
   beforeWrites(t, to, changes => changes.some(({ add }) => add?.id === id) && acts.pop()?.())
-}
-
-async function isDirect(name: string): Promise<boolean> {
-  return (await ask('GET', `${scene.cluster.restUrl}/api/v1/metadata/queues/${name}`)).body.settings.direct
 }
 
 async function withPast(name: string, app = old!): Promise<any> {
@@ -158,7 +149,6 @@ test("the manual's script copies each job as it is, with its time, and deletes n
   const script = moveScript(redis).replace(/^ *import .*$/gm, '')
   await (async () => {}).constructor(...Object.keys(names), script)(...Object.values(names))
 
-  assert.equal(await isDirect('emails'), true)
   const to = present!.queue('emails')
   assert.deepEqual(
     [await contentsOf(to), await contentsOf(from), await to.isPaused()],
@@ -171,12 +161,12 @@ test("the manual's script copies each job as it is, with its time, and deletes n
   )
 })
 
-test('a queue on a topic takes each job as it is too, stays on its topic, and runs those that wait', async () => {
-  await scene.cluster.createQueue('on-a-topic', { direct: false, track: true, attempts: 100 })
-  const [from, to] = [await withPast('on-a-topic'), present!.queue('on-a-topic')]
+test('a queue that was created by hand takes each job as it is too, and runs those that wait', async () => {
+  await scene.cluster.createQueue('by-hand', { attempts: 100 })
+  const [from, to] = [await withPast('by-hand'), present!.queue('by-hand')]
   await from.pause()
   await moveFromRedis({ from, to })
-  assert.deepEqual([await contentsOf(to), await isDirect(to.name)], [await contentsOf(from), false])
+  assert.deepEqual(await contentsOf(to), await contentsOf(from))
   present!.worker(to.name, async () => {}, { concurrency: 20 })
   await until('all have run', async () => (await to.getCompletedCount()) === 1_200)
 })

@@ -365,7 +365,7 @@ test('register: a missing or wrong variable ends the program before it starts, a
 
 test('register with TLS: logs in by the variables of dmq, with a password, a token or a certificate', async () => {
   await using cluster = await SecureCluster.start(1, 1)
-  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1, direct: false, track: true })
+  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1 })
   const user = await cluster.user('mailer', { send: ['mails'] })
   const { out: DMQ_TOKEN } = await cluster.dmq(['login', 'mailer', '--print-token'], user, {}, user.password)
   const DMQ_TLS_DIR = await cluster.certificates.addClient('mailer', 365)
@@ -402,7 +402,7 @@ async function createUser(
 
 test('dmq user create: prints settings with which dmq-bullmq/register and dmq-queue log in', async () => {
   await using cluster = await SecureCluster.start(1, 1)
-  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1, direct: false, track: true })
+  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1 })
   const settingsOf = await createUser(cluster, 'mailer', 'mails')
   const env = { QUEUE: 'mails', ...parseEnv(settingsOf('dmq-bullmq/register')) }
   assert.equal((await run('cjs', ADDS_ONE, { env })).printed, '')
@@ -413,7 +413,7 @@ test('dmq user create: prints settings with which dmq-bullmq/register and dmq-qu
 
 test("the manual's move, with logins: fails before it pauses Redis if a permission is missing, and works with it", async () => {
   await using cluster = await SecureCluster.start(1, 1)
-  await cluster.change('POST', '/queues', { name: 'emails', replicationFactor: 1, direct: true })
+  await cluster.change('POST', '/queues', { name: 'emails', replicationFactor: 1 })
   const env = parseEnv((await createUser(cluster, 'shop', 'emails'))('dmq-bullmq/register'))
   const from = inRedis!.queue('emails')
   await from.obliterate()

@@ -6,7 +6,6 @@ import { after, afterEach, before, test } from 'node:test'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
-import { NEW_QUEUES, testOnce } from '../queue-client/kind.ts'
 import { HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
 import { Application } from './application.ts'
 
@@ -27,7 +26,6 @@ before(async () => {
     urls: scene.cluster.urls,
     ...root,
     timeoutMs: PATIENTLY.withinMs,
-    newQueues: NEW_QUEUES,
   })
   app = new Application(createRequire(import.meta.url)('bullmq'), backend)
 })
@@ -58,7 +56,7 @@ async function newQueue(name = `repeats-${++queues}`) {
   }
 }
 
-testOnce('a scheduler is listed with its timing and its data, and counts in its queue', async () => {
+test('a scheduler is listed with its timing and its data, and counts in its queue', async () => {
   const { name, queue, list, schedule } = await newQueue()
   const startDate = Date.now() + 400 * HOUR_MS
   await queue.upsertJobScheduler('hourly', { every: HOUR_MS, startDate })
@@ -98,7 +96,7 @@ test('a scheduler that has had its last run is not the next that is due', async 
   assert.equal((await schedule()).nextRunAt, (await queue.getJobScheduler('yearly')).next)
 })
 
-testOnce('pages have each scheduler and each repeating job once, and no other note', async () => {
+test('pages have each scheduler and each repeating job once, and no other note', async () => {
   const { name, queue, list, define, schedule } = await newQueue()
   const names = ['yearly']
   for (let i = 0; i < 6; i++) {
@@ -160,7 +158,7 @@ test('a stop removes a scheduler with its delayed job, and leaves a job that is 
   assert.equal(await queue.getWaitingCount(), 0)
 })
 
-testOnce('a scheduler cannot be paused, resumed or run now, and its name cannot be defined', async () => {
+test('a scheduler cannot be paused, resumed or run now, and its name cannot be defined', async () => {
   const { change, define } = await newQueue()
   const refusals = await Promise.all([
     ...['pause', 'resume', 'run'].map(verb => change(verb, { name: 'yearly' })),
@@ -173,7 +171,7 @@ testOnce('a scheduler cannot be paused, resumed or run now, and its name cannot 
   assert.equal((await change('pause', { name: 'none' })).status, 404)
 })
 
-testOnce('if a scheduler gets the name of a repeating job, the name still means that job', async () => {
+test('if a scheduler gets the name of a repeating job, the name still means that job', async () => {
   const { queue, list, change, define } = await newQueue()
   const kinds = async () =>
     (await list('?name=both')).repeats.map((one: { isBullmq?: true }) => one.isBullmq ?? false)
@@ -192,7 +190,7 @@ testOnce('if a scheduler gets the name of a repeating job, the name still means 
   assert.deepEqual(await kinds(), [true])
 })
 
-testOnce('its data needs READ, and its removal READ and WRITE or an operator', async () => {
+test('its data needs READ, and its removal READ and WRITE or an operator', async () => {
   const { queue, list, change, define } = await newQueue('guarded')
   for (const user of ['sender', 'operator']) assert.equal((await list('', user)).repeats[0].job, null)
   assert.equal((await change('stop', { name: 'yearly', isBullmq: true }, 'sender')).status, 403)
@@ -208,22 +206,19 @@ testOnce('its data needs READ, and its removal READ and WRITE or an operator', a
   assert.deepEqual((await change('stop', { name: 'ours' }, 'sender')).body, { wasRepeating: true })
 })
 
-testOnce(
-  'add: refuses the option repeat with the call that replaces it, but not the options of a run that are passed on',
-  async () => {
-    const { queue } = await newQueue()
-    const repeat = { pattern: '0 3 1 7 *', utc: true }
-    const refusal = {
-      code: 'UNSUPPORTED',
-      message:
-        "DMQ does not support the option repeat, which BullMQ 6 has removed. Call this instead of add: queue.upsertJobScheduler('renew', { pattern: '0 3 1 7 *', tz: 'UTC' }, { name: 'renew', data, opts })",
-    }
-    await assert.rejects(queue.add('renew', {}, { repeat }), refusal)
-    await assert.rejects(queue.addBulk([{ name: 'plain' }, { name: 'renew', opts: { repeat } }]), refusal)
-    assert.equal(await queue.count(), 1)
+test('add: refuses the option repeat with the call that replaces it, but not the options of a run that are passed on', async () => {
+  const { queue } = await newQueue()
+  const repeat = { pattern: '0 3 1 7 *', utc: true }
+  const refusal = {
+    code: 'UNSUPPORTED',
+    message:
+      "DMQ does not support the option repeat, which BullMQ 6 has removed. Call this instead of add: queue.upsertJobScheduler('renew', { pattern: '0 3 1 7 *', tz: 'UTC' }, { name: 'renew', data, opts })",
+  }
+  await assert.rejects(queue.add('renew', {}, { repeat }), refusal)
+  await assert.rejects(queue.addBulk([{ name: 'plain' }, { name: 'renew', opts: { repeat } }]), refusal)
+  assert.equal(await queue.count(), 1)
 
-    const [run] = await queue.getDelayed()
-    await queue.add(run.name, run.data, { ...run.opts, jobId: 'once-more' })
-    assert.equal(await queue.count(), 2)
-  },
-)
+  const [run] = await queue.getDelayed()
+  await queue.add(run.name, run.data, { ...run.opts, jobId: 'once-more' })
+  assert.equal(await queue.count(), 2)
+})

@@ -10,11 +10,8 @@ import { ask } from '../harness/http.ts'
 import { peerClient } from '../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../harness/redis.ts'
 import { until } from '../harness/until.ts'
-import { KIND_SETTINGS, type Kind } from './kind.ts'
 import { HOUR_MS, QUIETLY, Scene } from './scene.ts'
 
-/** The runs on other kinds have no Redis, so both are compared here. */
-const KINDS = ['direct', 'plain'] as const
 const folder = mkdtempSync(join(tmpdir(), 'dmq-bullmq-'))
 const bull = peerClient('bullmq')
 const closings: (() => Promise<unknown>)[] = []
@@ -41,10 +38,9 @@ type Handler = (value: any, attempt: number) => unknown | 'fail' | 'reject' | 'h
 type Options = { id: string; unique?: 'untilDone' | 'hour'; delayMs?: number }
 type System = Awaited<ReturnType<typeof ours>>
 
-async function ours({ attempts = 1, maxRunning, perHour }: Settings, kind: Kind) {
+async function ours({ attempts = 1, maxRunning, perHour }: Settings) {
   const rate = perHour === undefined ? {} : { rate: `${perHour}/1h`, burst: perHour }
   const settings = {
-    ...KIND_SETTINGS[kind],
     partitions: 1,
     attempts,
     maxRunning,
@@ -155,7 +151,7 @@ function compare(
 ) {
   test(name, async () => {
     assert.deepEqual(await steps(await theirs(settings)), bullMq, 'BullMQ')
-    for (const kind of KINDS) assert.deepEqual(await steps(await ours(settings, kind)), dmq, `DMQ, ${kind}`)
+    assert.deepEqual(await steps(await ours(settings)), dmq, 'DMQ')
   })
 }
 
@@ -301,10 +297,6 @@ describe('limits', () => {
   // The job waits for the end of the hold in both. DMQ shows that as its backoff.
   test('a handler holds the queue, and its job is not dead of that', async () => {
     assert.equal(await statesUnder(() => 'hold', 1, [...two, ...two])(await theirs({})), 1)
-    for (const kind of KINDS)
-      assert.equal(
-        await statesUnder(() => 'hold', 1, ['retrying', 'available', ...two])(await ours({}, kind)),
-        1,
-      )
+    assert.equal(await statesUnder(() => 'hold', 1, ['retrying', 'available', ...two])(await ours({})), 1)
   })
 })

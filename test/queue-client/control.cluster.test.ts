@@ -12,7 +12,6 @@ import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until, within } from '../harness/until.ts'
 import { served } from '../queues/queue-scene.ts'
-import { byKind, holdsOn, KIND, KIND_SETTINGS, testOnce } from './kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
 let scene: Scene
@@ -32,14 +31,11 @@ const isIn = (queue: Queue<unknown>, which: WhichJob, state: string) =>
     const job = await queue.job(which)
     return job?.phase === state && (state !== 'dead' || job.diedAt !== null) ? job : null
   })
-/** The partitions of a queue on a topic reach a limit one by one. */
-const isWhollyLimited = ({ limitedBy, partitions }: any, by: string): boolean =>
-  KIND === 'direct' ? limitedBy === by : partitions.every((one: any) => one.limitedBy === by)
 const sendAll = (queue: Queue<unknown>, values: readonly unknown[]) =>
   queue.sendMany(values.map(value => ({ value })))
 
 describe('one job', () => {
-  test('it is found in each state, by its id and by its place', async () => {
+  test('it is found in each state by its id', async () => {
     const queue = await newQueue({ partitions: 2, backoff: 'fixed', backoffMs: HOUR_MS })
     const ids = await sendAll(queue, ['done', 'waiting', 'dead', 'running'])
     const outcomes: Record<string, () => unknown> = {
@@ -49,17 +45,12 @@ describe('one job', () => {
       running: () => new Promise(() => {}),
     }
     queue.work(({ value }) => outcomes[value]!(), { name: 'mailer', ...QUIETLY })
-    const phases = [
-      byKind({ direct: 'completed', plain: 'done', tracked: 'completed' }),
-      'retrying',
-      'dead',
-      'running',
-    ]
+    const phases = ['completed', 'retrying', 'dead', 'running']
     const found = await Promise.all(phases.map((phase, i) => isIn(queue, ids[i]!, phase)))
     assert.deepEqual(
       found.map(({ value, attempts, reason }) => [value, attempts, reason]),
       [
-        ['done', byKind({ direct: 1, plain: null, tracked: 1 }), null],
+        ['done', 1, null],
         ['waiting', 1, 'busy'],
         ['dead', 1, 'no address'],
         ['running', 1, null],
@@ -67,16 +58,13 @@ describe('one job', () => {
     )
     assert.match(found[3]!.worker!, /^mailer-/)
     assert.ok(found[3]!.runningSince! > 0 && found[1]!.dueAt! > found[2]!.diedAt!)
-    if (holdsOn(['plain'], 'only a plain job has one partition and offset for all its life'))
-      for (const job of found)
-        assert.deepEqual(await queue.job({ partition: job.partition, offset: job.offset }), job)
 
     const long = 'x'.repeat(5_000)
     assert.equal((await queue.job(await queue.send(long)))!.value, long)
     assert.equal((await queue.job(await queue.send(1, { delay: '1h' })))!.phase, 'scheduled')
     assert.deepEqual([await queue.job('none'), await queue.job({ partition: 1, offset: 99 })], [null, null])
     const { tracked, ...counts } = await queue.counts()
-    assert.equal(tracked?.completed, byKind({ direct: 1, plain: undefined, tracked: 1 }))
+    assert.equal(tracked?.completed, 1)
     assert.deepEqual(counts, {
       unread: 0,
       available: 1,
@@ -84,7 +72,7 @@ describe('one job', () => {
       retrying: 1,
       blocked: 0,
       scheduled: 1,
-      completed: byKind({ direct: 1, plain: 0, tracked: 1 }),
+      completed: 1,
       dead: 1,
       isComplete: true,
       isPaused: false,
@@ -164,15 +152,6 @@ describe('one job', () => {
     assert.deepEqual(await moving, unknown)
   })
 
-  test('an id with several jobs is refused with their places', async () => {
-    const queue = await newQueue({ kind: 'plain' })
-    for (const value of ['1', '2'])
-      await cluster.produce(queue.name, { value, headers: { 'dmq-job-id': 'twice' } })
-    const { code, message } = await failureOf(queue.remove('twice'))
-    assert.equal(code, 'AMBIGUOUS_JOB')
-    assert.match(message, /0:1 is available, 0:0 is available/)
-  })
-
   test('dead jobs are paged, searched, counted by reason, and redriven or dropped by a filter', async () => {
     const queue = await newQueue()
     await sendAll(
@@ -223,9 +202,7 @@ describe('one job', () => {
 
 describe('limits', () => {
   test('a rate holds for all workers, and the queue is shown as limited', async () => {
-    const queue = await scene
-      .connect()
-      .createQueue('crm', { ...KIND_SETTINGS[KIND], rate: '1/1h', burst: 2, maxRunning: 5 })
+    const queue = await scene.connect().createQueue('crm', { rate: '1/1h', burst: 2, maxRunning: 5 })
     await sendAll(queue, [1, 2, 3, 4, 5])
     let runs = 0
     for (const connection of [scene.connect(), scene.connect()])
@@ -241,73 +218,33 @@ describe('limits', () => {
     assert.doesNotMatch(text, /QUEUE_LAGS|raise/)
   })
 
-  testOnce('a bad rate is refused, and so is a limit for each key beside order by key', async () => {
+  test('a bad rate is refused, and so is a limit for each key beside order by key', async () => {
     const connection = scene.connect()
     assert.match(
-      (await failureOf(connection.createQueue('bad', { direct: true, rate: '100 per minute' }))).message,
+      (await failureOf(connection.createQueue('bad', { rate: '100 per minute' }))).message,
       /such as 100\/1m/,
     )
     assert.match(
-      (await failureOf(connection.createQueue('bad', { direct: true, order: 'key', maxRunningPerKey: 2 })))
-        .message,
+      (await failureOf(connection.createQueue('bad', { order: 'key', maxRunningPerKey: 2 }))).message,
       /order by key runs one/,
     )
   })
 
-  if (holdsOn(['plain'], 'on a topic each partition has a share of a limit, and a direct queue has it whole'))
-    test('a limit of running jobs must leave one to each partition, in whichever order they come', async () => {
-      const connection = scene.connect()
-      assert.match(
-        (await failureOf(connection.createQueue('wide', { direct: false, partitions: 2, maxRunning: 1 })))
-          .message,
-        /is 1, and wide would have 2 partitions/,
-      )
-      await connection.createQueue('wide', { direct: false, partitions: 2, maxRunningPerKey: 2 })
-      assert.equal(
-        (await metadata('PATCH', '/configs', { group: 'wide', config: { 'dmq.share.max.running': 1 } })).body
-          .error.code,
-        'INVALID_CONFIG',
-      )
-      await connection.createQueue('narrow', { direct: false, rate: '1/s', maxRunning: 1 })
-      const grow = () => metadata('POST', '/topics/narrow/partitions', { numPartitions: 2 })
-      assert.match((await grow()).body.error.message, /Give it a limit of 2 or more/)
-      await connection.createQueue('narrow', { direct: false, maxRunning: 2 })
-      await served(grow)
-    })
-
-  test('a limit that a queue of several partitions gets later holds for all of them together', async () => {
+  test('a limit that a queue gets later holds for all its jobs, however many partitions its topic has', async () => {
     const queue = await newQueue({ partitions: 3 })
     await queue.sendMany(Array.from({ length: 60 }, (_, value) => ({ value, key: `k${value}` })))
     await served(() => metadata('POST', `/queues/${queue.name}/limits`, { maxRunning: 4 }))
-    const partitions: number[] = []
-    queue.work(job => new Promise(() => partitions.push(job.partition)), { concurrency: 50 })
-    const view = await until('every partition is at its limit', async () => {
+    let begun = 0
+    queue.work(() => new Promise(() => ++begun), { concurrency: 50 })
+    const view = await until('it is at its limit', async () => {
       const one = await served(() => metadata('GET', `/queues/${queue.name}`))
-      return isWhollyLimited(one, 'running') && partitions.length === one.running ? one : null
+      return one.limitedBy === 'running' && begun === one.running ? one : null
     })
-    assert.equal(view.limitedBy, 'running')
-    assert.deepEqual(
-      partitions.sort(),
-      byKind({ direct: [-1, -1, -1, -1], plain: [0, 0, 1, 2], tracked: [0, 0, 1, 2] }),
-    )
+    assert.equal(view.running, 4)
   })
 
-  testOnce('a topic does not grow while a second queue on it has such a limit', async () => {
-    const [{ name }, other] = [await newQueue(), await newQueue()]
-    await scene.connect().createQueue(`${name}-audit`, { topic: name, direct: false, maxRunning: 1 })
-    const grow = (topic: string) => metadata('POST', `/topics/${topic}/partitions`, { numPartitions: 4 })
-    assert.match(
-      (await grow(name)).body.error.message,
-      /max.running of the queue queue-\d+-audit is 1, and queue-\d+ would have 4 partitions/,
-    )
-    await served(() => grow(other.name))
-    await served(() => metadata('POST', `/queues/${name}-audit/limits`, { maxRunning: 0 }))
-    await served(() => grow(name))
-  })
-
-  testOnce('limits that an operator has pinned outlast createQueue, which sets the rest', async () => {
-    const start = () =>
-      scene.connect().createQueue('pinned', { direct: true, rate: '100/s', maxRunning: 5, attempts: 7 })
+  test('limits that an operator has pinned outlast createQueue, which sets the rest', async () => {
+    const start = () => scene.connect().createQueue('pinned', { rate: '100/s', maxRunning: 5, attempts: 7 })
     const limit = (body: object) => served(() => metadata('POST', '/queues/pinned/limits', body))
     const settings = async () => {
       const { rate, maxRunning, attempts, areLimitsPinned } = (
@@ -315,7 +252,7 @@ describe('limits', () => {
       ).settings
       return [rate, maxRunning, attempts, areLimitsPinned]
     }
-    await scene.connect().createQueue('pinned', { direct: true, rate: '100/s', maxRunning: 5 })
+    await scene.connect().createQueue('pinned', { rate: '100/s', maxRunning: 5 })
     assert.deepEqual(await limit({ rate: '1/m', isPinned: true }), { isPinned: true })
     await start()
     assert.deepEqual(await settings(), ['1/m', 5, 7, true])
@@ -332,7 +269,7 @@ describe('limits', () => {
     assert.deepEqual(await settings(), ['100/s', 5, 7, false])
   })
 
-  test('a handler holds all partitions of its queue, until the time is over or the queue is resumed', async () => {
+  test('a handler holds its whole queue, until the time is over or the queue is resumed', async () => {
     const queue = await newQueue({ partitions: 3 })
     await queue.sendMany(Array.from({ length: 9 }, (_, i) => ({ value: i, key: `${i}` })))
     const attempts: number[] = []
@@ -341,8 +278,9 @@ describe('limits', () => {
         throw new Retry('429', { delay: '1h', counts: false, holdsQueue: true })
     })
     const isHeld = () =>
-      until('a hold', async () =>
-        isWhollyLimited(await served(() => metadata('GET', `/queues/${queue.name}`)), 'hold'),
+      until(
+        'a hold',
+        async () => (await served(() => metadata('GET', `/queues/${queue.name}`))).limitedBy === 'hold',
       )
     await isHeld()
     assert.equal(attempts.length, 1)
@@ -406,7 +344,7 @@ describe('a worker', () => {
     await until('it is reported', async () => errors.some(text => text.includes(legacy.name)))
     await bulk.send(1)
     await cluster.drained(bulk.name, PATIENTLY)
-    await (await connection.createQueue(legacy.name, KIND_SETTINGS[KIND])).send(2)
+    await (await connection.createQueue(legacy.name)).send(2)
     await cluster.drained(legacy.name, PATIENTLY)
     assert.deepEqual(runs, [bulk.name, legacy.name])
   })
@@ -470,7 +408,7 @@ describe('a worker', () => {
     await until('it is gone', async () => (await listed()).length === 0)
   })
 
-  testOnce('tells a probe whether it is connected', async () => {
+  test('tells a probe whether it is connected', async () => {
     const worker = scene
       .connect()
       .queue('not-yet')
@@ -493,7 +431,7 @@ describe('a worker', () => {
     assert.deepEqual([worker.status().state, worker.status().isConnected], ['stopped', false])
   })
 
-  testOnce('and a sender tell their tracing channels, whose subscribers can pass a header on', async t => {
+  test('and a sender tell their tracing channels, whose subscribers can pass a header on', async t => {
     const queue = await newQueue({ attempts: 1 })
     const events: string[] = []
     const watch = (name: string, start: (trace: any) => void): void => {

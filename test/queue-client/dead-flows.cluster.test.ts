@@ -5,7 +5,6 @@ import { test } from 'node:test'
 import { type Queue, Reject } from '../../src/clients/queue-library/index.ts'
 import { WaitFor } from '../../src/clients/queue-library/verdicts.ts'
 import { isLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
-import { RUN_HEADER } from '../../src/shared/protocol/rest/tracked-limits.ts'
 import { until } from '../harness/until.ts'
 import { flowScene, untilPhase } from './flow-scene.ts'
 import { QUIETLY } from './scene.ts'
@@ -87,60 +86,35 @@ test('a dead flow whose ids are sent again stays whole, and a redrive runs it be
   assert.deepEqual([await upper.result('p'), await upper.result(old)], ['new', 'old'])
 })
 
-async function writeBack({ name }: Queue<any>, isKept = (_header: string) => true, topic = name) {
+async function writeBack({ name }: Queue<any>, isKept = (_header: string) => true) {
   const { cluster } = shared.scene
   for (const { key, value, headers } of await cluster.records(`dlq.${name}`))
-    await cluster.produce(topic, {
+    await cluster.produce(name, {
       key,
       value,
       headers: Object.fromEntries(Object.entries(headers).filter(([one]) => isKept(one))),
     })
 }
 
-for (const [kind, what, isKept] of [
-  ['direct', 'all its headers', undefined],
-  ['direct', 'the headers of its job', (name: string) => !isLetterHeader({ name })],
-  ['tracked', 'all its headers', undefined],
+for (const [what, isKept] of [
+  ['all its headers', undefined],
+  ['the headers of its job', (name: string) => !isLetterHeader({ name })],
 ] as const)
-  test(`a dead letter that is written back to a ${kind} queue with ${what} becomes a job`, async () => {
-    const [, queue] = await newQueues({ kind })
+  test(`a dead letter that is written back with ${what} is a new event, and its job stays dead`, async () => {
+    const [queue] = await newQueues()
     const runIds: string[] = []
     queue.work(({ runId }) => runIds.push(runId) === 1 && Promise.reject(new Reject('a bug')), QUIETLY)
-    await queue.send(1)
+    const id = await queue.send(1)
     await untilDead(queue, 1)
     await writeBack(queue, isKept)
-    await until('it has run again', async () => runIds.length === 2)
-    assert.equal(runIds[1], kind === 'direct' ? '0-0' : runIds[0])
+    await until('it has run again', async () => (await queue.counts()).completed === 1)
+    assert.deepEqual([runIds.slice(1), (await queue.job(id))!.phase], [['0-0'], 'dead'])
   })
 
-test('a dead letter that is written back to a queue with a cursor is a new event, and its job stays dead', async () => {
+test('a dead letter that is written back and dies too is redriven beside its original', async () => {
   const [queue] = await newQueues()
-  const runIds: string[] = []
-  queue.work(({ runId }) => runIds.push(runId) === 1 && Promise.reject(new Reject('a bug')), QUIETLY)
-  const id = await queue.send(1)
-  await untilDead(queue, 1)
-  await writeBack(queue)
-  await untilPhase(queue, '0-0', 'completed')
-  assert.deepEqual([runIds.slice(1), (await queue.job(id))!.phase], [['0-0'], 'dead'])
-})
-
-test('a dead letter that is written back to a tracked queue is listed beside its dead job', async () => {
-  const [, queue] = await newQueues({ kind: 'tracked' })
   const worker = queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
   await queue.send(1)
-  await untilDead(queue, 1)
-  await worker.stop()
-  await writeBack(queue)
-  assert.deepEqual(
-    (await queue.jobs({ state: 'all' })).map(({ phase }) => phase),
-    ['available', 'dead'],
-  )
-})
-
-test('a dead letter that is written back and dies too is redriven beside its original', async () => {
-  const [, queue] = await newQueues({ kind: 'plain' })
-  const worker = queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
-  await queue.send(1, { track: true })
   await untilDead(queue, 1)
   await writeBack(queue)
   await untilDead(queue, 2)
@@ -148,19 +122,6 @@ test('a dead letter that is written back and dies too is redriven beside its ori
   await dmq('queue', 'redrive', queue.name)
   await untilDead(queue, 0)
   assert.equal((await queue.jobs({ state: 'available' })).length, 2)
-})
-
-test("a direct queue's dead letter that is written to a plain queue and dies there is not the run of its original", async () => {
-  const [, direct] = await newQueues({ kind: 'direct' })
-  const [, plain] = await newQueues({ kind: 'plain' })
-  for (const queue of [direct, plain]) queue.work(() => Promise.reject(new Reject('a bug')), QUIETLY)
-  await direct.send(1)
-  await untilDead(direct, 1)
-  await writeBack(direct, name => !isLetterHeader({ name }), plain.name)
-  await untilDead(plain, 1)
-  const haveRuns = async ({ name }: Queue<any>) =>
-    (await shared.scene.cluster.records(`dlq.${name}`)).map(({ headers }) => RUN_HEADER in headers)
-  assert.deepEqual([await haveRuns(direct), await haveRuns(plain)], [[true], [false]])
 })
 
 test('the children of a deleted queue are no finding, and what they had to tell it goes after a day', async () => {

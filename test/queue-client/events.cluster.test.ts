@@ -29,7 +29,7 @@ afterEach(() => scene.clear())
 after(() => scene?.[Symbol.asyncDispose]())
 
 const create = (name: string, settings: QueueSettings & QueueOptions<any> = {}) =>
-  scene.connect().createQueue<any>(name, { direct: true, backoff: 'off', lockMs: HOUR_MS, ...settings })
+  scene.connect().createQueue<any>(name, { backoff: 'off', lockMs: HOUR_MS, ...settings })
 const write = (topic: string, ...values: unknown[]) =>
   scene.cluster.produce(topic, ...values.map(value => ({ value: JSON.stringify(value) })))
 const numbers = (length: number) => Array.from({ length }, (_, i) => i)
@@ -91,12 +91,12 @@ test('bad settings are refused by the name of their field, and nothing is create
   assert.doesNotMatch((await dmq('topic', 'list')).out, /refused/)
 })
 
-test('a queue keeps its topic, its start and its kind', async () => {
+test('a queue keeps its topic and its start, and refuses direct: false', async () => {
   await create('kept', { topic: 'keeping' })
   await write('keeping', 1)
   assert.deepEqual(await valuesOf(await create('kept', { from: 'latest' })), [1])
   assert.match((await failureOf(create('kept', { topic: 'another' }))).message, /from keeping/)
-  assert.match((await failureOf(create('kept', { direct: false }))).message, /use publish/)
+  assert.match((await failureOf(create('kept', { direct: false }))).message, /publish/)
 })
 
 test('from takes the end of the topic, a time, or the offsets of a consumer group', async () => {

@@ -6,7 +6,6 @@ import { ask } from '../harness/http.ts'
 import { answers } from '../harness/node-process.ts'
 import { until } from '../harness/until.ts'
 import { served } from '../queues/queue-scene.ts'
-import { holdsOn, KIND, KIND_SETTINGS, testOnce } from './kind.ts'
 import { metricAt } from './raw-stream.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
@@ -49,7 +48,7 @@ test('failover: a queue that is empty says so without a controller, unless the n
   await using cluster = await Cluster.start({ metadata: 1, storage: 2 })
   const { url } = cluster.storage[0]!
   await using connection = connect({ urls: url, timeoutMs: PATIENTLY.withinMs })
-  await connection.createQueue('mails', { ...KIND_SETTINGS[KIND], replicationFactor: 2 })
+  await connection.createQueue('mails', { replicationFactor: 2 })
   const receiving = `${url}/api/v1/storage/queues/mails/receive`
   const receive = () => served(() => ask('POST', receiving, {}))
   await receive()
@@ -63,43 +62,32 @@ test('failover: a queue that is empty says so without a controller, unless the n
 
   await cluster.storage[1]!.end('SIGKILL')
   const isCutOff = (text: string): boolean => /is cut off from the cluster/.test(text)
-  if (
-    holdsOn(
-      ['plain'],
-      'the leader of a direct queue first waits for a commit, and a worker may leave it as silent by then',
-    )
+  // The leader first waits for a commit, and the worker may leave it as silent by then.
+  await until('a receive is refused', async () =>
+    isCutOff(JSON.stringify((await ask('POST', receiving, {})).body)),
   )
-    await until('the worker is refused', async () => errors.some(isCutOff))
-  else {
-    await until('a receive is refused', async () =>
-      isCutOff(JSON.stringify((await ask('POST', receiving, {})).body)),
-    )
-    await until('the worker has left', async () => errors.length > 0)
-  }
+  await until('the worker has left', async () => errors.length > 0)
   assert.equal(worker.status().isConnected, false)
   await until('its stream is closed', async () => (await streams()) === 0)
 })
 
-testOnce(
-  'failover: a node that does not know the cluster yet says so, and not that the queue is missing',
-  async () => {
-    await using cluster = await Cluster.prepare({ metadata: 1, storage: 1 })
-    const node = cluster.storage[0]!
-    node.start()
-    await answers(node, '/health/live')
-    await using connection = connect({ urls: node.url, timeoutMs: 2_000 })
-    const { code } = await until('the node answers', async () => {
-      const error = await failureOf(connection.queue('mails').send(1))
-      return error.code !== 'UNREACHABLE' && error
-    })
-    assert.equal(code, 'COORDINATOR_NOT_AVAILABLE')
-  },
-)
+test('failover: a node that does not know the cluster yet says so, and not that the queue is missing', async () => {
+  await using cluster = await Cluster.prepare({ metadata: 1, storage: 1 })
+  const node = cluster.storage[0]!
+  node.start()
+  await answers(node, '/health/live')
+  await using connection = connect({ urls: node.url, timeoutMs: 2_000 })
+  const { code } = await until('the node answers', async () => {
+    const error = await failureOf(connection.queue('mails').send(1))
+    return error.code !== 'UNREACHABLE' && error
+  })
+  assert.equal(code, 'COORDINATOR_NOT_AVAILABLE')
+})
 
 test('login: a user sends and works by its rights, and a wrong password is told', async () => {
   const mailer = { send: ['mails'], work: ['mails'] }
   await using scene = await Scene.start({
-    queues: { mails: KIND_SETTINGS[KIND] },
+    queues: { mails: {} },
     security: { users: { mailer, guest: {} } },
   })
   const { cluster } = scene

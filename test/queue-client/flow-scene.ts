@@ -1,4 +1,4 @@
-// Two direct queues for a flow, with the commands of an operator.
+// Two queues for a flow, with the commands of an operator.
 
 import { after, afterEach, before } from 'node:test'
 import type { Queue } from '../../src/clients/queue-library/index.ts'
@@ -33,7 +33,7 @@ export function flowScene() {
     async newQueues(options = {}): Promise<[Queue<any>, Queue<any>]> {
       const connection = shared.scene.connect()
       const names = await Promise.all(
-        [{}, options].map(own => shared.scene.newQueue({ kind: 'direct', attempts: 1, ...own })),
+        [{}, options].map(own => shared.scene.newQueue({ attempts: 1, ...own })),
       )
       return [connection.queue(names[0]!), connection.queue(names[1]!)]
     },

@@ -350,7 +350,6 @@ test('a flow that is larger than one write is stored whole, with large results',
 
 test('a flow beyond a limit, or for a queue that cannot take it, is refused and leaves nothing', async () => {
   const [parents, steps] = await newQueues()
-  const onTopic = await shared.scene.newQueue({ kind: 'tracked' })
   const endless: any = { value: 0 }
   endless.children = [endless]
   const deep = Array.from({ length: FLOW_LIMITS.levels }).reduce<NewChild>(
@@ -358,10 +357,6 @@ test('a flow beyond a limit, or for a queue that cannot take it, is refused and 
     { value: 0 },
   )
   const refusals: [NewChild[], RegExp][] = [
-    [
-      [{ queue: onTopic, value: 0 }],
-      new RegExp(`a flow needs a direct queue.*dmq queue create ${onTopic} --direct`),
-    ],
     [[{ queue: 'nowhere', value: 0 }], /nowhere, and there is no such queue/],
     [[{ queue: steps, id: 'big', value: 'x'.repeat(2 ** 20) }], /because of the job "big".*jobBytesMax/],
     [[endless], /descendants, and one call may add 20000/],
@@ -374,11 +369,6 @@ test('a flow beyond a limit, or for a queue that cannot take it, is refused and 
     const sending = parents.send(0, { id: 'root', children: [{ queue: steps, value: 'first' }, ...children] })
     assert.match((await failureOf(sending)).message, expected)
   }
-  const ofTopic = shared.scene.connect().queue(onTopic)
-  assert.match(
-    (await failureOf(ofTopic.send(0, { children: [{ queue: steps, value: 0 }] }))).message,
-    /--direct/,
-  )
   assert.deepEqual([await parents.jobs({ state: 'all' }), await steps.jobs({ state: 'all' })], [[], []])
 })
 
@@ -390,7 +380,7 @@ test('a deleted queue holds its parents up, which the explanation says, and they
     new RegExp(`flows wait for the queue ${steps.name}`).test(await dmq('explain', 'queue', parents.name)),
   )
   assert.equal(await phaseOf(parents, id), 'blocked')
-  await shared.scene.cluster.createQueue(steps.name, { direct: true })
+  await shared.scene.cluster.createQueue(steps.name)
   steps.work(({ value }) => value)
   parents.work(async job => (await job.children())[0]!.result)
   assert.equal(await parents.result(id), 'step')

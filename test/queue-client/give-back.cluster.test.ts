@@ -1,4 +1,4 @@
-// A job that leaves its worker without an attempt returns to the place that it had in its direct queue.
+// A job that leaves its worker without an attempt returns to the place that it had in its queue.
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
@@ -24,7 +24,7 @@ for (const [what, settings, options] of [
 ] as const)
   for (const how of ['stops', 'loses its locks'])
     test(`jobs ${what} keep their order when their worker ${how}`, async () => {
-      const name = await scene.newQueue({ direct: true, ...settings })
+      const name = await scene.newQueue(settings)
       const queue = scene.connect().queue<number>(name)
       await queue.sendMany(VALUES.map(value => ({ value, ...options })))
       const worker = queue.work(({ signal }) => untilAborted(signal), { prefetch: 3, ...QUIETLY })
@@ -43,8 +43,7 @@ for (const [what, settings, options] of [
 
 test("BullMQ's moveToWait puts a job first, unless it has a group, whose order holds", async t => {
   const { urls } = scene.cluster
-  const newQueues = { direct: true }
-  const app = new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs, newQueues }))
+  const app = new Application(bullmq, dmqBackend({ urls, timeoutMs: PATIENTLY.withinMs }))
   t.after(() => app.close())
   for (const [name, opts, expected] of [
     ['loose', {}, [2, 1, 3]],

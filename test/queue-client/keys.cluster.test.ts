@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { type Queue, Reject, Retry, WaitFor } from '../../src/clients/queue-library/index.ts'
-import { Sender } from '../../src/clients/queue-library/sender.ts'
 import { runDmq } from '../harness/cli.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, QUIETLY, Scene } from './scene.ts'
@@ -17,7 +16,7 @@ after(() => scene?.[Symbol.asyncDispose]())
 
 const dmq = (...args: string[]) => runDmq(scene.cluster.restUrl, '', [...args, '--timeout', '120s'])
 const newQueue = async (settings = {}): Promise<Queue<any>> =>
-  scene.connect().queue(await scene.newQueue({ kind: 'direct', ...settings }))
+  scene.connect().queue(await scene.newQueue(settings))
 const send = (queue: Queue<any>, key: string | undefined, count: number) =>
   queue.sendMany(Array.from({ length: count }, (_, i) => ({ value: `${key} ${i}`, key })))
 const untilCounts = (queue: Queue<any>, wanted: Record<string, number>) =>
@@ -89,26 +88,9 @@ test('a handler holds its key alone, whose jobs are counted apart until an opera
   await untilCounts(queue, { completed: 7, retrying: 1, blocked: 0 })
 })
 
-test('another queue refuses the settings and the holds of keys, and names the command', async () => {
-  const name = await scene.newQueue({ kind: 'tracked' })
-  const connection = scene.connect()
-  const named = new RegExp(`dmq queue create ${name} --direct`)
-  for (const settings of [{ fair: true }, { ratePerKey: '1/s' }, { maxJobsPerKey: 5 }])
-    assert.match((await failureOf(connection.createQueue(name, settings))).message, named)
-  const queue = connection.queue(name)
-  assert.match((await failureOf(queue.setKey('a', { isPaused: true }))).message, named)
-
-  const errors: string[] = []
-  await queue.send('job', { key: 'a' })
-  queue.work(() => Promise.reject(new Retry('429', { delayMs: HOUR_MS, holdsKey: true })), {
-    onError: error => void errors.push((error as Error).message),
-  })
-  await untilCounts(queue, { retrying: 1 })
-  assert.ok(errors.some(text => text.startsWith('the key is not held') && named.test(text)))
-
-  const fair = await newQueue({ fair: true })
-  assert.match((await dmq('queue', 'create', fair.name, '--no-direct')).err, /fair needs a direct queue/)
-  assert.match((await failureOf(fair.setKey('a', { rate: 'often' }))).message, /rate.*often.*100\/1m/)
+test('a bad rate for a key is refused with a good one', async () => {
+  const queue = await newQueue({ fair: true })
+  assert.match((await failureOf(queue.setKey('a', { rate: 'often' }))).message, /rate.*often.*100\/1m/)
 })
 
 test('a send beyond the limit of its key is refused, in a bulk and as a flow too, and a duplicate is not', async () => {
@@ -294,36 +276,4 @@ test('a weight in a queue that is not fair is stored with a warning', async () =
     const { err } = await dmq('queue', 'set-key', queue.name, '--key', 'a', '--weight', '3')
     assert.deepEqual([/no effect/.test(err), (await queue.key('a')).settings], [!fair, { weight: 3 }])
   }
-})
-
-test('a refusal ends its key also for a job of the call that is sent as a plain one first', async t => {
-  const queue = await newQueue({ order: 'key', maxJobsPerKey: 1 })
-  await send(queue, 'a', 1)
-  const { send: original } = Sender.prototype
-  let first: Promise<unknown> | undefined
-  t.mock.method(
-    Sender.prototype,
-    'send',
-    async function (this: Sender, ...args: Parameters<typeof original>) {
-      if (first === undefined) {
-        first = original.apply(this, args)
-        return first
-      }
-      t.mock.restoreAll()
-      await first
-      await queue.purge({ key: 'a' })
-      return original.apply(this, args)
-    },
-  )
-  const fresh = scene.connect().queue(queue.name)
-  const { outcomes } = await failureOf(
-    fresh.sendMany([
-      { key: 'a', value: 1, attempts: 2 },
-      { key: 'a', value: 2 },
-    ]),
-  )
-  assert.deepEqual(
-    outcomes!.map((one: any) => one.code),
-    ['KEY_IS_FULL', 'KEY_IS_FULL'],
-  )
 })

@@ -19,15 +19,13 @@ before(async () => {
 afterEach(() => scene.clear())
 after(() => scene?.[Symbol.asyncDispose]())
 
-/** Their jobs are sent in different requests. The runs on other kinds have no nginx, so both are tested here. */
-const SENT_APART = ['direct', 'plain'] as const
-
-for (const [name, settings, count, kind] of [
-  // A request to a direct queue has at most 1,000 jobs, so these stay below the default limit.
-  ['its defaults', '', 12_000, 'plain'],
-  ...SENT_APART.map(kind => ['a small limit for bodies', 'client_max_body_size 16k;', 600, kind] as const),
+for (const [name, settings, count, verb] of [
+  // A request has at most 1,000 jobs, so only events get beyond the default limit.
+  ['its defaults', '', 12_000, 'publish'],
+  ['a small limit for bodies', 'client_max_body_size 16k;', 600, 'publish'],
+  ['a small limit for bodies', 'client_max_body_size 16k;', 600, 'send'],
 ] as const)
-  test(`nginx with ${name}: a burst of sends to a ${kind} queue is stored once and in order, and all outcomes get through`, {
+  test(`nginx with ${name}: a burst of ${verb} calls is stored once and in order, and all outcomes get through`, {
     skip: LACKS_NGINX,
   }, async t => {
     // Requests grow beyond the default limit only on a fast link.
@@ -37,9 +35,10 @@ for (const [name, settings, count, kind] of [
     })
     await using nginx = await Nginx.before(scene.cluster.urls[0]!, settings)
     await using connection = scene.connect({ urls: nginx.url })
-    const queue = connection.queue<{ n: number; text: string }>(await scene.newQueue({ kind }))
+    const queue = connection.queue<{ n: number; text: string }>(await scene.newQueue())
     const numbers = Array.from({ length: count }, (_, n) => n)
-    await Promise.all(numbers.map(n => queue.send({ n, text: 'x'.repeat(500) })))
+    await Promise.all(numbers.map(n => queue[verb]({ n, text: 'x'.repeat(500) })))
+    await until('all are jobs', async () => (await queue.counts()).available >= count)
     assert.deepEqual(
       (await scene.valuesIn(queue.name)).map(({ n }) => n),
       numbers,
@@ -56,19 +55,18 @@ for (const [name, settings, count, kind] of [
     assert.deepEqual([runs, (await scene.cluster.deadLetters(queue.name)).length], [count, 500])
   })
 
-for (const kind of SENT_APART)
-  test(`nginx: a job of a ${kind} queue beyond its limit fails alone, and the error names the proxy`, {
-    skip: LACKS_NGINX,
-  }, async () => {
-    await using nginx = await Nginx.before(scene.cluster.urls[0]!)
-    await using connection = scene.connect({ urls: nginx.url })
-    const queue = connection.queue<string>(await scene.newQueue({ kind }))
-    const { outcomes } = await failureOf(
-      queue.sendMany(['a', 'x'.repeat(3_000_000), 'b'].map(value => ({ value }))),
-    )
-    assert.match(`${outcomes![1]}`, /a proxy at .* too large.*client_max_body_size.*not stored/)
-    assert.deepEqual(await scene.valuesIn(queue.name), ['a', 'b'])
-  })
+test('nginx: a job beyond its limit fails alone, and the error names the proxy', {
+  skip: LACKS_NGINX,
+}, async () => {
+  await using nginx = await Nginx.before(scene.cluster.urls[0]!)
+  await using connection = scene.connect({ urls: nginx.url })
+  const queue = connection.queue<string>(await scene.newQueue())
+  const { outcomes } = await failureOf(
+    queue.sendMany(['a', 'x'.repeat(3_000_000), 'b'].map(value => ({ value }))),
+  )
+  assert.match(`${outcomes![1]}`, /a proxy at .* too large.*client_max_body_size.*not stored/)
+  assert.deepEqual(await scene.valuesIn(queue.name), ['a', 'b'])
+})
 
 test('silent nodes: a send ends at its deadline, before it has waited for each', async () => {
   const relays = await Promise.all(Array.from({ length: 5 }, () => scene.relay()))
@@ -90,7 +88,7 @@ test('a silent node: a reader of events and a worker without a stream leave it b
   const worker = queue().work(() => 'done', QUIETLY)
   await until('the worker is connected', async () => worker.status().isConnected)
   relay.fate = () => 'hold'
-  const id = await scene.connect().queue(name).send(1, { track: true })
+  const id = await scene.connect().queue(name).send(1)
   for await (const event of events) if (event.event === 'added') break
   // The job may be locked for a response that is held back. The worker asks for that again at the next node.
   assert.equal(await scene.connect().queue(name).result(id), 'done')
@@ -106,17 +104,14 @@ test('a silent node: a reader of events and a worker without a stream leave it b
   assert.deepEqual(failures.flat(), ['silent for 3000 ms', 'silent for 3000 ms'])
 })
 
-for (const kind of SENT_APART)
-  test(`a socket that has died while idle: a send to a ${kind} queue is repeated on another within its time`, async () => {
-    const relay = await scene.relay()
-    const queue = scene
-      .connect({ urls: relay.url, timeoutMs: 20_000 })
-      .queue<number>(await scene.newQueue({ kind }))
-    await queue.send(1)
-    relay.once('hold', () => true)
-    await queue.send(2)
-    assert.deepEqual(await scene.valuesIn(queue.name), [1, 2])
-  })
+test('a socket that has died while idle: a send is repeated on another within its time', async () => {
+  const relay = await scene.relay()
+  const queue = scene.connect({ urls: relay.url, timeoutMs: 20_000 }).queue<number>(await scene.newQueue())
+  await queue.send(1)
+  relay.once('hold', () => true)
+  await queue.send(2)
+  assert.deepEqual(await scene.valuesIn(queue.name), [1, 2])
+})
 
 test('signal: an aborted send that has not left is never stored, and those beside it are', async () => {
   const relay = await scene.relay()

@@ -1,4 +1,4 @@
-// The calls that change a job, and all commands, on a job of each kind in each state.
+// The calls that change a job, and all commands, on a job of each library in each state.
 
 import { CHANGING_CALLS } from './one-view/calls.ts'
 import { CHANGING_COMMANDS, LOOKING_COMMANDS } from './one-view/commands.ts'

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
+import type { Queue } from '../../src/clients/queue-library/index.ts'
 import { partitionOfKey } from '../../src/shared/protocol/kafka/partitioner.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
-import { holdsOn, KIND, KIND_SETTINGS, testOnce } from './kind.ts'
 import { isWritten, PATIENTLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -19,6 +19,8 @@ after(() => Promise.all([scene?.[Symbol.asyncDispose](), successor?.stop()]))
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key-${i}`)
 
+const publishKeys = (queue: Queue<string>) => Promise.all(KEYS.map(key => queue.publish(key, { key })))
+
 async function assertKeysAreIn(cluster: Cluster, topic: string, partitions: number): Promise<void> {
   const records = (await cluster.records(topic, PATIENTLY)).filter(({ key }) => key !== null)
   assert.deepEqual(
@@ -29,7 +31,7 @@ async function assertKeysAreIn(cluster: Cluster, topic: string, partitions: numb
 
 test('send: loses no job and fences no other sender when its address comes to lead to another cluster', async () => {
   const [relay, name] = [await scene.relay(), await scene.newQueue()]
-  await successor.createQueue(name, KIND_SETTINGS[KIND])
+  await successor.createQueue(name)
   const survivor = scene.connect({ urls: relay.url }).queue<string>(name)
   await survivor.send('to the old cluster')
 
@@ -47,54 +49,49 @@ test('send: loses no job and fences no other sender when its address comes to le
   )
 })
 
-if (holdsOn(['plain'], 'only the sender of a plain job chooses its partition, with a ticket for the topic')) {
-  for (const partitions of [1, 4])
-    test(`send: a repeat of 4 partitions that reaches another cluster with ${partitions} is stored there once`, async () => {
-      const [relay, name] = [await scene.relay(), await scene.newQueue({ partitions: 4 })]
-      await successor.createQueue(name, { direct: false, partitions })
-      let drops = 0
-      // The response of the old cluster is lost, and so is the first one of the new cluster.
-      relay.fate = exchange => {
-        if (!isWritten(exchange) || ++drops > 2) return 'pass'
-        relay.target = successor.urls[0]!
-        return 'drop'
-      }
-      await scene
-        .connect({ urls: relay.url })
-        .queue<string>(name)
-        .sendMany(KEYS.map(key => ({ key, value: key })))
-      assert.equal(drops, 3)
-      await assertKeysAreIn(successor, name, partitions)
-    })
-
-  test('send: keys go to the partitions of a topic that has grown since the last send', async () => {
-    const { cluster } = scene
-    const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 2 }))
-    await queue.send('gets a ticket')
-    const grown = await ask('POST', `${cluster.restUrl}/api/v1/metadata/topics/${queue.name}/partitions`, {
-      numPartitions: 7,
-    })
-    assert.equal(grown.status, 200)
-    await cluster.settled(PATIENTLY)
-
-    await queue.sendMany(KEYS.map(key => ({ key, value: key })))
-    await assertKeysAreIn(cluster, queue.name, 7)
+for (const partitions of [1, 4])
+  test(`publish: a repeat of 4 partitions that reaches another cluster with ${partitions} is stored there once`, async () => {
+    const [relay, name] = [await scene.relay(), await scene.newQueue({ partitions: 4 })]
+    await successor.createQueue(name, { partitions })
+    let drops = 0
+    // The response of the old cluster is lost, and so is the first one of the new cluster.
+    relay.fate = exchange => {
+      if (!isWritten(exchange) || ++drops > 2) return 'pass'
+      relay.target = successor.urls[0]!
+      return 'drop'
+    }
+    await publishKeys(scene.connect({ urls: relay.url }).queue(name))
+    assert.equal(drops, 3)
+    await assertKeysAreIn(successor, name, partitions)
   })
 
-  test('send: goes on in a queue that was recreated with fewer partitions', async () => {
-    const { cluster } = scene
-    const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 6 }))
-    await queue.send('gets a ticket')
-    assert.ok((await ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}`)).status < 300)
-    await cluster.createQueue(queue.name, { direct: false, partitions: 2 })
-    await cluster.settled(PATIENTLY)
-
-    await queue.sendMany(KEYS.map(key => ({ key, value: key })))
-    await assertKeysAreIn(cluster, queue.name, 2)
+test('publish: keys go to the partitions of a topic that has grown since the last event', async () => {
+  const { cluster } = scene
+  const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 2 }))
+  await queue.publish('gets a ticket')
+  const grown = await ask('POST', `${cluster.restUrl}/api/v1/metadata/topics/${queue.name}/partitions`, {
+    numPartitions: 7,
   })
-}
+  assert.equal(grown.status, 200)
+  await cluster.settled(PATIENTLY)
 
-testOnce('producer ids: two clusters give out different ones', async () => {
+  await publishKeys(queue)
+  await assertKeysAreIn(cluster, queue.name, 7)
+})
+
+test('publish: goes on in a topic that was recreated with fewer partitions', async () => {
+  const { cluster } = scene
+  const queue = scene.connect().queue<string>(await scene.newQueue({ partitions: 6 }))
+  await queue.publish('gets a ticket')
+  assert.ok((await ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}`)).status < 300)
+  await cluster.createQueue(queue.name, { partitions: 2 })
+  await cluster.settled(PATIENTLY)
+
+  await publishKeys(queue)
+  await assertKeysAreIn(cluster, queue.name, 2)
+})
+
+test('producer ids: two clusters give out different ones', async () => {
   const name = await scene.newQueue()
   await successor.createQueue(name)
   const idsOf = async ({ urls }: Cluster): Promise<number[]> => {

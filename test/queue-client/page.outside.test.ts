@@ -21,7 +21,7 @@ const folder = mkdtempSync(join(tmpdir(), 'dmq-page-'))
 let cluster: Cluster
 before(async () => {
   cluster = await startCluster({
-    queues: { emails: { direct: true, attempts: 2, backoff: 'off', lockMs: 3_600_000 } },
+    queues: { emails: { attempts: 2, backoff: 'off', lockMs: 3_600_000 } },
   })
 })
 after(async () => {

@@ -10,16 +10,15 @@ import { PHASES, type Phase } from '../../src/shared/protocol/rest/job-phases.ts
 import { Chance } from '../harness/chance.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
-import { byKind } from './kind.ts'
 import {
   DELAY_MS,
   type Driver,
   driverOf,
   type End,
   endRemoved,
-  type JobKind,
+  type Library,
   type Value,
-} from './one-view/kinds.ts'
+} from './one-view/drivers.ts'
 import { RETRIED } from './one-view/table.ts'
 import { Scene } from './scene.ts'
 
@@ -29,11 +28,10 @@ const STEPS = 60
 type Job = {
   readonly id: string
   readonly key: string | undefined
-  readonly isTracked: boolean
   phase: Phase
   end?: End
 }
-type Setting = { readonly kind: JobKind; readonly partitions?: number; readonly order?: 'key' }
+type Setting = { readonly library: Library; readonly order?: 'key' }
 
 let scene: Scene
 before(async () => {
@@ -41,7 +39,7 @@ before(async () => {
 })
 after(() => scene?.[Symbol.asyncDispose]())
 
-/** The order of records decides which of the jobs that could run are blocked, and the model does not know it. */
+/** The order of the jobs decides which of the jobs that could run are blocked, and the model does not know it. */
 const modelled = (phase: string): string => (phase === 'blocked' ? 'available' : phase)
 
 class History {
@@ -81,18 +79,16 @@ class History {
   }
 
   async #send(): Promise<void> {
-    const { kind, order } = this.#setting
+    const { order } = this.#setting
     const file = `file-${this.calls.length}`
-    const isTracked = kind !== 'plain' || this.#oneOf([true, false])!
     const how = {
-      track: isTracked,
       delayMs: this.#oneOf([undefined, undefined, undefined, DELAY_MS]),
       key: order && this.#oneOf(['a', 'b']),
-      priority: isTracked && order === undefined ? this.#oneOf([undefined, 1, 5]) : undefined,
+      priority: order === undefined ? this.#oneOf([undefined, 1, 5]) : undefined,
     }
     this.calls.push(`send ${file} ${JSON.stringify(how)}`)
     const id = await this.#driver.send({ file }, how)
-    this.#jobs.set(file, { id, key: how.key, isTracked, phase: how.delayMs ? 'scheduled' : 'available' })
+    this.#jobs.set(file, { id, key: how.key, phase: how.delayMs ? 'scheduled' : 'available' })
   }
 
   async #take(): Promise<void> {
@@ -115,12 +111,11 @@ class History {
     this.calls.push(`${file} ends as ${ending}`)
     await job.end!(ending)
     job.phase = ending
-    if (ending === 'completed' && !job.isTracked) this.#jobs.delete(file!)
   }
 
   async #retry(): Promise<void> {
-    const file = this.#oneOf(this.#listed.filter(({ phase }) => phase !== 'done' && RETRIED.includes(phase)))
-      ?.value?.file
+    const file = this.#oneOf(this.#listed.filter(({ phase }) => RETRIED.some(one => one === phase)))?.value
+      ?.file
     if (file === undefined) return
     const job = this.#jobs.get(file)!
     this.calls.push(`retry ${file}`)
@@ -197,23 +192,16 @@ function purgedBy(state: Phase, jobs: readonly JobInfo<Value>[]): JobInfo<Value>
   return jobs.filter(({ phase }) => phase === state || (phase === 'blocked' && state === 'available'))
 }
 
-const SETTINGS = byKind<Record<string, Setting>>({
-  direct: {
-    'jobs with priorities': { kind: 'tracked' },
-    'jobs in order by key': { kind: 'tracked', order: 'key' },
-    'jobs of BullMQ': { kind: 'BullMQ' },
-  },
-  plain: {
-    'plain and tracked jobs in two partitions': { kind: 'plain', partitions: 2 },
-    'plain and tracked jobs in order by key': { kind: 'plain', order: 'key' },
-  },
-  tracked: { 'jobs of BullMQ': { kind: 'BullMQ' } },
-})
+const SETTINGS: Record<string, Setting> = {
+  'jobs with priorities': { library: 'dmq-queue' },
+  'jobs in order by key': { library: 'dmq-queue', order: 'key' },
+  'jobs of BullMQ': { library: 'BullMQ' },
+}
 
 for (const [name, setting] of Object.entries(SETTINGS))
   test(`counts, lists and purges agree after random calls: ${name}`, async () => {
-    const { kind, ...options } = setting
-    await using driver = await driverOf(scene, kind, options)
+    const { library, ...options } = setting
+    await using driver = await driverOf(scene, library, options)
     const history = new History(driver, setting, new Chance(SEED))
     try {
       while (history.calls.length < STEPS) await history.step()

@@ -28,7 +28,7 @@ const addsOf = (...values: unknown[]) => values.map(value => ({ add: { value } }
 test('raw values: only text without a zero byte leaves the JSON, and only for a client that has asked', async () => {
   const stored = ['"ä"\n\\', 'a\0b', { base64: '/w==' }, '', 'last']
   for (const isAgreed of [true, false]) {
-    const queue = await scene.newQueue({ kind: 'direct' })
+    const queue = await scene.newQueue()
     using stream = await open(isAgreed ? AGREED : {})
     await change(stream, queue, addsOf('', ...stored.slice(1, -1), ''), `\0${stored[0]}\0\0\0\0last`)
     const [json, ...values] = (await change(stream, queue, [take])).text.split('\0')
@@ -45,7 +45,7 @@ test('raw values: only text without a zero byte leaves the JSON, and only for a 
 })
 
 test('raw values: a call with more or fewer of them than jobs is refused, and adds none', async () => {
-  const queue = await scene.newQueue({ kind: 'direct' })
+  const queue = await scene.newQueue()
   using stream = await open(AGREED)
   for (const values of ['\0a', '\0a\0b\0c']) {
     const { status, text } = await change(stream, queue, addsOf('', ''), values)
@@ -68,7 +68,7 @@ test('raw values: a node keeps a copy of a value, and not its frame', () => {
 })
 
 test('a take that prefers no headers gets none', async () => {
-  const queue = await scene.newQueue({ kind: 'direct' })
+  const queue = await scene.newQueue()
   const headersWith = async (headers: object, request: string) => {
     const changes = [
       { add: { value: 'v', headers: [{ name: 'own', value: '1' }] } },
@@ -98,9 +98,7 @@ for (const way of ['a stream', 'the stream of an older node', 'plain requests'] 
         return call.apply(this, args)
       },
     )
-    const queue = scene
-      .connect({ stream: way !== 'plain requests' })
-      .queue(await scene.newQueue({ kind: 'direct' }))
+    const queue = scene.connect({ stream: way !== 'plain requests' }).queue(await scene.newQueue())
     const sent: unknown[] = []
     const send = (value: unknown) => queue.send(sent[sent.push(value) - 1])
     await until('a call takes the stream', async () => {

@@ -6,8 +6,6 @@ import {
   type Connection,
   type ConnectOptions,
   connect,
-  type JobInfo,
-  type Queue,
   type QueueError,
 } from '../../src/clients/queue-library/index.ts'
 import {
@@ -16,7 +14,6 @@ import {
   type QueueOptions,
   startCluster,
 } from '../../src/testing/index.ts'
-import { KIND, KIND_SETTINGS, type Kind } from './kind.ts'
 
 export const HOUR_MS = 3_600_000
 export const PATIENTLY = { withinMs: 150_000 }
@@ -27,15 +24,11 @@ const stream = process.env.DMQ_TEST_STREAM !== 'off'
 /** `other-node.cluster.test.ts` runs them with a client that knows only a node which does not lead its queues. */
 const isFarAway = process.env.DMQ_TEST_NODE === 'other'
 
-export type NewQueue = QueueOptions & { readonly kind?: Kind }
-
 /** A cluster with the connections and relays of its tests. */
 export class Scene {
   readonly cluster: Cluster
   readonly #connections: Connection[] = []
   readonly #relays: Relay[] = []
-  /** Queues of the kind `tracked`. A send that does not ask for tracking would write a plain job to them. */
-  readonly #tracked = new Set<string>()
   #queues = 0
 
   static async start(options?: ClusterOptions): Promise<Scene> {
@@ -49,34 +42,28 @@ export class Scene {
   connect(options: Partial<ConnectOptions> = {}): Connection {
     const urls = isFarAway ? this.cluster.urls.slice(0, 1) : this.cluster.urls
     const connection = connect({ urls, timeoutMs: PATIENTLY.withinMs, stream, ...options })
-    const queue = connection.queue.bind(connection)
-    connection.queue = (name, own) => queue(name, this.#tracked.has(name) ? { track: true, ...own } : own)
     this.#connections.push(connection)
     return connection
   }
 
-  /** Creates a queue of the run's kind, unless `kind` names another. No lock ends there by itself, and a failed job comes again at once. */
-  async createQueue(name: string, { kind = KIND, ...options }: NewQueue = {}): Promise<void> {
-    if (kind === 'tracked') this.#tracked.add(name)
-    await this.cluster.createQueue(name, {
-      lockMs: HOUR_MS,
-      backoff: 'off',
-      ...KIND_SETTINGS[kind],
-      ...options,
-    })
+  /** Creates a queue in which no lock ends by itself, and a failed job comes again at once. */
+  async createQueue(name: string, options: QueueOptions = {}): Promise<void> {
+    await this.cluster.createQueue(name, { lockMs: HOUR_MS, backoff: 'off', ...options })
   }
 
   /** Does the same under a new name, and resolves with that. */
-  async newQueue(options: NewQueue = {}): Promise<string> {
+  async newQueue(options: QueueOptions = {}): Promise<string> {
     const name = `queue-${++this.#queues}`
     await this.createQueue(name, options)
     if (!isFarAway || (options.partitions ?? 1) > 1 || 'topic' in options) return name
-    const led = (options.kind ?? KIND) === 'plain' ? name : `${name}.scheduled`
-    const { headers } = await fetch(`${this.cluster.urls[0]}/api/v1/storage/records/${led}?ticket=new`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/x-ndjson' },
-      body: '',
-    })
+    const { headers } = await fetch(
+      `${this.cluster.urls[0]}/api/v1/storage/records/${name}.scheduled?ticket=new`,
+      {
+        method: 'POST',
+        headers: { 'content-type': 'application/x-ndjson' },
+        body: '',
+      },
+    )
     return headers.has('x-leader-id') ? name : this.newQueue(options)
   }
 
@@ -106,7 +93,7 @@ export class Scene {
 
 export type Exchange = { readonly path: string; readonly body: string; answer?: string }
 
-/** True if its answer says that a job is stored: as a record, or with a status. */
+/** True if its answer says that a job or an event is stored. */
 export function isWritten({ answer = '' }: Exchange): boolean {
   return /"offset"|"results":\[\{"id"/.test(answer)
 }
@@ -174,11 +161,6 @@ export class Relay {
     this.#server.close()
     this.#server.closeAllConnections()
   }
-}
-
-/** Resolves with the available jobs that have a record. A tracked job may wait for its turn in the schedule. */
-export async function jobsInTopic<Value>(queue: Queue<Value>): Promise<JobInfo<Value>[]> {
-  return (await queue.jobs({ state: 'available' })).filter(({ offset }) => offset !== null)
 }
 
 export function failureOf(promise: Promise<unknown>): Promise<QueueError> {

@@ -6,7 +6,6 @@ import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { served } from '../queues/queue-scene.ts'
-import { byKind, holdsOn, KIND, testOnce } from './kind.ts'
 import { type Exchange, failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 const DAY_MS = 24 * HOUR_MS
@@ -147,21 +146,20 @@ describe('unique jobs', () => {
     assert.match(`${outcomes![1]}`, /max.message.bytes/)
   })
 
-  if (holdsOn(['plain'], 'the library checks all options of jobs with a status before it sends any'))
-    test('a bad unique fails its own job, and names the good ones', async () => {
-      const queue = await newQueue()
-      await queue.send(1)
-      const { outcomes } = await failureOf(
-        queue.sendMany([
-          { value: 1, id: 'a', unique: 'forever' },
-          { value: 1, id: 'b', unique: '1h' },
-        ]),
-      )
-      assert.match(`${outcomes![0]}`, /"forever"; expected "untilDone", or a time .* such as "24h"/)
-      assert.equal(outcomes![1], 'b')
-    })
+  test('a bad unique names the good ones, and no job of its call is sent', async () => {
+    const queue = await newQueue()
+    await queue.send(1)
+    const { message } = await failureOf(
+      queue.sendMany([
+        { value: 2, id: 'a', unique: 'forever' },
+        { value: 3, id: 'b', unique: '1h' },
+      ]),
+    )
+    assert.match(message, /nothing is sent.*"forever"; expected "untilDone", or a time .* such as "24h"/)
+    assert.deepEqual(await scene.valuesIn(queue.name), [1])
+  })
 
-  testOnce('no client can write the state of a schedule', async () => {
+  test('no client can write the state of a schedule', async () => {
     const queue = await newQueue()
     const write = async (line: object) => {
       const url = `${cluster.urls[0]}/api/v1/storage/records/${queue.name}.scheduled`
@@ -179,13 +177,10 @@ describe('unique jobs', () => {
 
 describe('repeating jobs', () => {
   const daily = { cron: '30 2 * * *', zone: 'Europe/Berlin' }
-  /** Resolves with what names one of the unfinished runs. */
+  /** Resolves with the id of one of the unfinished runs. */
   async function runIn(queue: Queue<unknown>, index: number) {
-    const { id, partition, offset } = await until(
-      'the run is in the queue',
-      async () => (await queue.jobs())[index],
-    )
-    return KIND === 'direct' ? id! : { partition: partition!, offset: offset! }
+    const { id } = await until('the run is in the queue', async () => (await queue.jobs())[index])
+    return id!
   }
 
   test('each run has the name as its id and its due time; missed ones are merged into one', async () => {
@@ -204,25 +199,22 @@ describe('repeating jobs', () => {
     assert.ok(now!.nextRuns[0]!.getTime() - dueAt > 9 * DAY_MS)
   })
 
-  testOnce(
-    'an unchanged definition writes nothing, a new value keeps the time, and a new pattern counts from now',
-    async () => {
-      const queue = await newQueue()
-      const define = (value: number, cron = '0 0 29 2 *') =>
-        served(() => ask('PUT', atSchedule(queue, '/repeats'), { name: 'leap', value: `${value}`, cron }))
-      await Promise.all(
-        [1, 2, 3].map(() => scene.connect().queue(queue.name).repeat('leap', 1, { cron: '0 0 29 2 *' })),
-      )
-      const [same, changed, moved] = [await define(1), await define(2), await define(2, '@yearly')]
-      assert.deepEqual([same.isChanged, changed.isChanged, changed.nextRuns], [false, true, same.nextRuns])
-      assert.match(new Date(moved.nextRuns[0]).toISOString(), /-01-01T00:00/)
-      await restart()
-      assert.deepEqual(
-        (await queue.repeats()).map(({ nextRuns }) => nextRuns.map(Number)),
-        [moved.nextRuns],
-      )
-    },
-  )
+  test('an unchanged definition writes nothing, a new value keeps the time, and a new pattern counts from now', async () => {
+    const queue = await newQueue()
+    const define = (value: number, cron = '0 0 29 2 *') =>
+      served(() => ask('PUT', atSchedule(queue, '/repeats'), { name: 'leap', value: `${value}`, cron }))
+    await Promise.all(
+      [1, 2, 3].map(() => scene.connect().queue(queue.name).repeat('leap', 1, { cron: '0 0 29 2 *' })),
+    )
+    const [same, changed, moved] = [await define(1), await define(2), await define(2, '@yearly')]
+    assert.deepEqual([same.isChanged, changed.isChanged, changed.nextRuns], [false, true, same.nextRuns])
+    assert.match(new Date(moved.nextRuns[0]).toISOString(), /-01-01T00:00/)
+    await restart()
+    assert.deepEqual(
+      (await queue.repeats()).map(({ nextRuns }) => nextRuns.map(Number)),
+      [moved.nextRuns],
+    )
+  })
 
   test('a run is skipped and counted while the last is unfinished, unless overlaps are allowed or it is asked for', async () => {
     const queue = await newQueue()
@@ -244,13 +236,14 @@ describe('repeating jobs', () => {
     await until('all five wait', async () => (await queue.counts()).available === 5)
     const jobs = runAll(queue)
     await cluster.drained(queue.name, PATIENTLY)
-    // No two unfinished jobs of a direct queue have the same id.
-    const direct = ['alone', 'alone~', 'many', 'many~', 'many~']
-    const plain = ['alone', 'alone', 'many', 'many', 'many']
-    assert.deepEqual(
-      jobs.map(({ id }) => id.replace(/~.+/, '~')).sort(),
-      byKind({ direct, plain, tracked: plain }),
-    )
+    // No two unfinished jobs have the same id.
+    assert.deepEqual(jobs.map(({ id }) => id.replace(/~.+/, '~')).sort(), [
+      'alone',
+      'alone~',
+      'many',
+      'many~',
+      'many~',
+    ])
     assert.equal(new Set(jobs.map(({ runId }) => runId)).size, 5)
   })
 
@@ -346,7 +339,7 @@ describe('repeating jobs', () => {
     )
   })
 
-  test('a run that has died is not called done when retention has deleted its dead letter', async () => {
+  test('a run that has died stays dead beyond the retention of its dead letter', async () => {
     const queue = await newQueue()
     await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
     queue.work(() => Promise.reject(new Reject('no report')), QUIETLY)
@@ -361,58 +354,46 @@ describe('repeating jobs', () => {
       return outcomeOfRun(lastRun, told.jobs[0], told)
     }
     await until('it is dead', async () => (await outcome()) === 'dead')
-    if (KIND === 'direct') {
-      await cluster.advance(8 * DAY_MS)
-      return assert.equal(await outcome(), 'dead')
-    }
-    const later = await until('its dead letter is deleted', async () => {
-      await cluster.advance(8 * DAY_MS)
-      const now = await outcome()
-      return now === 'dead' ? null : now
-    })
-    assert.equal(later, 'unknown')
+    await cluster.advance(8 * DAY_MS)
+    assert.equal(await outcome(), 'dead')
   })
 
-  for (const direct of [true, false])
-    test(`a queue neither sees, replaces, runs nor stops those of another queue on its topic, which end with that; direct: ${direct}`, async () => {
-      const first = await newQueue()
-      const second = await scene.connect().createQueue(`${first.name}-audit`, { topic: first.name, direct })
-      await first.repeat('nightly', 1, daily)
-      await second.repeat('own', 2, daily)
-      await second.repeat('nightly', 2, { cron: '@yearly' })
-      await first.repeat('own', 1, { cron: '0 0 29 2 *' })
-      const cronsOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ cron }) => cron)
-      await restart()
-      assert.deepEqual(
-        [await cronsOf(first), await cronsOf(second)],
-        [
-          [daily.cron, '0 0 29 2 *'],
-          ['@yearly', daily.cron],
-        ],
-      )
-      const jobs = runAll(direct ? second : first)
-      await second.runNow('nightly')
-      const { id, value, runId } = await until('its run', async () => jobs[0])
-      assert.deepEqual(
-        [id, value, runId.endsWith(direct ? 'Z' : KIND === 'direct' ? '0-0' : `Z@${second.name}`)],
-        ['nightly', 2, true],
-      )
+  test('a queue neither sees, replaces, runs nor stops those of another queue on its topic, which end with that', async () => {
+    const first = await newQueue()
+    const second = await scene.connect().createQueue(`${first.name}-audit`, { topic: first.name })
+    await first.repeat('nightly', 1, daily)
+    await second.repeat('own', 2, daily)
+    await second.repeat('nightly', 2, { cron: '@yearly' })
+    await first.repeat('own', 1, { cron: '0 0 29 2 *' })
+    const cronsOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ cron }) => cron)
+    await restart()
+    assert.deepEqual(
+      [await cronsOf(first), await cronsOf(second)],
+      [
+        [daily.cron, '0 0 29 2 *'],
+        ['@yearly', daily.cron],
+      ],
+    )
+    const jobs = runAll(second)
+    await second.runNow('nightly')
+    const { id, value, runId } = await until('its run', async () => jobs[0])
+    assert.deepEqual([id, value, runId.endsWith('Z')], ['nightly', 2, true])
 
-      assert.deepEqual([await first.stopRepeating('own'), await first.stopRepeating('own')], [true, false])
-      assert.equal((await failureOf(first.runNow('own'))).code, 'UNKNOWN_JOB')
-      const namesOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ name }) => name)
-      assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['nightly', 'own']])
+    assert.deepEqual([await first.stopRepeating('own'), await first.stopRepeating('own')], [true, false])
+    assert.equal((await failureOf(first.runNow('own'))).code, 'UNKNOWN_JOB')
+    const namesOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ name }) => name)
+    assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['nightly', 'own']])
 
-      // A copy under another name has repeating jobs of a queue that is not there.
-      await served(() =>
-        ask('PUT', atSchedule(first, '/repeats'), { name: 'orphan', queue: 'gone', value: '1', ...daily }),
-      )
-      await served(() => ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${second.name}`))
-      assert.deepEqual(
-        [await namesOf(first), await first.stopRepeating('orphan')],
-        [['nightly', 'orphan'], true],
-      )
-    })
+    // A copy under another name has repeating jobs of a queue that is not there.
+    await served(() =>
+      ask('PUT', atSchedule(first, '/repeats'), { name: 'orphan', queue: 'gone', value: '1', ...daily }),
+    )
+    await served(() => ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${second.name}`))
+    assert.deepEqual(
+      [await namesOf(first), await first.stopRepeating('orphan')],
+      [['nightly', 'orphan'], true],
+    )
+  })
 
   test('a purge keeps them, and stopRepeating ends them; a late original undoes nothing', async () => {
     const [name, relay] = [await scene.newQueue(), await scene.relay()]
@@ -431,7 +412,7 @@ describe('repeating jobs', () => {
     assert.equal((await failureOf(queue.runNow('daily'))).code, 'UNKNOWN_JOB')
   })
 
-  testOnce('more than a page of them is listed whole', async () => {
+  test('more than a page of them is listed whole', async () => {
     const queue = await newQueue()
     await Promise.all(Array.from({ length: 7 }, (_, i) => queue.repeat(`r${i}`, i, daily)))
     const names: string[] = []
@@ -443,7 +424,7 @@ describe('repeating jobs', () => {
     assert.equal(names.sort().join(), 'r0,r1,r2,r3,r4,r5,r6')
   })
 
-  testOnce('a bad pattern, zone or interval gets an error that shows a right one', async () => {
+  test('a bad pattern, zone or interval gets an error that shows a right one', async () => {
     const queue = await newQueue()
     for (const [options, expected] of [
       [{ cron: '* * *' }, /3 fields.*30 2 \* \* mon-fri/],

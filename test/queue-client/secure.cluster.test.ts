@@ -7,56 +7,52 @@ import { type ConnectOptions, connect } from '../../src/clients/queue-library/in
 import { SEND_PLAINLY } from '../../src/shared/protocol/rest/call-frames.ts'
 import { pemIn, SecureCluster } from '../harness/secure-cluster.ts'
 import { until, within } from '../harness/until.ts'
-import { KIND, KIND_SETTINGS, testOnce } from './kind.ts'
 import { RawStream } from './raw-stream.ts'
 import { failureOf, PATIENTLY, QUIETLY } from './scene.ts'
 
-const SETTINGS = { ...KIND_SETTINGS[KIND], replicationFactor: 1 }
+const SETTINGS = { replicationFactor: 1 }
 
-testOnce(
-  'dmq/queue with TLS: logs in by password, token and certificate, and says what is wrong otherwise',
-  async () => {
-    await using cluster = await SecureCluster.start(1, 1)
-    await cluster.change('POST', '/queues', { name: 'mails', ...SETTINGS })
-    const user = await cluster.user('mailer', { send: ['mails'], work: ['mails'] })
-    const { out: token } = await cluster.dmq(['login', 'mailer', '--print-token'], user, {}, user.password)
-    const tlsDir = await cluster.certificates.addClient('mailer', 365)
-    await cluster.known()
+test('dmq/queue with TLS: logs in by password, token and certificate, and says what is wrong otherwise', async () => {
+  await using cluster = await SecureCluster.start(1, 1)
+  await cluster.change('POST', '/queues', { name: 'mails', ...SETTINGS })
+  const user = await cluster.user('mailer', { send: ['mails'], work: ['mails'] })
+  const { out: token } = await cluster.dmq(['login', 'mailer', '--print-token'], user, {}, user.password)
+  const tlsDir = await cluster.certificates.addClient('mailer', 365)
+  await cluster.known()
 
-    const [metadata, storage] = cluster.nodes.all.map(({ url }) => url.replace('http:', 'https:')) as [
-      string,
-      string,
-    ]
-    const tls = { ca: cluster.ca }
-    const password = { user: 'mailer', password: user.password }
-    const open = (options: Partial<ConnectOptions>) =>
-      connect({ urls: storage, timeoutMs: PATIENTLY.withinMs, ...options })
-    for (const options of [
-      { urls: metadata, tls, ...password },
-      { tls, token: async () => token },
-      { tls: { ...tls, ...pemIn(tlsDir) } },
-    ]) {
-      await using connection = open(options)
-      const queue = connection.queue('mails')
-      const [id, ran] = [await queue.send(1), Promise.withResolvers<string>()]
-      queue.work(job => ran.resolve(job.id), QUIETLY)
-      assert.equal(await within('the job', ran.promise), id)
-    }
+  const [metadata, storage] = cluster.nodes.all.map(({ url }) => url.replace('http:', 'https:')) as [
+    string,
+    string,
+  ]
+  const tls = { ca: cluster.ca }
+  const password = { user: 'mailer', password: user.password }
+  const open = (options: Partial<ConnectOptions>) =>
+    connect({ urls: storage, timeoutMs: PATIENTLY.withinMs, ...options })
+  for (const options of [
+    { urls: metadata, tls, ...password },
+    { tls, token: async () => token },
+    { tls: { ...tls, ...pemIn(tlsDir) } },
+  ]) {
+    await using connection = open(options)
+    const queue = connection.queue('mails')
+    const [id, ran] = [await queue.send(1), Promise.withResolvers<string>()]
+    queue.work(job => ran.resolve(job.id), QUIETLY)
+    assert.equal(await within('the job', ran.promise), id)
+  }
 
-    for (const [options, message] of [
-      [password, /is not trusted.*tls\.ca/],
-      [{ tls }, /connect takes user and password/],
-      [{ urls: cluster.nodes.storage[0]!.url }, /write https:/],
-      [{ urls: cluster.nodes.storage[0]!.url, ...password }, /write https:.*DMQ_CA_FILE/],
-      [{ urls: cluster.nodes.metadata[0]!.url, ...password }, /write https:.*DMQ_CA_FILE/],
-    ] as const) {
-      await using connection = open(options)
-      assert.match((await failureOf(connection.queue('mails').send(1))).message, message)
-    }
-  },
-)
+  for (const [options, message] of [
+    [password, /is not trusted.*tls\.ca/],
+    [{ tls }, /connect takes user and password/],
+    [{ urls: cluster.nodes.storage[0]!.url }, /write https:/],
+    [{ urls: cluster.nodes.storage[0]!.url, ...password }, /write https:.*DMQ_CA_FILE/],
+    [{ urls: cluster.nodes.metadata[0]!.url, ...password }, /write https:.*DMQ_CA_FILE/],
+  ] as const) {
+    await using connection = open(options)
+    assert.match((await failureOf(connection.queue('mails').send(1))).message, message)
+  }
+})
 
-testOnce('a stream with TLS: needs a login, judges each call, and ends with that login', async t => {
+test('a stream with TLS: needs a login, judges each call, and ends with that login', async t => {
   await using cluster = await SecureCluster.start(1, 1)
   for (const name of ['mails', 'bills']) await cluster.change('POST', '/queues', { name, ...SETTINGS })
   const user = await cluster.user('mailer', { send: ['mails'] })
@@ -116,7 +112,7 @@ test('a plain receive that waits ends with its login', async () => {
   assert.equal(await within('it ends', ended), 'ECONNRESET')
 })
 
-testOnce('a stream: counts against the quota of its user', async () => {
+test('a stream: counts against the quota of its user', async () => {
   await using cluster = await SecureCluster.start(1, 1)
   await cluster.change('POST', '/queues', { name: 'mails', ...SETTINGS })
   const user = await cluster.user('mailer', { send: ['mails'] })

@@ -1,4 +1,4 @@
-// The sends of a connection keep their order, whether or not it knows that their queue is direct.
+// The sends of a connection keep their order, from its first call on.
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
@@ -13,7 +13,6 @@ before(async () => {
 afterEach(() => scene.clear())
 after(() => scene?.[Symbol.asyncDispose]())
 
-/** On a topic each of these takes another way than the one before it. */
 const MIXED = [{}, { name: 'payment' }, { id: 'a' }, {}, { id: 'b', unique: '1h' }, { attempts: 2 }, {}].map(
   (options, value) => ({ ...options, key: 'account', value }),
 )
@@ -26,94 +25,45 @@ async function run(queue: Queue<number>, count: number): Promise<number[]> {
   return ran
 }
 
-test('send order: jobs with different options keep their order at the first send to a direct queue', async () => {
-  const name = await scene.newQueue({ direct: true, order: 'key' })
+test('send order: jobs with different options keep their order', async () => {
+  const name = await scene.newQueue({ order: 'key' })
   const queue = scene.connect().queue<number>(name)
   await queue.sendMany(MIXED)
   assert.deepEqual(await run(queue, MIXED.length), IN_ORDER)
   assert.deepEqual(await scene.cluster.records(name), [])
 })
 
-test('send order: it holds when the queue has become direct since the last send', async () => {
-  const name = await scene.newQueue({ direct: false })
-  const queue = scene.connect().queue<number>(name)
-  await queue.send(-1)
-  await run(queue, 1)
-  await scene.connect().createQueue(name, { direct: true, order: 'key' })
-  await Promise.all(MIXED.map(({ value, ...options }) => queue.send(value, options)))
-  assert.deepEqual(await run(queue, MIXED.length), IN_ORDER)
-})
-
-for (const direct of [true, false])
-  test(`send order: a cancel that is not awaited takes the job before it, and not the one behind it (direct: ${direct})`, async () => {
-    const queue = scene.connect().queue<number>(await scene.newQueue({ direct }))
-    const later = (value: number, id: string) => queue.send(value, { id, delayMs: HOUR_MS })
-    await Promise.all([later(1, 'a'), queue.cancel('a'), later(2, 'b'), queue.cancel('b'), later(3, 'b')])
-    assert.deepEqual(
-      (await queue.jobs({ state: 'scheduled' })).map(({ id, value }) => [id, value]),
-      [['b', 3]],
-    )
-  })
-
-test('send order: the signal of a job that waits behind a plain one ends it at once, and later jobs still wait', async () => {
-  const name = await scene.newQueue({ direct: true })
-  const relay = await scene.relay()
-  const queue = scene.connect({ urls: relay.url }).queue<number>(name)
-  relay.fate = ({ path }) => (path.includes('/records/') ? 'drop' : 'pass')
-  const abort = new AbortController()
-  const first = queue.send(1)
-  const aborted = failureOf(queue.send(2, { name: 'aborted', signal: abort.signal }))
-  const last = queue.send(3, { name: 'last' })
-  abort.abort()
-  const { code, mayBeStored } = await aborted
-  assert.deepEqual([code, mayBeStored], ['ABORTED', false])
-  relay.fate = () => 'pass'
-  await Promise.all([first, last])
-  assert.deepEqual(await run(queue, 2), [1, 3])
-})
-
-test('send order: jobs that wait behind a plain one count towards the 128 MiB that may wait', async () => {
-  const queue = scene.connect().queue<string>(await scene.newQueue({ direct: true }))
-  const abort = new AbortController()
-  const value = 'x'.repeat(2 ** 20)
-  const plain = queue.send('plain')
-  const behind = Array.from({ length: 129 }, () =>
-    failureOf(queue.send(value, { name: 'large', signal: abort.signal })),
-  )
-  abort.abort()
+test('send order: a cancel that is not awaited takes the job before it, and not the one behind it', async () => {
+  const queue = scene.connect().queue<number>(await scene.newQueue())
+  const later = (value: number, id: string) => queue.send(value, { id, delayMs: HOUR_MS })
+  await Promise.all([later(1, 'a'), queue.cancel('a'), later(2, 'b'), queue.cancel('b'), later(3, 'b')])
   assert.deepEqual(
-    (await Promise.all(behind)).map(({ code }) => code),
-    [...Array(128).fill('ABORTED'), 'OVERLOADED'],
+    (await queue.jobs({ state: 'scheduled' })).map(({ id, value }) => [id, value]),
+    [['b', 3]],
   )
-  await Promise.all([plain, queue.send('small', { name: 'small' })])
 })
 
-for (const direct of [true, false])
-  test(`send order: a job that follows a cancel of its id stays ahead of later jobs (direct: ${direct})`, async () => {
-    const queue = scene.connect().queue<number>(await scene.newQueue({ direct, order: 'key' }))
-    const send = (value: number, id: string) => queue.send(value, { id, key: 'account' })
-    // The first round finds out whether the queue is direct.
-    for (const id of ['a', 'b']) {
-      await Promise.all([queue.cancel(id), send(1, id), send(2, `after ${id}`)])
-      assert.deepEqual(await run(queue, 2), [1, 2])
-    }
-  })
+test('send order: a job that follows a cancel of its id stays ahead of later jobs', async () => {
+  const queue = scene.connect().queue<number>(await scene.newQueue({ order: 'key' }))
+  const send = (value: number, id: string) => queue.send(value, { id, key: 'account' })
+  for (const id of ['a', 'b']) {
+    await Promise.all([queue.cancel(id), send(1, id), send(2, `after ${id}`)])
+    assert.deepEqual(await run(queue, 2), [1, 2])
+  }
+})
 
-test('send order: cancels and delayed jobs of one id share their requests in a plain queue', async () => {
-  const name = await scene.newQueue({ direct: false })
-  const relay = await scene.relay()
-  const queue = scene.connect({ urls: relay.url }).queue<number>(name)
+test('send order: of many cancels and delayed jobs of one id, the last job stays', async () => {
+  const queue = scene.connect().queue<number>(await scene.newQueue())
   const pairs = Array.from({ length: 50 }, (_, i) => [
     queue.cancel('a'),
     queue.send(i, { id: 'a', delayMs: HOUR_MS }),
   ])
   await Promise.all(pairs.flat())
-  assert.equal(relay.seen.filter(({ body }) => body !== '').length, 1)
-  assert.deepEqual(await scene.valuesIn(name), [49])
+  assert.deepEqual(await scene.valuesIn(queue.name), [49])
 })
 
 test('send order: calls that have waited behind one which found no cluster fail with it, and a signal ends their wait', async () => {
-  const name = await scene.newQueue({ direct: true })
+  const name = await scene.newQueue()
   const relay = await scene.relay()
   relay.fate = () => 'hold'
   const queue = scene.connect({ urls: relay.url, timeoutMs: 300 }).queue<number>(name)

@@ -4,7 +4,6 @@ import { connect, QueueError } from '../../src/clients/queue-library/index.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { freePorts } from '../harness/ports.ts'
 import { until } from '../harness/until.ts'
-import { testOnce } from './kind.ts'
 import { failureOf, HOUR_MS, isWritten, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -63,7 +62,7 @@ test('send: says that a job may be stored if no answer comes, and does not take 
   assert.deepEqual(await scene.valuesIn(queue.name), ['doubtful', 'next'])
 })
 
-testOnce('send: says that a job is not stored if no node is reached', async () => {
+test('send: says that a job is not stored if no node is reached', async () => {
   const [port] = await freePorts(1)
   const queue = scene.connect({ urls: `http://127.0.0.1:${port}`, timeoutMs: 3_000 }).queue('any')
   const error = await failureOf(queue.send(1))
@@ -72,7 +71,7 @@ testOnce('send: says that a job is not stored if no node is reached', async () =
   assert.match(error.message, /no answer from http:.*The job is not stored/)
 })
 
-testOnce('wrong ports: the error names each address, the time, and what urls must be', async () => {
+test('wrong ports: the error names each address, the time, and what urls must be', async () => {
   const urls = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`)
   const queue = scene.connect({ urls, timeoutMs: 3_000 }).queue('any')
   const reported = new Promise<Error>(resolve => {
@@ -85,7 +84,7 @@ testOnce('wrong ports: the error names each address, the time, and what urls mus
   }
 })
 
-testOnce("the port for Kafka's clients: the error says which port to give", async () => {
+test("the port for Kafka's clients: the error says which port to give", async () => {
   const queue = scene.connect({ urls: `http://${scene.cluster.brokers[0]}`, timeoutMs: 1_000 }).queue('any')
   // On a busy machine the time may end before the node hangs up.
   const message = await until('the node hangs up', async () => {
@@ -95,7 +94,7 @@ testOnce("the port for Kafka's clients: the error says which port to give", asyn
   assert.match(message, /port for Kafka's clients, give the one for REST/)
 })
 
-testOnce('a node that has answered before: the error does not doubt its address', async () => {
+test('a node that has answered before: the error does not doubt its address', async () => {
   const relay = await scene.relay()
   const queue = scene.connect({ urls: relay.url, timeoutMs: 3_000 }).queue('nowhere')
   await until('an answer', async () => (await failureOf(queue.send(1))).code === 'UNKNOWN_TOPIC')
@@ -103,7 +102,7 @@ testOnce('a node that has answered before: the error does not doubt its address'
   assert.match((await failureOf(queue.send(1))).message, /^no answer from http:(?!.*urls must).*tried for/)
 })
 
-testOnce('send: a queue that does not exist is named, with the command that creates it', async () => {
+test('send: a queue that does not exist is named, with the command that creates it', async () => {
   const queue = scene.connect().queue('nowhere')
   for (const options of [{}, { delay: '1h' }])
     assert.match(
@@ -173,20 +172,17 @@ test('schedule: a job is replaced, moved and cancelled by its id, and arrives wi
   )
 })
 
-testOnce(
-  'connect: a metadata node leads to the storage nodes, past an address where nothing listens',
-  async () => {
-    const [port] = await freePorts(1)
-    const urls = `http://127.0.0.1:${port}, ${cluster.restUrl}/`
-    const name = await scene.newQueue()
-    await scene.connect({ urls }).queue(name).send(1)
-    scene
-      .connect({ urls })
-      .queue(name)
-      .work(() => {}, QUIETLY)
-    await cluster.drained(name, PATIENTLY)
-  },
-)
+test('connect: a metadata node leads to the storage nodes, past an address where nothing listens', async () => {
+  const [port] = await freePorts(1)
+  const urls = `http://127.0.0.1:${port}, ${cluster.restUrl}/`
+  const name = await scene.newQueue()
+  await scene.connect({ urls }).queue(name).send(1)
+  scene
+    .connect({ urls })
+    .queue(name)
+    .work(() => {}, QUIETLY)
+  await cluster.drained(name, PATIENTLY)
+})
 
 test('close: waits for sends, lets handlers send while they stop, and refuses later calls', async () => {
   const connection = scene.connect()
@@ -203,7 +199,7 @@ test('close: waits for sends, lets handlers send while they stop, and refuses la
   assert.throws(() => queue.work(() => {}), { code: 'CLOSED' })
 })
 
-testOnce('wrong arguments: each is refused with its cause, before anything is sent', async () => {
+test('wrong arguments: each is refused with its cause, before anything is sent', async () => {
   const relay = await scene.relay()
   const queue: any = scene.connect({ urls: relay.url }).queue('any')
   const { url: urls } = relay

@@ -20,7 +20,6 @@ import {
 import * as routes from '../../src/shared/protocol/rest/routes.ts'
 import { TcpProxy } from '../harness/tcp-proxy.ts'
 import { until, within } from '../harness/until.ts'
-import { KIND, testOnce } from './kind.ts'
 import { metricAt, RawStream } from './raw-stream.ts'
 import { PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
@@ -48,7 +47,7 @@ async function warmUp(queue: Queue<unknown>, calls: { mock: { callCount(): numbe
   return sent
 }
 
-testOnce('frames: are read whole, wherever the bytes are cut', () => {
+test('frames: are read whole, wherever the bytes are cut', () => {
   const bodies = ['', 'ä€𝄞', 'x'.repeat(300)]
   const bytes = Buffer.concat(bodies.map((body, id) => frameOf([id, 'route', '/päth'], body)))
   for (let size = 1; size <= bytes.length; size++) {
@@ -64,7 +63,7 @@ testOnce('frames: are read whole, wherever the bytes are cut', () => {
   }
 })
 
-testOnce('frames: past the budget for unfinished ones, the stream with the oldest is closed', async () => {
+test('frames: past the budget for unfinished ones, the stream with the oldest is closed', async () => {
   const part = frameOf([1, 'writeRecords', '/records/x'], ' '.repeat(CALL_BYTES_MAX - 100)).subarray(0, -1)
   const open = async () => {
     const stream = await RawStream.open(url)
@@ -83,7 +82,7 @@ test('stream: carries the calls of senders and workers, which count as requests;
   const name = await scene.newQueue()
   const queue = scene.connect({ stream: true }).queue(name)
   const sent = await warmUp(queue, calls)
-  const write = KIND === 'plain' ? routes.writeRecords : routes.changeTrackedJobs
+  const write = routes.changeTrackedJobs
   const writes = () => metricAt(url, 'dmq_http_requests_total', write.path)
   const [counted, streamed] = [await writes(), calls.mock.callCount()]
   for (const value of ['a', 'b'.repeat(CALL_BYTES_MAX), 'c']) await queue.send(sent[sent.push(value) - 1])
@@ -99,7 +98,7 @@ test('stream: carries the calls of senders and workers, which count as requests;
   assert.deepEqual(names, new Set(['acknowledgeJobs', 'receiveJobs', write.name]))
 })
 
-testOnce('stream: is not used with stream: false, nor behind a proxy that does not upgrade', async t => {
+test('stream: is not used with stream: false, nor behind a proxy that does not upgrade', async t => {
   const calls = t.mock.method(CallStream.prototype, 'call')
   const [name, relay] = [await scene.newQueue(), await scene.relay()]
   for (const options of [{ stream: false }, { stream: true, urls: relay.url }]) {
@@ -140,21 +139,18 @@ function mockSocket(written = (_frame: Buffer) => {}): any {
   return socket
 }
 
-testOnce(
-  'stream: a call waits while the node responds to pings, and ends after two that it does not',
-  async () => {
-    let [pings, silences] = [0, 0]
-    const socket = mockSocket(frame => {
-      if (frame.includes('ping') && ++pings <= 5) socket.bytesRead += 1
-    })
-    const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1), 6)
-    const call = stream.call({ route: { name: 'receiveJobs' }, path: '/' } as any, PATIENTLY.withinMs)
-    await assert.rejects(call, /silent for 6 ms/)
-    assert.deepEqual([pings, silences, stream.isOver], [7, 1, true])
-  },
-)
+test('stream: a call waits while the node responds to pings, and ends after two that it does not', async () => {
+  let [pings, silences] = [0, 0]
+  const socket = mockSocket(frame => {
+    if (frame.includes('ping') && ++pings <= 5) socket.bytesRead += 1
+  })
+  const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1), 6)
+  const call = stream.call({ route: { name: 'receiveJobs' }, path: '/' } as any, PATIENTLY.withinMs)
+  await assert.rejects(call, /silent for 6 ms/)
+  assert.deepEqual([pings, silences, stream.isOver], [7, 1, true])
+})
 
-testOnce('stream: a silent call ends alone, unless nothing else came either', async () => {
+test('stream: a silent call ends alone, unless nothing else came either', async () => {
   const socket = mockSocket()
   let silences = 0
   const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1), PATIENTLY.withinMs)
@@ -232,7 +228,7 @@ test('stream: answers a call as HTTP answers the same request', async () => {
     assert.match((await stream.call('receiveJobs', path, {})).text, /expected \/queues\/:groupId\/receive/)
 })
 
-testOnce('stream: sends other routes and calls past its limit to plain requests', async () => {
+test('stream: sends other routes and calls past its limit to plain requests', async () => {
   const name = await scene.newQueue()
   using stream = await RawStream.open(url)
   assert.equal((await stream.call('deleteRecords', `/records/${name}`, '')).status, SEND_PLAINLY)
@@ -242,7 +238,7 @@ testOnce('stream: sends other routes and calls past its limit to plain requests'
   assert.ok(waiting.every(id => !stream.responses.has(id)))
 })
 
-testOnce('stream: a client whose waiting workers fill one opens another', async t => {
+test('stream: a client whose waiting workers fill one opens another', async t => {
   const calls = t.mock.method(CallStream.prototype, 'call')
   const connection = scene.connect({ stream: true })
   const busy = connection.queue(await scene.newQueue())
@@ -256,7 +252,7 @@ testOnce('stream: a client whose waiting workers fill one opens another', async 
   assert.equal(await streams(), 2)
 })
 
-testOnce('stream: is refused for another protocol or host, and closed for what is no frame', async () => {
+test('stream: is refused for another protocol or host, and closed for what is no frame', async () => {
   await assert.rejects(RawStream.open(url, { upgrade: 'websocket' }), {
     status: 400,
     message: `the header Upgrade is "websocket"; expected ${CALL_STREAM.protocol}`,
@@ -275,7 +271,7 @@ testOnce('stream: is refused for another protocol or host, and closed for what i
   }
 })
 
-testOnce('the library as it is published opens a stream, and each streamed name is a route', async t => {
+test('the library as it is published opens a stream, and each streamed name is a route', async t => {
   const names = Object.values(routes).map(({ name }) => name)
   assert.deepEqual(
     [...STREAMED_ROUTES].filter(name => !names.includes(name)),

@@ -1,4 +1,4 @@
-// Jobs with a status: those of a direct queue, and those that are tracked on a topic.
+// What the status of a job holds: its progress, log, result and events.
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
@@ -14,8 +14,7 @@ import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts
 import { ask } from '../harness/http.ts'
 import { storedStatus, storedStatuses } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'
-import { holdsOn, KIND, testOnce } from './kind.ts'
-import { failureOf, HOUR_MS, jobsInTopic, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
+import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
 let scene: Scene
 before(async () => {
@@ -24,11 +23,7 @@ before(async () => {
 afterEach(() => scene.clear())
 after(() => scene?.[Symbol.asyncDispose]())
 
-/** On a topic only the sender asks for tracking, so that a plain job can stand beside its jobs. */
-const newQueue = async (options = {}) =>
-  scene.connect().queue<any>(await scene.newQueue({ kind: KIND === 'direct' ? KIND : 'plain', ...options }), {
-    track: true,
-  })
+const newQueue = async (options = {}) => scene.connect().queue<any>(await scene.newQueue(options))
 const drained = (queue: Queue<unknown>) => scene.cluster.drained(queue.name, PATIENTLY)
 const inState = (queue: Queue<unknown>, id: string, state: string) =>
   until(`${id} is ${state}`, async () => (await storedStatus(queue, id))?.state === state)
@@ -46,7 +41,7 @@ async function eventsUntil(events: AsyncIterable<JobEvent>, last: string): Promi
   return all
 }
 
-test('a tracked job has progress, a log, new data, its failures and a result; its events tell all that', async () => {
+test('a job has progress, a log, new data, its failures and a result; its events tell all that', async () => {
   const queue = await newQueue()
   const events = await queue.events()
   const id = await queue.send({ page: 1 }, { name: 'report', key: 'k', headers: { from: 'web' } })
@@ -90,11 +85,6 @@ test('jobs run by priority, those without one first; an urgent job passes a back
   const priorities = [5, 1, 0, 3, 1, 0, 5, 2]
   for (const [i, priority] of priorities.entries()) await queue.send([priority, i], { priority })
   assert.equal((await queue.counts()).available, priorities.length)
-  if (holdsOn(['tracked'], 'on a topic, a few jobs have left the schedule before a worker asks for them'))
-    await until(
-      'no job in the topic is ahead of a more urgent one',
-      async () => (await jobsInTopic(queue)).length === 2,
-    )
   assert.equal((await queue.jobs({ state: 'available' })).length, priorities.length)
   const sorted = priorities.map((priority, i) => [priority, i]).sort((a, b) => a[0]! - b[0]!)
   assert.deepEqual(
@@ -103,25 +93,6 @@ test('jobs run by priority, those without one first; an urgent job passes a back
   )
   assert.deepEqual(await runAll(queue), sorted)
 })
-
-if (holdsOn(['tracked'], 'a job of a direct queue is only in the schedule'))
-  test('jobs that are in the topic still run when their schedule is deleted', async () => {
-    const queue = await newQueue()
-    await queue.send('orphan')
-    await until('it is in the topic', async () => (await jobsInTopic(queue)).length === 1)
-    const deleted = await ask(
-      'DELETE',
-      `${scene.cluster.restUrl}/api/v1/metadata/topics/${queue.name}.scheduled?force=true`,
-    )
-    assert.ok(deleted.status < 300, JSON.stringify(deleted.body))
-    await until('the node knows that', () =>
-      storedStatuses(queue, { state: 'waiting' }).then(
-        () => false,
-        () => true,
-      ),
-    )
-    assert.deepEqual(await runAll(scene.connect().queue(queue.name)), ['orphan'])
-  })
 
 test('a job has its own attempts and backoff, and knows its last attempt; a crash uses none', async () => {
   const queue = await newQueue({ attempts: 2 })
@@ -153,15 +124,15 @@ test('a job has its own attempts and backoff, and knows its last attempt; a cras
   assert.equal((await storedStatus(queue, once))!.stalls, 1)
 })
 
-test('a queue that tracks gives a status to the jobs of any sender', async () => {
-  const queue = scene.connect().queue<number>(await scene.newQueue(), { track: false })
+test('an event has a result, as a job that is sent', async () => {
+  const queue = scene.connect().queue<number>(await scene.newQueue())
   await scene.cluster.produce(queue.name, { value: '2' })
   const result = queue.result(await queue.send(1))
   queue.work(({ value }) => 10 * value)
   assert.deepEqual([await result, await queue.result('0-0')], [10, 20])
 })
 
-test('remove, cancel, reschedule and retry work on tracked jobs', async () => {
+test('remove, cancel, reschedule and retry change the jobs that they name', async () => {
   const queue = await newQueue()
   for (const id of ['removed', 'kept']) await queue.send(id, { id })
   for (const id of ['cancelled', 'moved', 'retried']) await queue.send(id, { id, delay: '1h' })
@@ -205,7 +176,7 @@ test('a failed job runs again after a retry or a redrive, and a removal ends a r
   assert.equal(await storedStatus(queue, id), null)
 })
 
-test('a purge takes the unfinished tracked jobs of its state, and leaves the history', async () => {
+test('a purge takes the unfinished jobs of its state, and leaves the history', async () => {
   const queue = await newQueue()
   await queue.sendMany(['done', 'dead', 'backoff'].map(value => ({ value, id: value })))
   const worker = queue.work(({ value }) => {
@@ -236,13 +207,12 @@ test('a purge takes the unfinished tracked jobs of its state, and leaves the his
     assert.equal(await left(), expected)
   }
   await fill()
-  await queue.send('plain', { track: false, id: 'plain', unique: '1h' })
+  await queue.send('unique', { id: 'unique', unique: '1h' })
   await queue.purge()
   assert.equal(await left(), 'done')
-  await queue.send('free again', { track: false, id: 'plain', unique: '1h' })
+  await queue.send('free again', { id: 'unique', unique: '1h' })
   assert.deepEqual(await runAll(queue), ['free again'])
-  // A direct queue has tracked the last job too.
-  assert.deepEqual([await queue.purge({ state: 'completed' }), await left()], [KIND === 'direct' ? 2 : 1, ''])
+  assert.deepEqual([await queue.purge({ state: 'completed' }), await left()], [2, ''])
 })
 
 test('history is trimmed by count and age, but a result stays for a minute unless its job asks for less', async () => {
@@ -285,34 +255,28 @@ test('what is too large is refused, and nothing else is lost for it', async () =
   assert.deepEqual(codes, ['MESSAGE_TOO_LARGE', 'MESSAGE_TOO_LARGE'])
 })
 
-testOnce(
-  'the fields of an event have a limit, and an event that is added with its job has its own',
-  async () => {
-    const queue = await newQueue()
-    const id = await queue.send(1)
-    const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/tracked`
-    const change = async (one: object) =>
-      (await ask('POST', `${url}/change`, { changes: [one] })).body.results[0]
-    const fields = { text: 'x'.repeat(TRACKED_LIMITS.fieldsLength) }
-    for (const one of [{ publish: { event: 'large', fields } }, { add: { value: '2', eventFields: fields } }])
-      assert.match(
-        JSON.stringify(await change(one)),
-        /MESSAGE_TOO_LARGE.*fields of the event.*limit is 65536/,
-      )
+test('the fields of an event have a limit, and an event that is added with its job has its own', async () => {
+  const queue = await newQueue()
+  const id = await queue.send(1)
+  const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/tracked`
+  const change = async (one: object) =>
+    (await ask('POST', `${url}/change`, { changes: [one] })).body.results[0]
+  const fields = { text: 'x'.repeat(TRACKED_LIMITS.fieldsLength) }
+  for (const one of [{ publish: { event: 'large', fields } }, { add: { value: '2', eventFields: fields } }])
+    assert.match(JSON.stringify(await change(one)), /MESSAGE_TOO_LARGE.*fields of the event.*limit is 65536/)
 
-    await change({ add: { id: 'small', value: '3', eventFields: { why: 'replaced' } } })
-    const events: any[] = (await ask('POST', `${url}/events`, { after: '0' })).body.events
-    assert.deepEqual(
-      events.filter(({ event }) => !['waiting', 'delayed'].includes(event)).map(one => [one.id, one.fields]),
-      [
-        [id, undefined],
-        ['small', { why: 'replaced' }],
-      ],
-    )
-  },
-)
+  await change({ add: { id: 'small', value: '3', eventFields: { why: 'replaced' } } })
+  const events: any[] = (await ask('POST', `${url}/events`, { after: '0' })).body.events
+  assert.deepEqual(
+    events.filter(({ event }) => !['waiting', 'delayed'].includes(event)).map(one => [one.id, one.fields]),
+    [
+      [id, undefined],
+      ['small', { why: 'replaced' }],
+    ],
+  )
+})
 
-testOnce('a signal ends the wait for a result, and not the job', async () => {
+test('a signal ends the wait for a result, and not the job', async () => {
   const queue = await newQueue()
   const [id, abort] = [await queue.send(1), new AbortController()]
   const waiting = failureOf(queue.result(id, { signal: abort.signal }))
@@ -327,7 +291,7 @@ test('a send, a line of the log and a result whose responses are lost are stored
   const dropOnce = (text: string) =>
     relay.once('drop', ({ body, answer }) => answer !== undefined && body.includes(text))
   dropOnce('"add"')
-  const id = await queue.send(1, { id: 'a', track: true, onDuplicate: assert.fail })
+  const id = await queue.send(1, { id: 'a', onDuplicate: assert.fail })
   const worker = queue.work(
     async job => {
       dropOnce('"log"')
@@ -355,42 +319,7 @@ test('a queue with order by key keeps that through a retry, and refuses prioriti
   assert.deepEqual(ran, [1, 1, 2])
 })
 
-if (holdsOn(['tracked'], 'other readers of the topic see no job of a direct queue'))
-  test('a plain second queue on the topic runs each job once, and takes no sends', async () => {
-    const queue = await newQueue()
-    const second = await scene
-      .connect()
-      .createQueue(`${queue.name}-too`, { topic: queue.name, direct: false })
-    assert.match((await failureOf(second.send(1))).message, /is not direct.*use publish/)
-    assert.match(
-      (await failureOf(second.send(1, { track: true }))).message,
-      /Only the queue with the name of a topic/,
-    )
-    const id = await queue.send('twice')
-    queue.work(({ attempt }) => attempt === 1 && Promise.reject(new Error('once')), QUIETLY)
-    await queue.result(id)
-    assert.deepEqual(await runAll(second), ['twice'])
-  })
-
-if (
-  holdsOn(['tracked'], 'on a topic, jobs with a priority leave the schedule as fast as workers ask for them')
-)
-  test('a worker with free slots finds as many prioritized jobs at its next request, however late that comes', async () => {
-    const queue = await newQueue()
-    await queue.sendMany(Array.from({ length: 100 }, (_, value) => ({ value, priority: 1 })))
-    const receive = async () =>
-      (
-        await ask('POST', `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue.name}/receive`, {
-          max: 40,
-          waitMs: 30_000,
-        })
-      ).body.records
-    assert.equal((await receive()).length, 1)
-    await until('40 are in the topic', async () => (await jobsInTopic(queue)).length === 40)
-    assert.equal((await receive()).length, 40)
-  })
-
-testOnce('a wait for a result outlasts an outage that is longer than the timeout of calls', async () => {
+test('a wait for a result outlasts an outage that is longer than the timeout of calls', async () => {
   const relay = await scene.relay()
   const queue = await newQueue()
   const id = await queue.send(1)
@@ -432,8 +361,8 @@ test('a wait for a result ends when the event is lost and the job is not kept, h
   assert.deepEqual([code, /the event of its end is lost/.test(message)], ['JOB_REMOVED', true])
 })
 
-testOnce('with lossyJson, progress and updates may lose what JSON cannot carry too', async () => {
-  const queue = scene.connect().queue<any>(await scene.newQueue(), { track: true, lossyJson: true })
+test('with lossyJson, progress and updates may lose what JSON cannot carry too', async () => {
+  const queue = scene.connect().queue<any>(await scene.newQueue(), { lossyJson: true })
   const id = await queue.send({})
   queue.work(async job => {
     await job.progress({ done: Number.NaN })

@@ -1,4 +1,4 @@
-// An id is reserved and freed by the same rules, in each kind of queue.
+// When an id is reserved, and what frees it.
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
@@ -6,7 +6,6 @@ import type { Queue, SendOptions } from '../../src/clients/queue-library/index.t
 import { ask } from '../harness/http.ts'
 import { storedStatus } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'
-import { holdsOn, testOnce } from './kind.ts'
 import { HOUR_MS, PATIENTLY, Scene } from './scene.ts'
 
 let scene: Scene
@@ -109,66 +108,65 @@ test('a new leader begins the time of a job that was delayed before', async () =
   assert.equal(await isStored(queue), true)
 })
 
-if (holdsOn(['direct', 'tracked'], 'only jobs with a status reserve their ids through notes'))
-  describe('the change freeIds, with which a purge frees the ids of tracked jobs', () => {
-    async function change({ name }: Queue<unknown>, ...changes: object[]) {
-      const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${name}/tracked/change`
-      const { status, body } = await ask('POST', url, { changes })
-      assert.equal(status, 200, JSON.stringify(body))
-      return body.results[0]
+describe('the change freeIds, with which a purge frees the ids of its jobs', () => {
+  async function change({ name }: Queue<unknown>, ...changes: object[]) {
+    const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${name}/tracked/change`
+    const { status, body } = await ask('POST', url, { changes })
+    assert.equal(status, 200, JSON.stringify(body))
+    return body.results[0]
+  }
+
+  async function duplicatesAmong(queue: Queue<unknown>, ids: readonly string[]): Promise<string[]> {
+    const duplicates: string[] = []
+    await queue.sendMany(
+      ids.map(id => ({ value: 1, id, unique: '2h', onDuplicate: () => duplicates.push(id) })),
+    )
+    return duplicates
+  }
+
+  test('it misses no id when other notes go between its pages, and leaves those of clients', async () => {
+    const queue = await newQueue()
+    const ids = Array.from({ length: 2_500 }, (_, i) => `${i}`)
+    const notes = ids.slice(0, 40).map(name => ({ note: { name, value: 'kept', forMs: HOUR_MS } }))
+    await duplicatesAmong(queue, ids)
+    await change(queue, ...notes)
+    await queue.purge({ state: 'available' })
+
+    let pages = 0
+    for (let result = { count: 1, passed: 0 }; result.count > 0; pages++) {
+      result = await change(queue, { freeIds: { before: Number.MAX_SAFE_INTEGER, from: result.passed } })
+      await change(queue, { note: { name: `${pages}`, value: null } })
     }
-
-    async function duplicatesAmong(queue: Queue<unknown>, ids: readonly string[]): Promise<string[]> {
-      const duplicates: string[] = []
-      await queue.sendMany(
-        ids.map(id => ({ value: 1, id, unique: '2h', onDuplicate: () => duplicates.push(id) })),
-      )
-      return duplicates
-    }
-
-    test('it misses no id when other notes go between its pages, and leaves those of clients', async () => {
-      const queue = await newQueue()
-      const ids = Array.from({ length: 2_500 }, (_, i) => `${i}`)
-      const notes = ids.slice(0, 40).map(name => ({ note: { name, value: 'kept', forMs: HOUR_MS } }))
-      await duplicatesAmong(queue, ids)
-      await change(queue, ...notes)
-      await queue.purge({ state: 'available' })
-
-      let pages = 0
-      for (let result = { count: 1, passed: 0 }; result.count > 0; pages++) {
-        result = await change(queue, { freeIds: { before: Number.MAX_SAFE_INTEGER, from: result.passed } })
-        await change(queue, { note: { name: `${pages}`, value: null } })
-      }
-      assert.ok(pages > 2)
-      assert.deepEqual(await duplicatesAmong(queue, ids), [])
-      const kept = await change(queue, { add: { value: '1', unless: { note: '39' } } })
-      assert.deepEqual(kept, { id: 'kept', duplicateOf: 'note' })
-    })
-
-    test('it gets past a whole page of notes that expire at one time and stay', async () => {
-      const queue = await newQueue()
-      const notes = Array.from({ length: 1_000 }, (_, i) => ({
-        note: { name: `${i}`, value: '', forMs: HOUR_MS },
-      }))
-      await duplicatesAmong(queue, ['a'])
-      await change(queue, ...notes)
-      await queue.purge()
-      assert.deepEqual(await duplicatesAmong(queue, ['a']), [])
-    })
-
-    test('it leaves the id of a job that was sent after the purge began', async () => {
-      const queue = await newQueue()
-      await duplicatesAmong(queue, ['early'])
-      const before = Math.ceil((await storedStatus(queue, 'early'))!.addedAt)
-      await scene.cluster.advance(60_000)
-      await duplicatesAmong(queue, ['late'])
-      await runAfter(queue, 0)
-      await change(queue, { freeIds: { before } })
-      assert.deepEqual(await duplicatesAmong(queue, ['early', 'late']), ['late'])
-    })
+    assert.ok(pages > 2)
+    assert.deepEqual(await duplicatesAmong(queue, ids), [])
+    const kept = await change(queue, { add: { value: '1', unless: { note: '39' } } })
+    assert.deepEqual(kept, { id: 'kept', duplicateOf: 'note' })
   })
 
-testOnce('a job cannot both reserve its id and hold a note', async () => {
+  test('it gets past a whole page of notes that expire at one time and stay', async () => {
+    const queue = await newQueue()
+    const notes = Array.from({ length: 1_000 }, (_, i) => ({
+      note: { name: `${i}`, value: '', forMs: HOUR_MS },
+    }))
+    await duplicatesAmong(queue, ['a'])
+    await change(queue, ...notes)
+    await queue.purge()
+    assert.deepEqual(await duplicatesAmong(queue, ['a']), [])
+  })
+
+  test('it leaves the id of a job that was sent after the purge began', async () => {
+    const queue = await newQueue()
+    await duplicatesAmong(queue, ['early'])
+    const before = Math.ceil((await storedStatus(queue, 'early'))!.addedAt)
+    await scene.cluster.advance(60_000)
+    await duplicatesAmong(queue, ['late'])
+    await runAfter(queue, 0)
+    await change(queue, { freeIds: { before } })
+    assert.deepEqual(await duplicatesAmong(queue, ['early', 'late']), ['late'])
+  })
+})
+
+test('a job cannot both reserve its id and hold a note', async () => {
   const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${await scene.newQueue()}/tracked/change`
   const add = { id: 'a', value: '1', reserves: HOUR_MS, unless: { note: 'b' } }
   const { body } = await until('the schedule is served', async () => {

@@ -31,7 +31,7 @@ for (const [what, result, why] of [
   ['is too large', () => 'x'.repeat(2 ** 20), /the result has 1048578 bytes.*Raise its jobBytesMax/],
 ] as const)
   test(`a job whose result ${what} completes once, and onError and result() say why it has none`, async () => {
-    const name = await scene.newQueue({ direct: true })
+    const name = await scene.newQueue()
     const queue = scene.connect().queue(name)
     const ids = [await queue.send(1), await queue.send(2, { keepCompleted: { count: 0 } })]
     const failures = ids.map(id => failureOf(queue.result(id)))
@@ -58,7 +58,7 @@ for (const [what, result, why] of [
   })
 
 test('a child whose result cannot be stored fails once, and so does its parent', async () => {
-  const queue = scene.connect().queue<string>(await scene.newQueue({ direct: true }))
+  const queue = scene.connect().queue<string>(await scene.newQueue())
   const ran: string[] = []
   // The worker finds the first fault, and the leader the second.
   const results: Record<string, unknown> = { circular: circular(), large: 'x'.repeat(600_000) }
@@ -72,7 +72,7 @@ test('a child whose result cannot be stored fails once, and so does its parent',
 })
 
 test('an acknowledgement with both a result and why there is none, or with neither, is refused', async () => {
-  const name = await scene.newQueue({ direct: true })
+  const name = await scene.newQueue()
   const queue = scene.connect().queue(name)
   const id = await queue.send(1)
   const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${name}`

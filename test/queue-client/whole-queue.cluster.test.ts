@@ -4,7 +4,6 @@ import { type Queue, Reject, Retry } from '../../src/clients/queue-library/index
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { served } from '../queues/queue-scene.ts'
-import { KIND, KIND_SETTINGS, testOnce } from './kind.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 const STATES = ['scheduled', 'available', 'running', 'retrying', 'blocked', 'dead'] as const
@@ -145,7 +144,7 @@ test('a paused worker ends its job, gives the others back uncounted, and goes on
 })
 
 test('manage lets a user look up, list, count, retry, remove and purge; send and work do not, and none of them may pause', async () => {
-  const own = await as('root').createQueue<string>('mails', { ...KIND_SETTINGS[KIND], lockMs: HOUR_MS })
+  const own = await as('root').createQueue<string>('mails', { lockMs: HOUR_MS })
   await fill(own)
   const [scheduled, dead] = [
     ...(await own.jobs({ state: 'scheduled' })),
@@ -173,18 +172,15 @@ test('manage lets a user look up, list, count, retry, remove and purge; send and
     assert.match((await failureOf(call())).code, /AUTHORIZATION_FAILED/)
 })
 
-testOnce(
-  'an operator lists and pauses a repeating job without seeing its value, and cannot stop it',
-  async () => {
-    const { name } = await newQueue()
-    await as('root').queue(name).repeat('nightly', 'secret', { cron: '@yearly' })
-    const at = `${scene.cluster.urls[0]}/api/v1/storage/schedules/${name}.scheduled/repeats`
-    const login = { authorization: `Basic ${btoa('operator:secret')}` }
-    await served(() => ask('POST', `${at}/pause`, { name: 'nightly' }, login))
-    const [{ isPaused, job }] = (await served(() => ask('GET', at, undefined, login))).repeats
-    assert.deepEqual(
-      [isPaused, job, (await ask('POST', `${at}/stop`, { name: 'nightly' }, login)).status],
-      [true, null, 403],
-    )
-  },
-)
+test('an operator lists and pauses a repeating job without seeing its value, and cannot stop it', async () => {
+  const { name } = await newQueue()
+  await as('root').queue(name).repeat('nightly', 'secret', { cron: '@yearly' })
+  const at = `${scene.cluster.urls[0]}/api/v1/storage/schedules/${name}.scheduled/repeats`
+  const login = { authorization: `Basic ${btoa('operator:secret')}` }
+  await served(() => ask('POST', `${at}/pause`, { name: 'nightly' }, login))
+  const [{ isPaused, job }] = (await served(() => ask('GET', at, undefined, login))).repeats
+  assert.deepEqual(
+    [isPaused, job, (await ask('POST', `${at}/stop`, { name: 'nightly' }, login)).status],
+    [true, null, 403],
+  )
+})

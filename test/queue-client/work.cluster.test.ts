@@ -5,7 +5,6 @@ import { type Job, type QueueError, Reject, Retry } from '../../src/clients/queu
 import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until, within } from '../harness/until.ts'
-import { byKind, holdsOn, testOnce } from './kind.ts'
 import { HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
 
 let scene: Scene
@@ -44,25 +43,6 @@ test('work: a handler gets the value, id, key and headers of its job, and return
     ],
   )
 })
-
-if (holdsOn(['plain'], 'only a plain job is nothing but a record, which each queue on its topic reads alike'))
-  test('work: a second queue on a topic gets every job too, also the scheduled ones', async () => {
-    const topic = await scene.newQueue()
-    await cluster.createQueue('second', { topic, direct: false, lockMs: HOUR_MS })
-    const first = scene.connect().queue<string>(topic)
-    await first.send('now')
-    await first.send('later', { id: 'later', delay: '1h' })
-    assert.deepEqual(await statesOf('second'), ['now available 0', 'later scheduled 0'])
-    await first.reschedule('later', { delayMs: 0 })
-    const seen = new Set<string>()
-    const worker = scene
-      .connect()
-      .queue<string>('second', { topic })
-      .work(({ value }) => seen.add(value))
-    await until('both have come', async () => seen.size === 2)
-    await worker.stop()
-    assert.deepEqual(await statesOf(topic), ['now available 0', 'later available 0'])
-  })
 
 test('work: takes only as many jobs as it has free concurrency slots', async () => {
   const queue = scene.connect().queue<number>(await scene.newQueue())
@@ -171,7 +151,7 @@ test('work: a handler that never returns is released at the timeout, and its slo
   )
 })
 
-testOnce('work: goes on when onError throws', async t => {
+test('work: goes on when onError throws', async t => {
   t.mock.method(console, 'error', () => {})
   const queue = scene.connect().queue<number>(await scene.newQueue({ attempts: 2 }))
   await queue.send(1)
@@ -180,7 +160,7 @@ testOnce('work: goes on when onError throws', async t => {
   assert.deepEqual(await lettersOf(queue.name), [[1, 2, 'AssertionError: no (ERR_ASSERTION)']])
 })
 
-testOnce('work: says that its queue does not exist, and begins when it does', async () => {
+test('work: says that its queue does not exist, and begins when it does', async () => {
   const queue = scene.connect().queue<number>('late')
   const errors: QueueError[] = []
   queue.work(() => {}, { onError: error => errors.push(error as QueueError) })
@@ -236,7 +216,7 @@ test('blocked event loop: the signal aborts after the lock, and the late failure
   assert.deepEqual(await statesOf(queue.name), [`job running ${await isTaken.promise}`])
 })
 
-testOnce('stop while idle: hangs up on the waiting receive, and no handler starts afterwards', async () => {
+test('stop while idle: hangs up on the waiting receive, and no handler starts afterwards', async () => {
   const relay = await scene.relay()
   const queue = scene.connect({ urls: relay.url }).queue<string>(await scene.newQueue())
   relay.fate = ({ path }) => (path.endsWith('/receive') ? 'hold' : 'pass')
@@ -295,7 +275,7 @@ test('stop by a signal: gives back the jobs whose answer has not arrived', async
   await until('the job is back', async () => (await statesOf(queue.name))[0] === 'job available 0')
 })
 
-testOnce('stop without a cluster: ends, and reports the outcomes that are not confirmed', async () => {
+test('stop without a cluster: ends, and reports the outcomes that are not confirmed', async () => {
   const relay = await scene.relay()
   const name = await scene.newQueue()
   await scene.connect().queue(name).send('job')
@@ -312,24 +292,21 @@ testOnce('stop without a cluster: ends, and reports the outcomes that are not co
   assert.match(errors.at(-1)!.message, /outcomes of 1 jobs; they may run again/)
 })
 
-testOnce(
-  'work: each job begins in the context of the call of work, whatever the job before has entered',
-  async () => {
-    const queue = scene.connect().queue<string>(await scene.newQueue())
-    await queue.sendMany(['ada', 'bob', 'eve'].map(value => ({ value })))
-    const tenant = new AsyncLocalStorage<string>()
-    const found: unknown[] = []
-    const handler = async ({ value }: Job<string>) => {
-      found.push(tenant.getStore())
-      tenant.enterWith(value)
-      await null
-      found.push(tenant.getStore())
-    }
-    tenant.run('of work', () => queue.work(handler))
-    await cluster.drained(queue.name, PATIENTLY)
-    assert.deepEqual(found, ['of work', 'ada', 'of work', 'bob', 'of work', 'eve'])
-  },
-)
+test('work: each job begins in the context of the call of work, whatever the job before has entered', async () => {
+  const queue = scene.connect().queue<string>(await scene.newQueue())
+  await queue.sendMany(['ada', 'bob', 'eve'].map(value => ({ value })))
+  const tenant = new AsyncLocalStorage<string>()
+  const found: unknown[] = []
+  const handler = async ({ value }: Job<string>) => {
+    found.push(tenant.getStore())
+    tenant.enterWith(value)
+    await null
+    found.push(tenant.getStore())
+  }
+  tenant.run('of work', () => queue.work(handler))
+  await cluster.drained(queue.name, PATIENTLY)
+  assert.deepEqual(found, ['of work', 'ada', 'of work', 'bob', 'of work', 'eve'])
+})
 
 test('work: runId is equal in all attempts of a job, and differs between jobs with one id', async () => {
   const queue = scene.connect().queue<number>(await scene.newQueue())
@@ -347,18 +324,9 @@ test('work: runId is equal in all attempts of a job, and differs between jobs wi
     [0, 0, 2, 2, 4, 4],
   )
   const { id, runId } = seen[4]!
-  assert.match(
-    runId.replace(id, 'id'),
-    byKind({ direct: /^id@\w+_\w+$/, plain: /^id$/, tracked: /^id@\w+$/ }),
-  )
+  assert.match(runId.replace(id, 'id'), /^id@\w+_\w+$/)
   assert.equal(seen[0]!.dueAt, at)
-  if (
-    holdsOn(
-      ['direct', 'plain'],
-      'a job that is tracked on a topic gets a new record, and timestamp, for each attempt',
-    )
-  )
-    assert.equal(seen[4]!.dueAt, seen[4]!.timestamp)
+  assert.equal(seen[4]!.dueAt, seen[4]!.timestamp)
 })
 
 test('work: takes no more jobs while its outcomes do not get through', async () => {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import type { JobFilter } from '../../../src/clients/queue-library/index.ts'
 import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
 import { failureOf } from '../scene.ts'
-import { DELAY_MS, JOB_NAME, PROGRESS, REASON, RESULT } from './kinds.ts'
+import { DELAY_MS, JOB_NAME, PROGRESS, REASON, RESULT } from './drivers.ts'
 import { becomes, type Cell, isGone, OTHER_WORDS, RETRIED, type Rows, VALUE } from './table.ts'
 
 export function hasFailed({ phase }: Cell): boolean {
@@ -16,12 +16,12 @@ async function timesListed({ queue, id }: Cell, filter: JobFilter): Promise<numb
 }
 
 export const LOOKING_CALLS: Rows['looking'] = {
-  async 'job() tells its phase, and what tracking remembers'(cell) {
-    const { queue, id, kind, phase, shown } = cell
+  async 'job() tells its phase, and what its status remembers'(cell) {
+    const { queue, id, phase } = cell
     const job = (await queue.job(id))!
     assert.deepEqual(
       [job.id, job.phase, job.value, job.reason],
-      [id, shown, VALUE, hasFailed(cell) ? REASON : null],
+      [id, phase, VALUE, hasFailed(cell) ? REASON : null],
     )
     const hasRun = hasFailed(cell) || phase === 'running' || phase === 'completed'
     const remembered = [
@@ -32,46 +32,47 @@ export const LOOKING_CALLS: Rows['looking'] = {
       hasFailed(cell) ? [REASON] : [],
     ]
     assert.deepEqual(
-      [job.name, job.priority, job.progress, job.result, job.failures?.map(({ reason }) => reason) ?? null],
-      kind === 'plain' ? remembered.map(() => null) : remembered,
+      [job.name, job.priority, job.progress, job.result, job.failures?.map(({ reason }) => reason)],
+      remembered,
     )
   },
 
   async 'jobs() has it in its state and in no other, as job() tells it'(cell) {
-    const { queue, id, phase, count } = cell
-    assert.deepEqual(await queue.jobs({ state: phase }), count === 0 ? [] : [await queue.job(id)])
+    const { queue, id, phase } = cell
+    assert.deepEqual(await queue.jobs({ state: phase }), [await queue.job(id)])
     for (const state of ['delayed', 'active', 'failed'] as const)
       assert.equal(await timesListed(cell, { state }), Number(OTHER_WORDS[phase] === state), state)
     assert.equal(await timesListed(cell, {}), Number(phase !== 'completed' && phase !== 'dead'))
   },
 
   async 'jobs() finds it by its id, value, name and reason'(cell) {
-    const { id, phase, count, kind } = cell
+    const { id, phase } = cell
     const cases: [JobFilter, number][] = [
-      [{ search: id }, count],
-      [{ search: 'intro' }, count],
+      [{ search: id }, 1],
+      [{ search: 'intro' }, 1],
       [{ search: 'outro' }, 0],
-      [{ where: 'file = "intro.mp4"' }, count],
-      [{ name: JOB_NAME }, Number(kind !== 'plain')],
+      [{ where: 'file = "intro.mp4"' }, 1],
+      [{ name: JOB_NAME }, 1],
       [{ reason: 'crashed' }, Number(hasFailed(cell))],
     ]
     for (const [filter, times] of cases)
       assert.equal(await timesListed(cell, { state: phase, ...filter }), times, JSON.stringify(filter))
   },
 
-  async 'counts() has it once'({ queue, phase, count }) {
+  async 'counts() has it once'({ queue, phase }) {
     const counts = await queue.counts()
-    const expected: Record<string, number> = { [phase]: count, ...(phase === 'blocked' && { running: 1 }) }
+    const expected: Record<string, number> = { [phase]: 1, ...(phase === 'blocked' && { running: 1 }) }
     assert.deepEqual(
       PHASES.map(one => counts[one]),
       PHASES.map(one => expected[one] ?? 0),
     )
   },
 
-  async 'result() tells how a tracked job has ended'({ queue, id, kind, phase }) {
-    if (kind === 'plain') assert.equal((await failureOf(queue.result(id))).code, 'UNKNOWN_JOB')
-    else if (phase === 'completed') assert.deepEqual(await queue.result(id), RESULT)
+  async 'result() tells how it has ended, or waits'({ queue, id, phase }) {
+    if (phase === 'completed') assert.deepEqual(await queue.result(id), RESULT)
     else if (phase === 'dead') assert.equal((await failureOf(queue.result(id))).code, 'JOB_FAILED')
+    else
+      assert.equal((await failureOf(queue.result(id, { signal: AbortSignal.timeout(50) }))).code, 'ABORTED')
   },
 }
 
@@ -79,29 +80,29 @@ export const CHANGING_CALLS: Rows['changing'] = {
   async 'retry() makes it available if it is scheduled, retrying or dead'(cell) {
     const isRetried = RETRIED.includes(cell.phase)
     assert.equal(await cell.queue.retry(cell.id), isRetried)
-    await becomes(cell, isRetried ? 'available' : cell.shown)
+    await becomes(cell, isRetried ? 'available' : cell.phase)
   },
 
   async 'remove() takes it out of all lists and counts'(cell) {
-    assert.equal(await cell.queue.remove(cell.id), cell.count === 1)
+    assert.equal(await cell.queue.remove(cell.id), true)
     await isGone(cell)
   },
 
   async 'purge() of its state drops it, and purges of the others do not'(cell) {
-    const { queue, phase, count, shown } = cell
+    const { queue, phase } = cell
     const isSpared = (state: string): boolean =>
       state !== phase && !(phase === 'blocked' && (state === 'available' || state === 'running'))
     for (const state of PHASES.filter(isSpared)) assert.equal(await queue.purge({ state }), 0, state)
-    await becomes(cell, shown)
-    assert.equal(await queue.purge({ state: phase }), count)
+    await becomes(cell, phase)
+    assert.equal(await queue.purge({ state: phase }), 1)
     await isGone(cell)
   },
 
   async 'reschedule() and cancel() find it only while it is scheduled'(cell) {
-    const { queue, id, phase, shown } = cell
+    const { queue, id, phase } = cell
     const dueAt = await queue.reschedule(id, { delayMs: 2 * DELAY_MS })
     assert.equal(dueAt?.getTime() ?? null, phase === 'scheduled' ? (await queue.job(id))!.dueAt : null)
     await queue.cancel(id)
-    await (phase === 'scheduled' ? isGone(cell) : becomes(cell, shown))
+    await (phase === 'scheduled' ? isGone(cell) : becomes(cell, phase))
   },
 }

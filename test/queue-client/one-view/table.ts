@@ -1,11 +1,10 @@
-// Runs checks on a job of each kind in each state, in queues of the run's kind.
+// Runs checks on a job of each library in each state.
 
 import { after, before, describe, test } from 'node:test'
 import type { JobPhase, Queue } from '../../../src/clients/queue-library/index.ts'
 import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
 import { countDying } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
-import { holdsOn } from '../kind.ts'
 import { Scene } from '../scene.ts'
 import {
   DELAY_MS,
@@ -13,21 +12,17 @@ import {
   driverOf,
   type End,
   endRemoved,
-  JOB_KINDS,
-  type JobKind,
+  LIBRARIES,
+  type Library,
   type Value,
-} from './kinds.ts'
+} from './drivers.ts'
 
 export const VALUE: Value = { file: 'intro.mp4' }
 
 /** One job in one state. It is alone in its queue, but for the running job that a blocked one waits for. */
 export type Cell = {
-  readonly kind: JobKind
+  readonly library: Library
   readonly phase: JobPhase
-  /** What a lookup tells. Nobody remembers how a plain job has ended. */
-  readonly shown: JobPhase | 'done'
-  /** How many jobs are counted and listed in its phase. */
-  readonly count: 0 | 1
   readonly id: string
   /** Of a running job. */
   readonly end?: End
@@ -58,38 +53,24 @@ export function testTable({ looking, changing }: Rows): void {
   })
   after(() => scene?.[Symbol.asyncDispose]())
 
-  for (const kind of JOB_KINDS)
-    describe(`a ${kind} job`, () => {
+  for (const library of LIBRARIES)
+    describe(`a job of ${library}`, () => {
       const drivers = new Map<'key' | 'none', Driver>()
       after(async () => {
         for (const driver of drivers.values()) await driver[Symbol.asyncDispose]()
       })
       const cellIn = async (phase: JobPhase): Promise<Cell> => {
         const order = phase === 'blocked' ? 'key' : 'none'
-        const driver = drivers.get(order) ?? (await driverOf(scene, kind, { order }))
+        const driver = drivers.get(order) ?? (await driverOf(scene, library, { order }))
         drivers.set(order, driver)
-        const isForgotten = kind === 'plain' && phase === 'completed'
         const { queue, displayName } = driver
         const job = await put(driver, phase)
-        const shown = isForgotten ? 'done' : phase
-        const cell = {
-          kind,
-          phase,
-          shown,
-          count: isForgotten ? 0 : 1,
-          ...job,
-          queue,
-          displayName,
-          restUrl: scene.cluster.restUrl,
-        } as const
-        await becomes(cell, shown)
+        const cell = { library, phase, ...job, queue, displayName, restUrl: scene.cluster.restUrl }
+        await becomes(cell, phase)
         return cell
       }
 
-      const canBlock =
-        kind !== 'BullMQ' ||
-        holdsOn(['direct'], "the groups of BullMQ's jobs need a direct queue for their limits")
-      for (const phase of PHASES.filter(one => one !== 'blocked' || canBlock))
+      for (const phase of PHASES)
         describe(`that is ${phase}`, () => {
           let shared: Cell
           before(async () => {
@@ -113,7 +94,7 @@ async function put(
   if (completed !== 0) await queue.purge({ state: 'completed' })
   if (phase === 'scheduled') return { id: await send(VALUE, { delayMs: DELAY_MS }) }
   if (phase === 'blocked') {
-    // In a direct queue, the running job of an earlier cell holds its key through the purge, until its attempt ends.
+    // The running job of an earlier cell holds its key through the purge, until its attempt ends.
     const key = `key-${++keys}`
     await send({ file: 'first.mp4' }, { key })
     await take()
@@ -133,7 +114,7 @@ async function put(
 }
 
 /** Waits until the job is found in this phase, and is in no other. A job that moves is in two places for a moment. */
-export async function becomes({ queue, id }: Cell, phase: JobPhase | 'done'): Promise<void> {
+export async function becomes({ queue, id }: Cell, phase: JobPhase): Promise<void> {
   let seen = ''
   await until(
     () => `the job is ${phase}; it is found and listed as: ${seen}`,
@@ -142,7 +123,7 @@ export async function becomes({ queue, id }: Cell, phase: JobPhase | 'done'): Pr
       const listed = all.filter(one => one.id === id)
       seen = `${job?.phase} [${listed.map(one => one.phase)}]`
       const isDying = phase === 'dead' && (await countDying(queue)) > 0
-      if (isDying || seen !== `${phase} [${phase === 'done' ? '' : phase}]`) return false
+      if (isDying || seen !== `${phase} [${phase}]`) return false
       const counts = await queue.counts()
       return PHASES.every(one => counts[one] === all.filter(job => job.phase === one).length)
     },
@@ -153,8 +134,7 @@ export async function becomes({ queue, id }: Cell, phase: JobPhase | 'done'): Pr
 export async function isGone({ queue, id, phase, end }: Cell): Promise<void> {
   if (end !== undefined) await endRemoved(end)
   await until('the job is gone', async () => {
-    const found = (await queue.job(id))?.phase ?? 'done'
     const isListed = (await queue.jobs({ state: 'all' })).some(job => job.id === id)
-    return found === 'done' && !isListed && (await queue.counts())[phase] === 0
+    return (await queue.job(id)) === null && !isListed && (await queue.counts())[phase] === 0
   })
 }

@@ -1,4 +1,4 @@
-// Direct queues, as the libraries and the commands use them.
+// A queue keeps its jobs apart from its topic, however the libraries and the commands add them.
 
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
@@ -23,7 +23,7 @@ const dmq = (input: string, ...args: string[]) =>
   runDmq(scene.cluster.restUrl, input, [...args, '--timeout', '120s'])
 
 test('each send through a bare queue is an add, in its order, and a cancel still works', async () => {
-  const name = await scene.newQueue({ kind: 'direct' })
+  const name = await scene.newQueue()
   const queue = scene.connect().queue<number>(name)
   const ids = await Promise.all([1, 2, 3].map(value => queue.send(value)))
   ids.push(...(await queue.sendMany([{ value: 4 }, { value: 5 }])))
@@ -32,7 +32,6 @@ test('each send through a bare queue is an add, in its order, and a cancel still
     ids,
   )
 
-  // Each connection has to find out anew.
   const fresh = () => scene.connect().queue<number>(name)
   const duplicates: string[] = []
   for (const value of [6, 7])
@@ -50,11 +49,10 @@ test('each send through a bare queue is an add, in its order, and a cancel still
   )
 })
 
-test('a cancel and a send of one id keep their order, and close waits for a send that turns to the direct queue', async () => {
-  const name = await scene.newQueue({ kind: 'direct' })
+test('a cancel and a send of one id keep their order, and close waits for the first send of a connection', async () => {
+  const name = await scene.newQueue()
   const queue = scene.connect().queue(name)
   const later = (id: string) => queue.send(1, { id, delayMs: HOUR_MS })
-  // The first round finds out that the queue is direct.
   for (const round of [1, 2])
     await Promise.all([
       later(`gone ${round}`),
@@ -74,7 +72,7 @@ test('a cancel and a send of one id keep their order, and close waits for a send
 })
 
 test('dmq job send adds lines, delayed and unique jobs, and dmq produce writes to the topic', async () => {
-  const name = await scene.newQueue({ kind: 'direct' })
+  const name = await scene.newQueue()
   for (const [input, ...args] of [
     ['1\n2\n'],
     ['', '--value', '3', '--delay', '1h', '--id', 'later', '--key', 'k'],
@@ -94,13 +92,9 @@ test('dmq job send adds lines, delayed and unique jobs, and dmq produce writes t
   assert.equal((await scene.cluster.records(name)).length, 1)
 })
 
-test('the command warns of other readers, dmq explain names them, and share consumers are refused', async t => {
-  const name = await scene.newQueue({ kind: 'plain' })
+test('dmq explain names the other readers of the topic, and share consumers are refused', async t => {
+  const name = await scene.newQueue()
   await scene.connect().createQueue('second', { topic: name })
-  assert.match(
-    (await dmq('', 'queue', 'create', name, '--direct')).err,
-    /see only what Kafka producers write/,
-  )
   await until('the reader is named', async () =>
     /1 other group reads: "second"/.test((await dmq('', 'explain', 'queue', name)).out),
   )
@@ -110,13 +104,13 @@ test('the command warns of other readers, dmq explain names them, and share cons
   const joining = { groupId: name, memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames: [name] }
   assert.match(
     (await client.ask(shareGroupHeartbeat, 1, joining)).errorMessage!,
-    /is a direct queue.*Choose another group id/,
+    /is a .*queue.*Choose another group id/,
   )
 })
 
 test('a busy worker of BullMQ ends a job and gets the next in one request', async t => {
   const relay = await scene.relay()
-  const backend = dmqBackend({ urls: relay.url, timeoutMs: PATIENTLY.withinMs, newQueues: { direct: true } })
+  const backend = dmqBackend({ urls: relay.url, timeoutMs: PATIENTLY.withinMs })
   const app = new Application(createRequire(import.meta.url)('bullmq'), backend)
   t.after(() => app.close())
   const queue = app.queue('busy')

@@ -1,4 +1,4 @@
-// The three kinds of jobs, each sent and run as its application does it, one step at a time.
+// The jobs of both libraries, each sent and run as its application does it, one step at a time.
 
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
@@ -8,16 +8,10 @@ import type { QueueOptions } from '../../../src/testing/index.ts'
 import { Application } from '../../bullmq/application.ts'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
-import { byKind, NEW_QUEUES } from '../kind.ts'
 import { HOUR_MS, PATIENTLY, type Scene } from '../scene.ts'
 
-export type JobKind = 'plain' | 'tracked' | 'BullMQ'
-/** Those that a queue of the run's kind has. */
-export const JOB_KINDS = byKind<readonly JobKind[]>({
-  direct: ['tracked', 'BullMQ'],
-  plain: ['plain'],
-  tracked: ['tracked', 'BullMQ'],
-})
+export const LIBRARIES = ['dmq-queue', 'BullMQ'] as const
+export type Library = (typeof LIBRARIES)[number]
 
 export const JOB_NAME = 'encode'
 export const REASON = 'the encoder has crashed'
@@ -26,7 +20,7 @@ export const PROGRESS = 50
 export const DELAY_MS = 10 * HOUR_MS
 
 export type Value = { readonly file: string }
-export type Sending = Pick<SendOptions, 'delayMs' | 'priority' | 'key' | 'track'>
+export type Sending = Pick<SendOptions, 'delayMs' | 'priority' | 'key'>
 export type Ending = 'completed' | 'retrying' | 'dead'
 /** Ends the attempt of a running job. */
 export type End = (how: Ending) => Promise<void>
@@ -47,11 +41,11 @@ export type Driver = AsyncDisposable & {
   askInVain?(): Promise<void>
 }
 
-export function driverOf(scene: Scene, kind: JobKind, options: QueueOptions = {}): Promise<Driver> {
-  return kind === 'BullMQ' ? bullmqDriver(scene, options) : ownDriver(scene, kind === 'tracked', options)
+export function driverOf(scene: Scene, library: Library, options: QueueOptions = {}): Promise<Driver> {
+  return library === 'BullMQ' ? bullmqDriver(scene, options) : ownDriver(scene, options)
 }
 
-async function ownDriver(scene: Scene, track: boolean, options: QueueOptions): Promise<Driver> {
+async function ownDriver(scene: Scene, options: QueueOptions): Promise<Driver> {
   const name = await scene.newQueue({
     attempts: 1_000,
     backoff: 'fixed',
@@ -68,20 +62,16 @@ async function ownDriver(scene: Scene, track: boolean, options: QueueOptions): P
   return {
     displayName: name,
     queue,
-    send: (value, how) => queue.send(value, { ...how, ...((track || how?.track) && { name: JOB_NAME }) }),
+    send: (value, how) => queue.send(value, { ...how, name: JOB_NAME }),
     async take() {
       const { receipt, value, status } = await until(
         `a job of ${name} is received`,
         async () => (await post('receive', { waitMs: 1_000 })).records[0],
       )
-      if (Object(status).id !== undefined) {
-        const update = { id: status.id, lock: status.lock, progress: `${PROGRESS}` }
-        await post('tracked/change', { changes: [{ update }] })
-      }
+      const update = { id: status.id, lock: status.lock, progress: `${PROGRESS}` }
+      await post('tracked/change', { changes: [{ update }] })
       const verdicts = {
-        completed: status
-          ? { complete: [{ receipt, result: JSON.stringify(RESULT) }] }
-          : { accept: [receipt] },
+        completed: { complete: [{ receipt, result: JSON.stringify(RESULT) }] },
         retrying: { release: [{ receipt, reason: REASON }] },
         dead: { reject: [{ receipt, reason: REASON }] },
       }
@@ -96,7 +86,7 @@ let bullmqQueues = 0
 
 async function bullmqDriver(scene: Scene, { order }: QueueOptions): Promise<Driver> {
   // BullMQ's queues have no order by key. A limit for each group blocks their jobs.
-  const newQueues = { ...NEW_QUEUES, ...(order === 'key' && { maxRunningPerKey: 1 }) }
+  const newQueues = order === 'key' ? { maxRunningPerKey: 1 } : {}
   const bullmq = createRequire(import.meta.url)('bullmq')
   const app = new Application(
     bullmq,
