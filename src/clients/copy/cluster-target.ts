@@ -347,7 +347,9 @@ export class ClusterTarget implements Target {
     const found: CopiedGroup[] = []
     for (const node of this.#brokers.values()) {
       const { groups } = await this.#call(node, routes.listCoordinatedGroups)
-      await inParallel(groups, DESCRIBES_AT_ONCE, async ({ groupId }) => {
+      // Share groups have no offsets. Their positions are copied with their states.
+      const consumers = groups.filter(one => one.protocolType !== 'share')
+      await inParallel(consumers, DESCRIBES_AT_ONCE, async ({ groupId }) => {
         try {
           found.push(await this.#call(node, routes.describeCoordinatedGroup, { params: { groupId } }))
         } catch (error) {
