@@ -3,33 +3,21 @@
 
 /** What each excuse lets pass, and why that is right. */
 export const EXCUSES = {
-  // Plain jobs.
-  'reset-voids-lock': 'A worker loses a live lock, because a reset of the queue voids all receipts.',
-  'late-accept-ends-lock':
-    'A worker loses a live lock, because the late acceptance of another attempt has finished the job.',
-  'repeated-release-lost':
+  // Deliveries to workers and share consumers.
+  'repeated-end-lost':
     'A release or a reject is told that its live lock is lost, because its repeat finds the job with the next worker.',
   'repeat-gives-more-jobs':
     'A repeated receive gets more jobs than it asks for, because each try may have locked some.',
   'acquired-without-record':
     'A share session acquires an offset without its record, because retention or compaction has deleted the record.',
-  'redriven-job-returns':
-    'A job comes after its end, in its backoff or with a lower count, because a redrive may take effect at any later time.',
-  'redriven-out-of-order': 'A job comes after a later one with its key, because a redrive has reopened it.',
-  'redriven-job-accepted':
-    'A redriven job neither comes nor dies again, because a late acceptance of an earlier attempt finishes it.',
-  'redriven-job-deleted':
-    'A redriven job neither comes nor dies again, because retention or compaction may have deleted its record.',
-  'accepted-after-redrive':
-    'An accepted job has a dead letter, because the letter is from before its redrive.',
-  'accepted-after-reset':
-    'An accepted job has a dead letter, because a reset may have let it run and die a second time.',
-  'copies-share-letters':
-    'The dead letters of a job do not fit its fate, because they may be those of a copy with the same value.',
+  'retried-job-returns':
+    'A job comes after its end, in its backoff or with a lower count, because a retry may take effect at any later time.',
+  'retried-out-of-order': 'A job comes after a later one with its key, because a retry has revived it.',
+  'accepted-after-retry': 'An accepted job has a dead letter, because the letter is from before its retry.',
   'accept-in-doubt':
     'A job counts as finished without a confirmation, because an acceptance without a response may have taken effect.',
   'letter-without-value':
-    'A job has no dead letter with its value, because the letter of a deleted record has none.',
+    'A record has no dead letter with its value, because the letter of a deleted record has none.',
 
   // Schedules and limits.
   'slow-duplicate-comes':
@@ -39,30 +27,18 @@ export const EXCUSES = {
   'rate-by-jumping-clock':
     'More jobs begin than the rate allows, because a clock that is set back and forth gives a fresh burst each time.',
 
-  // Tracked jobs.
-  'attempt-without-status':
-    'A worker gets a job without a status, because a run goes without one while the disk of its schedule is full.',
+  // Statuses, events and dead letters of jobs.
   'removal-in-doubt':
     'A job has lost its status, because a removal without a confirmation may have taken effect.',
   'purge-takes-status': 'A job has lost its status, because a purge may have met it before its completion.',
   'completed-after-removal':
     'A confirmed completion is not the last word on a job, because a removal or a purge may have come first, and its worker is not told.',
-  'purged-job-begins-anew':
-    'A dead job is added or active without the event waiting, because a retry has come between the purge of its status and that of its dead letter.',
   'gone-without-event':
     'A job is gone without the event removed, because a purge may have met it, and emits no events for single jobs.',
   'retry-in-doubt':
     'A job is unfinished in the end, because a retry or a redrive without a response may take effect after the workers have stopped.',
   'runs-overlap-after-purge':
-    'A run that must not overlap has an attempt after a later run has begun, because a purge or a reset may have freed its id.',
-  'order-of-later-attempt':
-    'A record reaches the queue out of the order of priorities, because a job that was locked directly gets its first record at a later attempt.',
-
-  // Direct queues.
-  'reset-repeats-record':
-    'A record runs after its completion, or becomes two jobs, because a reset that comes late goes back to it.',
-  'reset-skips-record': 'An acknowledged record never runs, because a reset may have passed over it.',
-  'purged-record-added-again': 'A record becomes two jobs, because a redrive adds a purged job again.',
+    'A run that must not overlap has an attempt after a later run has begun, because a purge may have freed its id.',
   'purge-takes-record': 'An acknowledged record never runs, because a purge may have taken it.',
   'purge-spares-letter': 'A death has no dead letter, because a purge may have come before the letter.',
   'change-spares-letter':
@@ -221,7 +197,7 @@ export const EXCUSES = {
   'limit-raised':
     'A drawn limit is raised, because a Raft entry must fit into a segment, and moves and followers must finish within the peace.',
   'senders-pause':
-    'Senders of direct queues pause while the cluster recovers, because a follower with small fetches might never catch up.',
+    'Senders of queues pause while the cluster recovers, because a follower with small fetches might never catch up.',
   'object-not-lost':
     'Objects are damaged but never lost beside recoveries, because a lost one that old metadata does not name leaves no trace.',
   'bucket-calms-in-restore':

@@ -10,6 +10,7 @@ import { HOST_COUNTERS } from './hosts/counters.ts'
 import { KEY_COUNTERS } from './keys/counters.ts'
 import { QUEUE_COUNTERS } from './queues/counters.ts'
 import { SCHEMA_COUNTERS } from './schemas/counters.ts'
+import { SHARE_COUNTERS } from './shares/counters.ts'
 import { SUBSCRIPTION_COUNTERS } from './subscriptions/counters.ts'
 import { TIER_COUNTERS } from './tiers/counters.ts'
 import { UPGRADE_COUNTERS } from './upgrades/counters.ts'
@@ -27,6 +28,7 @@ export const FEATURES = {
   flows: { share: 0.3, counters: FLOW_COUNTERS },
   keys: { share: 0.2, counters: KEY_COUNTERS },
   subscriptions: { share: 0.2, counters: SUBSCRIPTION_COUNTERS },
+  shares: { share: 0.2, counters: SHARE_COUNTERS },
 }
 
 export type Feature = keyof typeof FEATURES
@@ -45,7 +47,7 @@ export function featuresOf(seed: number, { forced, allowed }: FeatureChoice): Fe
   const drawn = ALL_FEATURES.filter(name => chance.happens(FEATURES[name].share) && allowed.includes(name))
   const wanted = new Set([...forced, ...drawn])
   // Both work on the topics of the groups and the transactions.
-  if (wanted.has('queues') || wanted.has('copies')) wanted.add('clients')
+  if (wanted.has('shares') || wanted.has('copies')) wanted.add('clients')
   return ALL_FEATURES.filter(name => wanted.has(name))
 }
 

@@ -8,25 +8,30 @@ import { Flowing } from './flows/flowing.ts'
 import { SharedHosts } from './hosts/shared-hosts.ts'
 import { FairQueue } from './keys/fair-queue.ts'
 import { OrderedQueue } from './keys/ordered-queue.ts'
-import { QueuesRun } from './queues/run.ts'
+import { Controls } from './queues/controls.ts'
+import { EventJobs } from './queues/events.ts'
+import { SentJobs } from './queues/sent-jobs.ts'
+import { QueueTrials } from './queues/trials.ts'
 import { type RunOptions, type RunResult, resultOf } from './run.ts'
 import { SchemaChanges } from './schemas/schema-changes.ts'
+import { SharesRun } from './shares/run.ts'
 import { SubscribedQueue } from './subscriptions/subscribed-queue.ts'
 import { Tiering } from './tiers/tiering.ts'
 import { Upgrading } from './upgrades/upgrading.ts'
 
 export type MixedRunOptions = RunOptions & { readonly brokers: number; readonly features: readonly Feature[] }
 
-/** Runs one seed with storage nodes and these features. Clients and queues are kinds of runs, and the others are layers over any kind. */
+/** Runs one seed with storage nodes and these features. Clients and share groups are kinds of runs, and the others are layers over any kind. */
 export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult> {
   const has = (feature: Feature): boolean => options.features.includes(feature)
   const hasClients = has('clients')
-  const hasOtherQueues = has('keys') || has('subscriptions')
+  const hasOtherQueues = has('queues') || has('keys') || has('subscriptions')
   const layers: Layer[] = [
     ...(has('hosts') ? [new SharedHosts()] : []),
     ...(has('schemas') ? [new SchemaChanges()] : []),
+    ...(has('queues') ? [new QueueTrials(), new EventJobs(), new Controls(), new SentJobs()] : []),
     ...(has('flows')
-      ? [new Flowing({ isCopied: has('copies'), isAlone: !has('queues') && !hasOtherQueues })]
+      ? [new Flowing({ isCopied: has('copies'), isAlone: !has('shares') && !hasOtherQueues })]
       : []),
     ...(has('keys') ? [new FairQueue(), new OrderedQueue()] : []),
     ...(has('subscriptions') ? [new SubscribedQueue()] : []),
@@ -43,7 +48,7 @@ export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult>
   ]
   // It lowers the level that the others have planned, and raises it before they prepare anything.
   if (has('upgrades')) layers.unshift(new Upgrading())
-  const Kind = has('queues') ? QueuesRun : hasClients ? ClientsRun : BrokerRun
+  const Kind = has('shares') ? SharesRun : hasClients ? ClientsRun : BrokerRun
   try {
     const result = await resultOf(new Kind({ ...options, layers }), options.seed)
     return { ...result, features: options.features }

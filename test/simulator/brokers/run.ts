@@ -258,6 +258,17 @@ export class BrokerRun extends Run {
     await this.until(hasEffect, ASK_MS, `${method} ${path} has its effect`)
   }
 
+  sleep(ms: number): Promise<void> {
+    return new Promise(resolve => this.timeline.after(ms, resolve))
+  }
+
+  /** Lets time pass until something that waits for it has ended. */
+  runToEnd(running: Promise<unknown>, ms: number, what: string): Promise<void> {
+    let isOver = false
+    void running.catch(error => this.witness.fail(error)).then(() => (isOver = true))
+    return this.until(() => isOver, ms, what)
+  }
+
   /** Starts the operator and the producers. */
   protected async work(): Promise<void> {
     this.operator.start()

@@ -51,6 +51,11 @@ export type KafkaClientParts = {
   readonly trace: Trace
 }
 
+/** Returns the date at a time of the world. */
+export function epochAt(now: number): number {
+  return EPOCH + Math.floor(now)
+}
+
 export function isPassing(errorCode: number): boolean {
   return PASSING.has(errorCode)
 }
@@ -87,7 +92,7 @@ export class KafkaClient implements Caller {
 
   /** The date, in epoch milliseconds. */
   get epoch(): number {
-    return EPOCH + Math.floor(this.now)
+    return epochAt(this.now)
   }
 
   sleep(ms: number): Promise<void> {

@@ -25,8 +25,12 @@ export class Truth {
     return Array.from(this.#topic(topic)?.rows ?? [], (_, partition) => ({ topic, partition }))
   }
 
+  idOf(topic: string): string {
+    return this.#topic(topic)?.id ?? ''
+  }
+
   keyOf({ topic, partition }: TopicPartition): string {
-    return keyOf({ topicId: this.#topic(topic)?.id ?? '', id: partition })
+    return keyOf({ topicId: this.idOf(topic), id: partition })
   }
 
   leaderOf({ topic, partition }: TopicPartition): number | null {

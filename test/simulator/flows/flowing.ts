@@ -1,40 +1,35 @@
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
-import { shareRulesOf } from '../../../src/shared/metadata/share-config.ts'
-import { TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'
-import { phasesToChange } from '../../../src/shared/protocol/rest/bulk-counts.ts'
+import { ownConfigOf } from '../../../src/shared/metadata/config-owners.ts'
 import type { ChildrenPage } from '../../../src/shared/protocol/rest/flow-schemas.ts'
 import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
-import type { CoordinatedRedriveBody } from '../../../src/shared/protocol/rest/letter-schemas.ts'
 import type { Descendant } from '../../../src/shared/protocol/rest/new-job-schemas.ts'
 import { anyStateOf } from '../../../src/shared/protocol/rest/tracked-limits.ts'
 import type { ChangeOf } from '../../../src/shared/protocol/rest/tracked-schemas.ts'
-import { HISTORY_MS_MIN } from '../../../src/storage-node/delivery/job-store/history.ts'
+import type { Chance } from '../../harness/chance.ts'
 import type { BrokerPlan } from '../brokers/plan.ts'
 import { excused } from '../excuses.ts'
 import { FlowInvariants, type FlowJob, jobsIn, runIdIn } from '../invariants/flows.ts'
 import { violated } from '../invariants/violation.ts'
-import { DirectLayer, LOCK_MS } from '../queues/direct-layer.ts'
+import { HISTORY_MS_MIN } from '../job-internals.ts'
+import { changeAll, redrive } from '../queues/bulk-changes.ts'
+import { LETTER_TOPIC } from '../queues/create-queue.ts'
 import type { Client } from '../queues/queue-calls.ts'
+import { LOCK_MS, QueueLayer } from '../queues/queue-layer.ts'
 import type { RestoredCluster } from '../restores/restored-cluster.ts'
 import { QueueBackup } from './queue-backup.ts'
 import { finishRestoredFlows, type RestoredQueues } from './restored-flows.ts'
-import { retryDead } from './retry-dead.ts'
 import { isStored, runShortOfMemory, SHORTAGE_MS_MAX, SPARE_ROWS } from './shortage.ts'
 import { DRAIN_MS, statusOf, unrestOf } from './unrest.ts'
 
 const QUEUES = ['flows-a', 'flows-b']
-const LETTERS = 'dlq.flows'
-const WITH_LETTERS = {
-  'errors.deadletterqueue.topic.name': LETTERS,
-  'errors.deadletterqueue.copy.record.enable': 'true',
-}
+const WITH_LETTERS = { [LETTER_TOPIC]: 'dlq.flows' }
 const WORKERS = 3
 /** A shortage waits no longer for its flow. */
 const STORED_MS = 100
 const ENDS = ['fails', 'fails', 'isLate', 'crashes', ...Array<string>(14).fill('completes')]
 
-/** Flows over two direct queues, whose jobs fail, stall, add children, and are retried, redriven, cancelled, removed and purged. */
-export class Flowing extends DirectLayer {
+/** Flows over two queues, whose jobs fail, stall, add children, and are retried, redriven, cancelled, removed and purged. */
+export class Flowing extends QueueLayer {
   readonly restoredTopics = QUEUES.flatMap(queue => [queue, scheduleNameOf(queue)])
   readonly #judge = new FlowInvariants(() => this.run.timeline.now)
   /** The purges that may still take effect. */
@@ -51,19 +46,15 @@ export class Flowing extends DirectLayer {
     this.#hasShortages = isAlone
   }
 
-  override plan(plan: BrokerPlan): BrokerPlan {
-    return { ...super.plan(plan), spareRows: SPARE_ROWS }
+  override plan(plan: BrokerPlan, chance: Chance): BrokerPlan {
+    return { ...super.plan(plan, chance), spareRows: SPARE_ROWS }
   }
 
   override async prepare(): Promise<void> {
-    const { run, chance } = this
+    const { chance } = this
     this.#hasShortages &&= chance.happens(0.6)
     // Both queues share the topic, so it could not be deleted and restored with one of them.
     this.#hasLetters = !this.#isCopied && chance.happens(0.5)
-    if (this.#hasLetters) {
-      await run.createTopic(LETTERS, 1, { [TAKES_DEAD_LETTERS]: 'true' })
-      run.records.spared = new Set([...run.records.spared, LETTERS])
-    }
     await super.prepare()
   }
 
@@ -203,15 +194,10 @@ export class Flowing extends DirectLayer {
 
   async #redrive(queue = this.chance.pick(QUEUES)): Promise<void> {
     const { chance, calls, run } = this
-    if (chance.happens(0.3)) return retryDead(calls, queue)
-    for (let body: CoordinatedRedriveBody = { topics: [queue], letterTopic: LETTERS }; ;) {
-      const done = await calls.asController(queue, jobs => jobs.redrive(body))
-      run.trace.note(0, 'redrive', () => `${queue} -> ${JSON.stringify(done)}`)
-      if (done?.reopened) run.coverage.add('flowsRedriven')
-      if (done?.cancelled) run.coverage.add('cancelledFlowsLeftOut')
-      if (done?.next == null) return
-      body = { ...body, next: done.next }
-    }
+    if (chance.happens(0.3)) return void (await changeAll(calls, queue, 'retry', 'dead'))
+    const { reopened, cancelled } = await redrive(run, queue)
+    if (reopened > 0) run.coverage.add('flowsRedriven')
+    if (cancelled > 0) run.coverage.add('cancelledFlowsLeftOut')
   }
 
   /** It begins when a flow with many children is stored, and those are still to come. */
@@ -236,12 +222,7 @@ export class Flowing extends DirectLayer {
     this.#purges += 1
     for (const flow of this.#judge.flows) flow.isPruned = flow.isBroken = true
     const state = this.chance.pick(['available', 'blocked', 'running'] as const)
-    if (
-      (await this.calls.asController(this.chance.pick(QUEUES), jobs =>
-        jobs.purge(phasesToChange('purge', state)),
-      )) === null
-    )
-      return
+    if (!(await changeAll(this.calls, this.chance.pick(QUEUES), 'purge', state))) return
     this.#purges -= 1
     this.run.coverage.add('flowQueuesPurged')
   }
@@ -316,10 +297,10 @@ export class Flowing extends DirectLayer {
 
   async restored(cluster: RestoredCluster): Promise<void> {
     // The snapshot of the metadata is from before an upgrade.
-    if (!QUEUES.every(queue => shareRulesOf(cluster.image!.cluster, queue).isDirect)) return
+    if (!QUEUES.every(name => ownConfigOf(cluster.image!.cluster, { kind: 'group', name }))) return
     const queues: RestoredQueues = {
       ask: (queue, path, body) => cluster.askBroker('POST', `/queues/${queue}/${path}`, body),
-      askOnce: (method, path, body) => cluster.askBrokerOnce(method, `/${path}`, body),
+      askOnce: (method, path, body = {}) => cluster.askBrokerOnce(method, `/${path}`, body),
       timeline: cluster.timeline,
       pass: ms => cluster.pass(ms),
     }

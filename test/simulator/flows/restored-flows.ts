@@ -6,8 +6,8 @@ import type { Taken } from '../../../src/shared/protocol/rest/take-schemas.ts'
 import { excused } from '../excuses.ts'
 import { type FlowInvariants, jobsIn, runIdIn } from '../invariants/flows.ts'
 import { violated } from '../invariants/violation.ts'
+import { changeAll } from '../queues/bulk-changes.ts'
 import type { QueueCalls } from '../queues/queue-calls.ts'
-import { retryDead } from './retry-dead.ts'
 import { DRAIN_MS, statusOf, unrestOf } from './unrest.ts'
 
 const LOCK_MS = 600_000
@@ -67,6 +67,6 @@ export async function finishRestoredFlows(
 
   // A retry sends links again, and would hide that a parent was stuck.
   await untilAtRest()
-  for (const queue of queues) await retryDead(cluster, queue)
+  for (const queue of queues) await changeAll(cluster, queue, 'retry', 'dead')
   await untilAtRest()
 }

@@ -1,8 +1,6 @@
-import { keyHashOf } from '../../../src/storage-node/delivery/job-store/changes/steps.ts'
-import { HELD_MS } from '../../../src/storage-node/delivery/job-store/keys/expected-children.ts'
-import type { Status } from '../../../src/storage-node/queues/tracked/status.ts'
 import type { StoredRecord } from '../brokers/stored-log.ts'
 import { excused } from '../excuses.ts'
+import { HELD_MS, keyHashOf, type Status } from '../job-internals.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'
 import { violated } from './violation.ts'
 

@@ -1,10 +1,9 @@
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
 import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
-import { Truth } from '../copies/truth.ts'
 import { KeyInvariants, type KeyPlan } from '../invariants/keys.ts'
 import { violated } from '../invariants/violation.ts'
-import { DirectLayer } from '../queues/direct-layer.ts'
 import type { Client } from '../queues/queue-calls.ts'
+import { QueueLayer } from '../queues/queue-layer.ts'
 
 const QUEUE = 'fair'
 /** It has the roots of some flows, and no workers. */
@@ -21,9 +20,8 @@ const WORKERS = 2
 const DRAIN_MS = 180_000
 
 /** A fair queue with limits for each key, and with fewer workers than its senders would need. */
-export class FairQueue extends DirectLayer {
+export class FairQueue extends QueueLayer {
   readonly #judge = new KeyInvariants(PLAN)
-  #truth!: Truth
   #jobs = 0
   #hasRate = false
 
@@ -37,7 +35,6 @@ export class FairQueue extends DirectLayer {
   }
 
   protected begin(): void {
-    this.#truth = new Truth(this.run)
     for (let i = 0; i < 2; i++) this.loop('sending', 400, client => this.#send(client))
     this.loop('sending', 800, () => this.#operate())
     for (let i = 0; i < WORKERS; i++) this.loop('working', 10, client => this.#work(client))
@@ -45,7 +42,7 @@ export class FairQueue extends DirectLayer {
 
   #look(): void {
     const before = this.#judge.choices
-    const committed = this.#truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 })
+    const committed = this.truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 })
     this.#judge.read(committed ?? [], this.run.timeline.now)
     if (this.#judge.choices > before) this.run.coverage.add('fairChoices')
   }

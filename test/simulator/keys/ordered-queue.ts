@@ -1,11 +1,10 @@
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
 import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
-import { KafkaClient } from '../clients/kafka-client.ts'
-import { Truth } from '../copies/truth.ts'
+import type { KafkaClient } from '../clients/kafka-client.ts'
 import { excused } from '../excuses.ts'
 import { violated } from '../invariants/violation.ts'
-import { DirectLayer } from '../queues/direct-layer.ts'
 import type { Client } from '../queues/queue-calls.ts'
+import { QueueLayer } from '../queues/queue-layer.ts'
 import { write } from '../queues/senders.ts'
 
 const QUEUE = 'ordered'
@@ -21,11 +20,10 @@ type Job = {
   mayBePassed: boolean
 }
 
-/** A direct queue with order by key. The sender of each key takes turns between sends and records. */
-export class OrderedQueue extends DirectLayer {
+/** A queue with order by key. The sender of each key takes turns between sends and records. */
+export class OrderedQueue extends QueueLayer {
   /** The value of each ends with its index. */
   readonly #jobs: Job[] = []
-  #truth!: Truth
 
   protected configs(): Record<string, Record<string, string>> {
     // No job dies of locks that have never reached a worker.
@@ -33,10 +31,8 @@ export class OrderedQueue extends DirectLayer {
   }
 
   protected begin(): void {
-    const { world, trace } = this.run
-    this.#truth = new Truth(this.run)
     for (const key of ['a', 'b']) {
-      const producer = new KafkaClient({ id: 0, world, trace, chance: this.chance.fork() })
+      const producer = this.newProducer()
       this.loop('sending', 700, async client => {
         await this.#write(key, producer)
         // A topic that is not known to have had a record holds up nothing.
@@ -60,7 +56,7 @@ export class OrderedQueue extends DirectLayer {
   async #send(key: string, client: Client): Promise<void> {
     const index = this.#newJob(key, false)
     const job = this.#jobs[index]!
-    const schedule = () => this.#truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 })
+    const schedule = () => this.truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 })
     const from = schedule().length
     job.mayBePassed = !this.isAtPeace
     const [result] = await this.calls.change(QUEUE, client, [{ add: { key, value: `${QUEUE}${index}` } }])

@@ -18,6 +18,7 @@ import { RECOVERY_BUGS } from './recovery.ts'
 import { REPLICATION_BUGS } from './replication.ts'
 import { RESTORE_BUGS } from './restores.ts'
 import { SCHEMAS_BUGS } from './schemas.ts'
+import { SHARES_BUGS } from './shares.ts'
 import { SNAPSHOTS_BUGS } from './snapshots.ts'
 import { SUBSCRIPTIONS_BUGS } from './subscriptions.ts'
 import { TIERS_BUGS } from './tiers.ts'
@@ -43,6 +44,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...COPIES_BUGS,
   ...SCHEMAS_BUGS,
   ...QUEUES_BUGS,
+  ...SHARES_BUGS,
   ...FLOWS_BUGS,
   ...KEYS_BUGS,
   ...SUBSCRIPTIONS_BUGS,

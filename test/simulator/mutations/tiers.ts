@@ -170,10 +170,10 @@ export const TIERS_BUGS: readonly Mutation[] = [
     "found.kind === 'outOfRange' && request.offset < this.localStart - 1",
   ),
   mutation(
-    'a queue takes a job that is loading for deleted',
+    'a share group takes a record that is loading for deleted',
     'TIER',
     'src/storage-node/delivery/shares/record-reader.ts',
     "if (found?.kind === 'later') return found",
     "if (found?.kind === 'later') return { first: offset, end: offset + 1, batch: null, isDeleted: true }",
   ),
-].map(bug => ({ ...bug, brokers: 4, scenario: 'tiers', draws: ['clients', 'queues'] }))
+].map(bug => ({ ...bug, brokers: 4, scenario: 'tiers', draws: ['clients', 'shares'] }))

@@ -1,18 +1,23 @@
+import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
 import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/scheduled-record.ts'
 import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
-import type { JobList } from '../../../src/shared/protocol/rest/letter-schemas.ts'
-import type { ChangedJob } from '../../../src/shared/protocol/rest/one-job-schemas.ts'
+import type { ChangedJob, JobPage } from '../../../src/shared/protocol/rest/one-job-schemas.ts'
 import type { QueueView } from '../../../src/shared/protocol/rest/queue-view-schemas.ts'
 import type { RepeatList, UniqueResult } from '../../../src/shared/protocol/rest/schedule-schemas.ts'
-import type { Chance } from '../../harness/chance.ts'
+import { idRuleOf } from '../../../src/shared/protocol/rest/tracked-id-rule.ts'
+import { epochAt, type KafkaClient } from '../clients/kafka-client.ts'
 import { type Attempt, ControlInvariants } from '../invariants/controls.ts'
+import { LimitInvariants, limitConfigOf } from '../invariants/limits.ts'
 import { violated } from '../invariants/violation.ts'
-import type { QueuesRun } from './run.ts'
+import type { Config } from './create-queue.ts'
+import { type Client, headerOf } from './queue-calls.ts'
+import { QueueLayer } from './queue-layer.ts'
 import { write } from './senders.ts'
+import { skewMsOf } from './skew.ts'
 
-/** A topic, and the queue on it. */
-export const LIMITED = 'limited'
-export const LIMITED_SCHEDULE = 'limited.scheduled'
+const QUEUE = 'limited'
+const SCHEDULE = scheduleNameOf(QUEUE)
+const PLACE = { topic: QUEUE, partition: 0 }
 
 const RULES = { perSecond: 10, burst: 3, runningMax: 3, runningPerKey: 2, everyMs: 2_000, windowMs: 3_000 }
 const LOCK_MS = 4_000
@@ -20,213 +25,215 @@ const HOUR_MS = 3_600_000
 const TIMEOUT_MS = 8_000
 /** A slower response may have met a repeat between two nodes, whose original can still take effect. */
 const PROMPT_MS = 200
-const DRAIN_MS = 240_000
+const LOOK_EVERY_MS = 50
 const REPEATS = { overlapping: 'allow', alone: 'skip' } as const
 
-export const LIMITED_CONFIG = {
-  'share.auto.offset.reset': 'earliest',
-  'share.delivery.count.limit': '1000',
-  'share.record.lock.duration.ms': `${LOCK_MS}`,
-  'dmq.share.rate': `${RULES.perSecond}/s`,
-  'dmq.share.rate.burst': `${RULES.burst}`,
-  'dmq.share.max.running': `${RULES.runningMax}`,
-  'dmq.share.max.running.per.key': `${RULES.runningPerKey}`,
-}
-
-/** A queue with limits, with unique and repeating jobs, and with an operator who removes and retries single ones, under all faults. */
-export class Controls {
-  readonly #run: QueuesRun
-  readonly #chance: Chance
-  readonly #judge: ControlInvariants
+/** A queue with limits, with unique and repeating jobs, and with an operator who removes and retries single ones. */
+export class Controls extends QueueLayer {
+  #judge!: ControlInvariants
+  #limits!: LimitInvariants
   #values = 0
-  #isOver = false
 
-  constructor(run: QueuesRun, chance: Chance) {
-    this.#run = run
-    this.#chance = chance
-    this.#judge = new ControlInvariants({ ...RULES, skewMs: run.skewMs })
+  protected configs(): Record<string, Config> {
+    const own = { 'share.delivery.count.limit': '1000', 'share.record.lock.duration.ms': `${LOCK_MS}` }
+    return { [QUEUE]: { ...own, ...limitConfigOf(RULES) } }
+  }
+
+  protected begin(): void {
+    const rules = { ...RULES, skewMs: skewMsOf(this.run) }
+    this.#judge = new ControlInvariants(rules)
+    this.#limits = new LimitInvariants(rules)
+    const producer = this.newProducer()
+    this.loop('sending', 600, () => this.#publish(producer))
+    this.loop('sending', 600, client =>
+      this.chance.happens(0.5) ? this.#sendUnique() : this.#addUnique(client),
+    )
+    this.loop('sending', 600, () => this.#declare())
+    this.loop('sending', 600, () => this.#remove())
+    for (let i = 0; i < 3; i++) this.loop('working', 0, client => this.#work(client))
+    this.#noteLags()
   }
 
   /** Notes the lag of the schedules' clocks. It may have begun at the last look, and may last until the next one. */
-  look(everyMs: number): void {
-    const lags = this.#run.world.machines.map(({ process }) => process?.broker?.clusterView.clockAheadMs ?? 0)
-    this.#judge.lags.push({ from: this.#now - everyMs, to: this.#now + everyMs, ms: Math.max(...lags) })
+  #noteLags(): void {
+    const { world, timeline } = this.run
+    const ms = Math.max(
+      ...world.machines.map(({ process }) => process?.broker?.clusterView.clockAheadMs ?? 0),
+    )
+    this.#judge.lags.push({ from: this.#now - LOOK_EVERY_MS, to: this.#now + LOOK_EVERY_MS, ms })
+    if (this.phase !== 'drained') timeline.after(LOOK_EVERY_MS, () => this.#noteLags())
   }
 
   get #now(): number {
-    return this.#run.client.epoch
+    return epochAt(this.run.timeline.now)
   }
 
-  async work(): Promise<void> {
-    await this.#run.queueOperator.setStates(LIMITED, () => [])
-    const steps = [this.#sendPlain, this.#sendUnique, this.#declare, this.#remove]
-    await Promise.all([
-      ...Array.from({ length: 3 }, () => this.#runJobs(this.#chance.uuid())),
-      ...steps.map(async step => {
-        for (; !this.#run.isAtPeace; await this.#run.sleep(this.#chance.exponential(600)))
-          await step.call(this)
-      }),
-    ])
-  }
-
-  async #sendPlain(): Promise<void> {
-    const records = Array.from({ length: this.#chance.pick([1, 1, 1, 8]) }, () => ({
-      key: Buffer.from(`k${this.#chance.between(1, 2)}`),
-      value: Buffer.from(`plain ${++this.#values}`),
+  async #publish(producer: KafkaClient): Promise<void> {
+    const records = Array.from({ length: this.chance.pick([1, 1, 1, 8]) }, () => ({
+      key: Buffer.from(`k${this.chance.between(1, 2)}`),
+      value: Buffer.from(`event ${++this.#values}`),
     }))
-    await write(this.#run.client, { topic: LIMITED, partition: 0 }, records)
+    await write(producer, PLACE, records)
   }
 
-  async #sendUnique(): Promise<void> {
-    const chance = this.#chance
-    const jobs = Array.from({ length: chance.between(1, 3) }, () => {
+  #drawUnique() {
+    const { chance } = this
+    return Array.from({ length: chance.between(1, 3) }, () => {
       const isWindow = chance.happens(0.4)
       const id = `${isWindow ? 'window' : 'once'}-${chance.between(1, 2)}`
-      const unique = isWindow ? RULES.windowMs : 'untilDone'
       return {
         id,
-        unique,
-        value: `unique ${++this.#values}`,
-        sendId: chance.uuid(),
+        unique: isWindow ? `${RULES.windowMs}ms` : 'untilDone',
+        value: `unique ${id} ${++this.#values}`,
         delayMs: chance.pick([0, 0, 500]),
       }
     })
+  }
+
+  /** By the route for unique jobs, and only once. */
+  async #sendUnique(): Promise<void> {
+    const jobs = this.#drawUnique().map(job => ({ ...job, sendId: this.chance.uuid() }))
     const askedAt = this.#now
-    const answer = await this.#ask<{ results: UniqueResult[] }>(
-      'POST',
-      `schedules/${LIMITED_SCHEDULE}/unique`,
-      { jobs },
-    )
-    for (const [i, result] of answer?.results.entries() ?? []) {
-      if ('error' in result) continue
-      const isPrompt = this.#now - askedAt <= PROMPT_MS
-      const duplicate = isPrompt ? 'duplicate' : 'slowDuplicate'
-      this.#judge.sent(jobs[i]!.value, result.isDuplicate ? duplicate : 'stored')
-      if (result.isDuplicate && isPrompt) this.#run.coverage.add('duplicatesDropped')
-    }
+    const answer = await this.#ask<{ results: UniqueResult[] }>('POST', `schedules/${SCHEDULE}/unique`, {
+      jobs,
+    })
+    for (const [i, result] of answer?.results.entries() ?? [])
+      if (!('error' in result))
+        this.#sent(jobs[i]!.value, result.isDuplicate, this.#now - askedAt <= PROMPT_MS)
+  }
+
+  /** As the libraries do. Their requests are numbered, so each response is final. */
+  async #addUnique(client: Client): Promise<void> {
+    const jobs = this.#drawUnique()
+    const changes = jobs.map(({ unique, ...job }) => ({
+      add: { ...job, ...(idRuleOf({ id: job.id, unique }) as object) },
+    }))
+    for (const [i, { error, duplicateOf }] of (await this.calls.change(QUEUE, client, changes)).entries())
+      if (error === undefined) this.#sent(jobs[i]!.value, duplicateOf !== undefined, true)
+  }
+
+  #sent(value: string, isDuplicate: boolean, isFinal: boolean): void {
+    this.#judge.sent(value, isDuplicate ? (isFinal ? 'duplicate' : 'slowDuplicate') : 'stored')
+    if (isDuplicate && isFinal) this.run.coverage.add('duplicatesDropped')
   }
 
   /** As processes do at their starts, some of them with a new value. */
   async #declare(): Promise<void> {
-    const path = `schedules/${LIMITED_SCHEDULE}/repeats`
-    const [name, overlap] = this.#chance.pick(Object.entries(REPEATS))
+    const path = `schedules/${SCHEDULE}/repeats`
+    const [name, overlap] = this.chance.pick(Object.entries(REPEATS))
     await this.#ask('PUT', path, {
       name,
       overlap,
       every: RULES.everyMs,
-      value: `repeat ${this.#chance.pick([1, 1, 1, 2])}`,
+      value: `repeat ${name} ${this.chance.pick([1, 1, 1, 2])}`,
     })
     for (const { name, nextRuns, skipped } of (await this.#ask<RepeatList>('GET', path))?.repeats ?? []) {
       if (name === 'overlapping') this.#judge.promised(nextRuns[0]!, this.#now)
-      else if (skipped > 0) this.#run.coverage.add('runsSkipped')
+      else if (skipped > 0) this.run.coverage.add('runsSkipped')
     }
   }
 
   async #remove(): Promise<void> {
-    const committed = this.#run.truth.committed({ topic: LIMITED, partition: 0 })
-    const offset = committed.length - this.#chance.between(1, 8)
-    if (committed[offset]?.record.value.startsWith('plain') !== true) return
-    const changed = await this.#ask<ChangedJob>('POST', `queues/${LIMITED}/remove`, { partition: 0, offset })
+    const offset = this.truth.committed(PLACE).length - this.chance.between(1, 8)
+    if (offset < 0) return
+    const runId = `0-${offset}`
+    const changed = await this.#ask<ChangedJob>('POST', `queues/${QUEUE}/remove`, { runId })
     if (changed === null) return
-    this.#judge.removed(offset, this.#now)
-    if (changed.isChanged) this.#run.coverage.add('jobsRemoved')
+    this.#judge.removed(runId, this.#now)
+    if (changed.isChanged) this.run.coverage.add('jobsRemoved')
   }
 
-  async #runJobs(worker: string): Promise<void> {
-    const [run, chance] = [this.#run, this.#chance]
-    while (!this.#isOver) {
-      const askedAt = this.#now
-      const asked = { worker, max: chance.pick([1, 4]), waitMs: chance.pick([0, 200, 700]) }
-      const { records = [] } =
-        (await this.#ask<{ records: ReceivedJob[] }>('POST', `queues/${LIMITED}/receive`, asked)) ?? {}
-      const held = records.map(job => ({ receipt: job.receipt, attempt: this.#attemptOf(job, askedAt) }))
-      for (const { attempt } of held) if (this.#judge.began(attempt)) run.coverage.add('limitsReached')
-      await run.sleep(chance.exponential(run.isAtPeace ? 20 : 150))
-      for (const { receipt, attempt } of held) await this.#end(receipt, attempt)
+  async #work({ id: worker }: Client): Promise<void> {
+    const { run, chance } = this
+    const askedAt = this.#now
+    const asked = { worker, max: chance.pick([1, 4]), waitMs: chance.pick([0, 200, 700]) }
+    const { records = [] } =
+      (await this.#ask<{ records: ReceivedJob[] }>('POST', `queues/${QUEUE}/receive`, asked)) ?? {}
+    const held = records.map(job => ({ job, attempt: this.#attemptOf(job, askedAt) }))
+    for (const { attempt } of held) {
+      this.#judge.began(attempt)
+      this.#limits.began(askedAt, this.#now)
+      if (attempt.value.startsWith('repeat')) run.coverage.add('runsRepeated')
     }
+    await this.sleep(chance.exponential(this.phase === 'draining' ? 20 : 150))
+    for (const { job, attempt } of held) await this.#end(job, attempt)
   }
 
-  #attemptOf({ offset, key, value, headers, timestamp }: ReceivedJob, askedAt: number): Attempt {
-    const header = (name: string): string | null =>
-      (headers.find(one => one.name === name)?.value as string | undefined) ?? null
-    if (`${value}`.startsWith('repeat')) this.#run.coverage.add('runsRepeated')
+  #attemptOf(job: ReceivedJob, askedAt: number): Attempt {
+    const value = `${job.value}`
+    const [kind, name] = value.split(' ')
     return {
-      offset,
-      key: key as string | null,
-      value: `${value}`,
-      id: header(SCHEDULE_HEADERS.id),
-      runId: header(SCHEDULE_HEADERS.runId),
-      dueAt: Number(header(SCHEDULE_HEADERS.dueAt)),
-      writtenAt: timestamp,
+      value,
+      id: kind === 'event' ? null : name!,
+      runId: headerOf(job, SCHEDULE_HEADERS.runId),
+      dueAt: Number(headerOf(job, SCHEDULE_HEADERS.dueAt)),
+      addedAt: job.status!.addedAt,
       askedAt,
       gotAt: this.#now,
-      heldUntil: askedAt + LOCK_MS - this.#run.skewMs,
       acceptedAt: Number.POSITIVE_INFINITY,
     }
   }
 
   /** Some jobs get a backoff that only an operator's retry ends. */
-  async #end(receipt: string, attempt: Attempt): Promise<void> {
-    const isAccepted = this.#run.isAtPeace || this.#chance.happens(0.7)
-    const delayMs =
-      attempt.id === 'once-2' && this.#chance.happens(0.2) ? HOUR_MS : this.#chance.pick([0, 300, 3_000])
-    attempt.heldUntil = Number.NEGATIVE_INFINITY
+  async #end({ receipt, key }: ReceivedJob, attempt: Attempt): Promise<void> {
+    const { run, chance } = this
+    const isAccepted = this.phase === 'draining' || chance.happens(0.7)
+    const delayMs = attempt.id === 'once-2' && chance.happens(0.2) ? HOUR_MS : chance.pick([0, 300, 3_000])
+    const to = Math.min(this.#now, attempt.askedAt + LOCK_MS - skewMsOf(run))
+    if (this.#limits.held({ name: attempt.runId, key: `${key ?? ''}`, from: attempt.gotAt, to }))
+      run.coverage.add('limitsReached')
     if (isAccepted) attempt.acceptedAt = this.#now
-    const holdsQueue = delayMs === 300 && this.#chance.happens(0.3)
+    const holdsQueue = delayMs === 300 && chance.happens(0.3)
     await this.#ask(
       'POST',
-      `queues/${LIMITED}/acknowledge`,
+      `queues/${QUEUE}/acknowledge`,
       isAccepted ? { accept: [receipt] } : { release: [{ receipt, delayMs, holdsQueue }] },
     )
   }
 
-  /** After the last fault: all that was promised comes, and the queue is drained. */
-  async drain(): Promise<void> {
-    const { timeline, coverage } = this.#run
-    const [end, promisedBefore] = [timeline.now + DRAIN_MS, this.#now + RULES.everyMs + this.#run.skewMs]
-    const waitFor = async (invariant: string, missingOf: () => Promise<string | null>): Promise<void> => {
-      for (let missing = await missingOf(); missing !== null; missing = await missingOf()) {
-        if (timeline.now > end) violated(invariant, `not within ${DRAIN_MS} ms of peace: ${missing}`)
-        await this.#run.sleep(500)
-      }
-    }
-    await waitFor('Q9', async () => {
+  /** All that was promised comes, and the queue is drained. */
+  protected async drain(): Promise<void> {
+    const promisedBefore = this.#now + RULES.everyMs + skewMsOf(this.run)
+    await this.untilNothingIsMissing(async () => {
       await this.#retryWaiting()
-      return this.#judge.missingBefore(promisedBefore)
+      const text = this.#judge.missingBefore(promisedBefore)
+      return text === null ? null : ['Q9', text]
     })
-    await waitFor('Q11', async () => {
+    await this.untilNothingIsMissing(async () => {
       for (const name of Object.keys(REPEATS))
-        await this.#ask('POST', `schedules/${LIMITED_SCHEDULE}/repeats/stop`, { name })
+        await this.#ask('POST', `schedules/${SCHEDULE}/repeats/stop`, { name })
       await this.#retryWaiting()
-      const view = await this.#ask<QueueView>('GET', `queues/${LIMITED}`)
+      const view = await this.#ask<QueueView>('GET', `queues/${QUEUE}`)
       const isEmpty =
-        view?.isComplete && view.lag === 0 && view.schedule?.count === 0 && view.schedule.repeating === 0
-      return isEmpty ? null : `the queue ${LIMITED} is ${JSON.stringify(view)}`
+        view?.isComplete && view.lag === 0 && view.phases.scheduled === 0 && view.schedule?.repeating === 0
+      return isEmpty ? null : ['Q11', `the queue ${QUEUE} is ${JSON.stringify(view)}`]
     })
-    this.#isOver = true
-    if (this.#judge.checkRuns() > 0) coverage.add('idsFreed')
+    const values = this.truth.committed({ topic: SCHEDULE, partition: 0 }).map(({ record }) => record.value)
+    const offsetOf = (value: string): number =>
+      values.includes(value)
+        ? values.indexOf(value)
+        : violated('Q3', `"${value}" has run, and is not committed`)
+    if (this.#judge.checkRuns(offsetOf) > 0) this.run.coverage.add('idsFreed')
   }
 
   async #retryWaiting(): Promise<void> {
-    for (const { offset } of (await this.#ask<JobList>('GET', `queues/${LIMITED}/jobs?state=waiting`))
-      ?.jobs ?? [])
-      if (
-        (await this.#ask<ChangedJob>('POST', `queues/${LIMITED}/retry`, { partition: 0, offset }))?.isChanged
-      )
-        this.#run.coverage.add('jobsRetried')
+    const page = await this.#ask<JobPage>('GET', `queues/${QUEUE}/search?state=retrying`)
+    for (const { runId } of page?.jobs ?? [])
+      if ((await this.#ask<ChangedJob>('POST', `queues/${QUEUE}/retry`, { runId }))?.isChanged)
+        this.run.coverage.add('backoffsEnded')
   }
 
   /** Null: there is no answer, or a refusal. */
   async #ask<Body>(method: string, path: string, body?: object): Promise<Body | null> {
-    const run = this.#run
-    const { id } = this.#chance.pick(run.world.machines)
+    const { run, chance } = this
+    const { id } = chance.pick(run.world.machines)
     const request = { method, path: `/api/v1/storage/${path}`, ...(body && { body: JSON.stringify(body) }) }
     const answer = await run.records.ask(id, request, TIMEOUT_MS)
     run.trace.note(id, path, () => `${request.body} -> ${JSON.stringify(answer)}`)
     if (answer?.status === 200) return answer.body as Body
     if (answer?.status === 400 || answer?.status === 500)
       violated('Q6', `${path} is refused: ${JSON.stringify(answer.body)}`)
-    await run.sleep(this.#chance.exponential(50))
+    await this.sleep(chance.exponential(50))
     return null
   }
 }

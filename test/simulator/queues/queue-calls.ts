@@ -1,6 +1,5 @@
-import { DmqError } from '../../../src/shared/base/errors.ts'
+import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
 import type { Change, ChangeResult } from '../../../src/shared/protocol/rest/tracked-schemas.ts'
-import { QueueJobs } from '../../../src/storage-node/jobs/queue-jobs.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { BrokerProcess } from '../brokers/broker-process.ts'
 import type { BrokerRun } from '../brokers/run.ts'
@@ -12,6 +11,10 @@ const ONCE_MS = 3_000
 
 export type Client = { readonly id: string; request: number }
 export type Pace = { sleep(ms: number): Promise<void>; readonly isAtPeace: boolean }
+
+export function headerOf({ headers }: Pick<ReceivedJob, 'headers'>, name: string): string {
+  return `${headers.findLast(one => one.name === name)?.value}`
+}
 
 /** Null: there is no answer. */
 export function inProcess<T>(
@@ -62,23 +65,13 @@ export class QueueCalls {
   }
 
   /** Null: it is refused, or its outcome is unknown. */
-  async askOnce<Body>(method: string, path: string, asked: object): Promise<Body | null> {
+  async askOnce<Body>(method: string, path: string, asked?: object): Promise<Body | null> {
     const run = this.#run
-    const request = { method, path: `/api/v1/storage/${path}`, body: JSON.stringify(asked) }
+    const request = { method, path: `/api/v1/storage/${path}`, ...(asked && { body: JSON.stringify(asked) }) }
     const { id } = this.#chance.pick(run.world.machines)
     const answer = await run.records.ask(id, request, ONCE_MS)
     run.trace.note(id, path, () => `${request.body} -> ${JSON.stringify(answer)}`)
     if (answer?.status === 500) violated('Q6', `${path} fails: ${JSON.stringify(answer.body)}`)
     return answer !== null && answer.status < 300 ? ((answer.body ?? {}) as Body) : null
-  }
-
-  /** Does what only a metadata node may ask a storage node for. Null: it has failed, or its outcome is unknown. */
-  asController<T>(queue: string, work: (jobs: QueueJobs) => Promise<T>): Promise<T | null> {
-    const { process } = this.#chance.pick(this.#run.world.machines)
-    return inProcess(process, ({ assembled }) =>
-      QueueJobs.open(assembled!.context, queue)
-        .then(work)
-        .catch(error => (error instanceof DmqError ? null : Promise.reject(error))),
-    )
   }
 }

@@ -1,3 +1,4 @@
+import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/scheduled-record.ts'
 import { PREFER_PARTIAL } from '../../../src/shared/protocol/rest/job-limits.ts'
 import type {
   AcknowledgeAnswer,
@@ -5,10 +6,11 @@ import type {
   ReceivedJob,
 } from '../../../src/shared/protocol/rest/job-schemas.ts'
 import type { Chance } from '../../harness/chance.ts'
+import type { BrokerRun } from '../brokers/run.ts'
 import { excused } from '../excuses.ts'
-import type { Delivery, QueueInvariants } from '../invariants/queues.ts'
+import type { Delivery, DeliveryInvariants } from '../invariants/deliveries.ts'
 import { violated } from '../invariants/violation.ts'
-import type { Queue, QueuesRun } from './run.ts'
+import { headerOf } from './queue-calls.ts'
 
 /** The first is shorter than a node's own patience, so that repeats meet requests that are still under way. */
 const TIMEOUTS_MS = [1_500, 1_500, 8_000]
@@ -16,51 +18,59 @@ const TRIES = 3
 /** Errors that a request may meet while nodes fail, or have old metadata. */
 const PASSING = [503, 504]
 
-type Held = { readonly receipt: string; readonly delivery: Delivery; readonly judge: QueueInvariants }
+type Held = { readonly receipt: string; readonly delivery: Delivery; readonly judge: DeliveryInvariants }
 type Said = { readonly body: AcknowledgeBody; readonly heard: (answer: AcknowledgeAnswer) => void }
 type Answer = AcknowledgeAnswer & { readonly records?: readonly ReceivedJob[] }
 
-/** A worker over HTTP. It asks any node, and does everything that a worker may: it also forgets jobs, and is late. */
+/** `judges`: one for each partition of the queue's topic. */
+export type WorkerPlan = {
+  readonly queue: string
+  readonly judges: readonly DeliveryInvariants[]
+  readonly thinkMs: number
+  readonly lockMs: number
+  readonly backoffMs: number
+}
+
+/** A worker over HTTP, whose jobs are events. It asks any node, and does everything that a worker may: it also forgets jobs, and is late. */
 export class Worker {
-  readonly #run: QueuesRun
-  readonly #queue: Queue
+  readonly #run: BrokerRun
   readonly #chance: Chance
+  readonly #plan: WorkerPlan
   #name: string
   #requests = 0
+  #isCareful = false
+  /** The outcomes that go with the next receive. */
+  #unsaid: Said | null = null
 
-  constructor(run: QueuesRun, queue: Queue, chance: Chance) {
+  constructor(run: BrokerRun, chance: Chance, plan: WorkerPlan) {
     this.#run = run
-    this.#queue = queue
     this.#chance = chance
+    this.#plan = plan
     this.#name = chance.uuid()
   }
 
-  async work(): Promise<never> {
-    const [run, chance] = [this.#run, this.#chance]
-    for (let unsaid: Said | null = null; ;) {
-      const held = await this.#receive(unsaid)
-      unsaid = null
-      await run.sleep(chance.exponential(run.queuePlan.thinkMs))
-      if (held.length === 0) continue
-      if (run.isAtPeace) await this.#acknowledge(this.#outcomesOf(held))
-      else if (chance.happens(0.04)) await this.#leave()
-      else if (!chance.happens(0.05)) {
-        while (chance.happens(0.1)) {
-          await run.sleep(chance.between(0, 1.2 * run.queuePlan.lockMs))
-          if (chance.happens(0.8)) await this.#acknowledge(this.#renewalOf(held))
-        }
-        unsaid = this.#outcomesOf(held)
-        if (chance.happens(0.3)) continue
-        await this.#acknowledge(unsaid)
-        unsaid = null
-      }
+  /** Receives once, and deals with those jobs. `isCareful`: it accepts them at once. */
+  async work(isCareful: boolean): Promise<void> {
+    this.#isCareful = isCareful
+    const [run, chance, { thinkMs, lockMs }] = [this.#run, this.#chance, this.#plan]
+    const held = await this.#receive(this.#unsaid)
+    this.#unsaid = null
+    await run.sleep(chance.exponential(thinkMs))
+    if (held.length === 0) return
+    if (this.#isCareful) return this.#acknowledge(this.#outcomesOf(held))
+    if (chance.happens(0.04)) return this.#leave()
+    if (chance.happens(0.05)) return
+    while (chance.happens(0.1)) {
+      await run.sleep(chance.between(0, 1.2 * lockMs))
+      if (chance.happens(0.8)) await this.#acknowledge(this.#renewalOf(held))
     }
+    if (chance.happens(0.3)) this.#unsaid = this.#outcomesOf(held)
+    else await this.#acknowledge(this.#outcomesOf(held))
   }
 
   async #receive(unsaid: Said | null): Promise<Held[]> {
-    const [run, chance, { group, topic, judges }] = [this.#run, this.#chance, this.#queue]
+    const [run, chance] = [this.#run, this.#chance]
     const asked = {
-      topic,
       worker: this.#name,
       max: chance.pick([1, 2, 6]),
       waitMs: chance.pick([0, 200, 700]),
@@ -70,39 +80,41 @@ export class Worker {
     let dropped: Held[] = []
     for (let tries = 0; tries < TRIES; tries++) {
       const askedAt = run.timeline.now
-      const answer = await this.#post(`${group}/receive`, { ...asked, isRepeat: tries > 0 })
+      const answer = await this.#post('receive', { ...asked, isRepeat: tries > 0 })
       if (answer === null) continue
-      const gotAt = run.timeline.now
       unsaid?.heard(answer)
-      const held = answer.records!.map(
-        ({ receipt, partition, offset, value, deliveryCount: count, lockMs }): Held => {
-          const judge = judges[partition]!
-          const heldUntil = judge.lockEnd(askedAt, lockMs)
-          const delivery = {
-            offset,
-            value: `${value ?? ''}`,
-            count,
-            askedAt,
-            gotAt,
-            holder: this.#name,
-            lock: receipt,
-            heldUntil,
-          }
-          run.delivered(judge, delivery)
-          return { receipt, delivery, judge }
-        },
-      )
+      const held = answer.records!.map(job => this.#take(job, askedAt))
       if (held.length > asked.max && !excused('repeat-gives-more-jobs', tries > 0))
         violated('Q5', `${held.length} jobs come where ${asked.max} were asked for`)
       if (held.some(({ receipt }) => dropped.some(one => one.receipt === receipt)))
         run.coverage.add('jobsRecalled')
       // The response is lost on its last metres.
-      if (run.isAtPeace || held.length === 0 || !chance.happens(0.1)) return held
+      if (this.#isCareful || held.length === 0 || !chance.happens(0.1)) return held
       dropped = held
-      // Nobody runs these jobs. A repeat gives back those whose records cannot be read then, and locks the others anew.
+      // Nobody runs these jobs. A repeat gets them again, and their locks begin anew.
       for (const { judge, delivery } of dropped) judge.ending(delivery, false)
     }
     return []
+  }
+
+  #take(job: ReceivedJob, askedAt: number): Held {
+    const { timeline, coverage } = this.#run
+    const { receipt, value, deliveryCount: count, lockMs } = job
+    const [partition, offset] = headerOf(job, SCHEDULE_HEADERS.runId).split(/\D/).map(Number)
+    const judge = this.#plan.judges[partition!]!
+    const delivery = {
+      offset: offset!,
+      value: `${value}`,
+      count,
+      askedAt,
+      gotAt: timeline.now,
+      holder: this.#name,
+      lock: receipt,
+      heldUntil: judge.lockEnd(askedAt, lockMs),
+    }
+    if (judge.delivered(delivery)) coverage.add('backoffsKept')
+    if (count > 1) coverage.add('jobsDeliveredAgain')
+    return { receipt, delivery, judge }
   }
 
   #outcomesOf(held: readonly Held[]): Said {
@@ -110,7 +122,7 @@ export class Worker {
     const sentAt = run.timeline.now
     const all = held.map(one => {
       const type =
-        run.isAtPeace || chance.happens(0.6)
+        this.#isCareful || chance.happens(0.6)
           ? 'accept'
           : chance.pick(['release', 'release', 'release', 'giveBack', 'reject'])
       const { heldUntil } = one.delivery
@@ -129,7 +141,7 @@ export class Worker {
     }
     const heard = ({ lost, undecided = [] }: AcknowledgeAnswer): void => {
       const { now } = run.timeline
-      for (const { receipt, delivery, judge, type, heldUntil, delayMs = run.queuePlan.backoffMs } of all)
+      for (const { receipt, delivery, judge, type, heldUntil, delayMs = this.#plan.backoffMs } of all)
         if (undecided.includes(receipt)) run.coverage.add('receiptsUndecided')
         else if (lost.includes(receipt)) {
           run.coverage.add('receiptsLost')
@@ -150,7 +162,7 @@ export class Worker {
       for (const { receipt, delivery, judge } of held)
         if (lost.includes(receipt)) judge.lost(delivery, delivery.heldUntil, run.timeline.now)
         else if (!undecided.includes(receipt)) {
-          delivery.heldUntil = judge.lockEnd(sentAt, run.queuePlan.lockMs)
+          delivery.heldUntil = judge.lockEnd(sentAt, this.#plan.lockMs)
           run.coverage.add('locksRenewed')
         }
     }
@@ -158,15 +170,14 @@ export class Worker {
   }
 
   async #leave(): Promise<void> {
-    const { topic, judges } = this.#queue
-    for (const judge of judges) judge.left(this.#name)
-    await this.#acknowledge({ body: { leave: { worker: this.#name, topic } }, heard() {} })
+    for (const judge of this.#plan.judges) judge.left(this.#name)
+    await this.#acknowledge({ body: { leave: { worker: this.#name } }, heard() {} })
     this.#name = this.#chance.uuid()
   }
 
   async #acknowledge({ body, heard }: Said): Promise<void> {
     for (let tries = 0; tries < TRIES; tries++) {
-      const answer = await this.#post(`${this.#queue.group}/acknowledge`, body)
+      const answer = await this.#post('acknowledge', body)
       if (answer !== null) return heard(answer)
     }
   }
@@ -175,11 +186,11 @@ export class Worker {
   async #post(path: string, body: object): Promise<Answer | null> {
     const run = this.#run
     const { id } = this.#chance.pick(run.world.machines)
-    // Workers of 0.4 know no undecided receipts.
+    // Only a worker that asks for them is told of undecided receipts.
     const headers = this.#chance.happens(0.5) ? PREFER_PARTIAL : {}
     const request = {
       method: 'POST',
-      path: `/api/v1/storage/queues/${path}`,
+      path: `/api/v1/storage/queues/${this.#plan.queue}/${path}`,
       body: JSON.stringify(body),
       headers,
     }

@@ -38,14 +38,15 @@ Usage: npm run simulate -- [OPTION ...]
 Features of runs with storage nodes. Each seed draws some, and a flag gives one to every seed:
 
   --clients      consumer groups and transactions, whose members die and fall silent
-  --queues       clients, and queues with workers of both kinds, dead letters, schedules and resets
+  --queues       queues with workers over HTTP, limits, dead letters, delayed, unique and repeating jobs, and an operator
+  --shares       clients, and share groups with backoffs, dead letters, limits and resets; delayed records
   --copies       clients, and dmq copy, which backs the cluster up and copies its topics while it is killed
   --schemas      each storage node registers, deletes and reads schemas
   --hosts        the storage nodes share three machines; best with --brokers 6
   --clones       a copy of all volumes runs beside the cluster, with the same key
   --tiers        tiered topics, and a bucket whose requests fail; with clients, a snapshot is restored twice
   --upgrades     metadata.version is raised amid the faults
-  --flows        flows over two direct queues, which an operator retries, redrives, cancels and purges; memory runs short
+  --flows        flows over two queues, which an operator retries, redrives, cancels and purges; memory runs short
   --keys         a fair queue, whose keys have limits and are paused and held; an ordered one with sends and records
   --subscriptions  a queue with a cursor, whose topic is cut, or deleted and made again
 
@@ -83,6 +84,7 @@ function parse(args: readonly string[]) {
       copies: flag,
       schemas: flag,
       queues: flag,
+      shares: flag,
       hosts: flag,
       clones: flag,
       tiers: flag,

@@ -1,14 +1,9 @@
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
-import { QUEUES_SUBSCRIBE } from '../../../src/shared/metadata/features.ts'
-import { FROM } from '../../../src/shared/metadata/share-config.ts'
-import { fromText } from '../../../src/shared/metadata/subscriptions.ts'
 import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/scheduled-record.ts'
 import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
-import { KafkaClient } from '../clients/kafka-client.ts'
-import { Truth } from '../copies/truth.ts'
 import { violated } from '../invariants/violation.ts'
-import { DirectLayer } from '../queues/direct-layer.ts'
 import type { Client } from '../queues/queue-calls.ts'
+import { QueueLayer } from '../queues/queue-layer.ts'
 import { write } from '../queues/senders.ts'
 
 const QUEUE = 'events'
@@ -19,25 +14,21 @@ const STEP_MS = 100
 const CARELESS = { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' }
 
 /** A queue with a cursor. Its topic is at times deleted and made again, or cut by an unclean election. */
-export class SubscribedQueue extends DirectLayer {
-  protected override readonly since = QUEUES_SUBSCRIBE
+export class SubscribedQueue extends QueueLayer {
   /** By the value of each event that has begun, which no other has. */
   readonly #jobIds = new Map<string, string>()
   readonly #valuesByRunId = new Map<string, string>()
   /** By position, the partition in which an event has last begun there. */
   readonly #partitions = new Map<string, string>()
   #written = 0
-  #truth!: Truth
 
   protected configs(): Record<string, Record<string, string>> {
     // No job dies of locks that have never reached a worker.
-    return { [QUEUE]: { [FROM]: fromText('earliest', 0), 'share.delivery.count.limit': '100' } }
+    return { [QUEUE]: { 'share.delivery.count.limit': '100' } }
   }
 
   protected begin(): void {
-    const { world, trace } = this.run
-    this.#truth = new Truth(this.run)
-    const producer = new KafkaClient({ id: 0, world, trace, chance: this.chance.fork() })
+    const producer = this.newProducer()
     this.loop('sending', 200, () => {
       const values = Array.from({ length: this.chance.between(1, 5) }, () => `${QUEUE}${this.#written++}`)
       return write(
@@ -120,7 +111,7 @@ export class SubscribedQueue extends DirectLayer {
     const event = `${value}`
     const runId = `${headers.findLast(({ name }) => name === SCHEDULE_HEADERS.runId)!.value}`
     const { id } = status!
-    const partition = this.#truth.keyOf(PLACE)
+    const partition = this.truth.keyOf(PLACE)
     const isSecond = (this.#jobIds.get(event) ?? id) !== id
     // A second unclean election may bring back what the first has cut.
     if (isSecond && !this.run.recordInvariants.excusesLog('Q32', partition))
@@ -142,7 +133,7 @@ export class SubscribedQueue extends DirectLayer {
     for (const end = timeline.now + DRAIN_MS; ; await this.sleep(200)) {
       await this.#createIfMissing()
       if (operator.image?.topic(QUEUE) === undefined) continue
-      const committed = this.run.recordInvariants.lastKnownOf(this.#truth.keyOf(PLACE))
+      const committed = this.run.recordInvariants.lastKnownOf(this.truth.keyOf(PLACE))
       const owed = committed.find(({ record }) => !this.#jobIds.has(`${record.value}`))
       if (owed === undefined) return
       if (timeline.now > end)

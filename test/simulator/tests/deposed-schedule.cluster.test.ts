@@ -3,56 +3,51 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
-import { ownConfigOf } from '../../../src/shared/metadata/config-owners.ts'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../../src/shared/metadata/internal-topics.ts'
 import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
+import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/scheduled-record.ts'
 import type { EventsAnswer, ReadAnswer } from '../../../src/shared/protocol/rest/tracked-read-schemas.ts'
 import type { Change } from '../../../src/shared/protocol/rest/tracked-schemas.ts'
-import { TRACKED } from '../queues/plan.ts'
-import { QueuesRun } from '../queues/run.ts'
-import { TRACKED_CONFIG } from '../queues/tracked.ts'
+import { BrokerRun } from '../brokers/run.ts'
+import { KafkaClient } from '../clients/kafka-client.ts'
+import { Truth } from '../copies/truth.ts'
+import { createQueue } from '../queues/create-queue.ts'
+import { EventJobs } from '../queues/events.ts'
+import { write } from '../queues/senders.ts'
 import { resultOf } from '../run.ts'
 
-const QUEUE = { topic: TRACKED, partition: 0 }
-const SCHEDULE = { topic: scheduleNameOf(TRACKED), partition: 0 }
+const QUEUE = 'jobs'
+const TOPIC = { topic: QUEUE, partition: 0 }
+const SCHEDULE = { topic: scheduleNameOf(QUEUE), partition: 0 }
 /** Ample for a request to reach a node, and too short for a failover. */
 const ARRIVAL_MS = 100
 
 type Answers = { change: unknown; read: ReadAnswer; events: EventsAnswer }
 type Script = (run: DeposedRun, leader: number) => Promise<void>
 
-/** A queue with one tracked job, `first`, and a script that cuts the leader of its schedule off. */
-class DeposedRun extends QueuesRun {
+/** A queue with one job, `first`, and a script that cuts the leader of its schedule off. */
+class DeposedRun extends BrokerRun {
+  readonly truth = new Truth(this)
   readonly #script: Script
 
   constructor(script: Script) {
-    super({ seed: 1, nodes: null, brokers: 4, write: null })
+    // The layer only gives the run the plan of one with queues.
+    super({ seed: 1, nodes: null, brokers: 4, write: null, layers: [new EventJobs()] })
     this.#script = script
   }
 
   protected override async phases(): Promise<void> {
     await this.boot()
     await this.createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
-    await this.createTopic(TRACKED, 1)
-    await this.createTopic(SCHEDULE.topic, 1, scheduleTopicConfig(TRACKED))
-    await this.askUntil(
-      'PATCH',
-      '/configs',
-      { group: TRACKED, config: TRACKED_CONFIG },
-      ({ cluster }) => !!ownConfigOf(cluster, { kind: 'group', name: TRACKED }),
-    )
-    await this.#moveScheduleOffQueueLeader()
-    let isOver = false
-    this.#play().then(
-      () => (isOver = true),
-      error => this.witness.fail(error),
-    )
-    await this.until(() => isOver, 120_000, 'the script has ended')
+    await this.createTopic(QUEUE, 1)
+    await this.createTopic(SCHEDULE.topic, 1, scheduleTopicConfig(QUEUE))
+    await this.#moveScheduleOffTopicLeader()
+    await this.runToEnd(this.#play(), 120_000, 'the script has ended')
   }
 
-  /** So the leader of the schedule can lose all its followers, and still reach the queue. */
-  #moveScheduleOffQueueLeader(): Promise<void> {
-    const replicas = this.world.machines.map(({ id }) => id).filter(id => id !== this.truth.leaderOf(QUEUE))
+  /** So the leader of the schedule can lose all its followers, and still reach the topic. */
+  #moveScheduleOffTopicLeader(): Promise<void> {
+    const replicas = this.world.machines.map(({ id }) => id).filter(id => id !== this.truth.leaderOf(TOPIC))
     const body = [{ ...SCHEDULE, replicas }]
     return this.askUntil('POST', '/reassignments', body, image =>
       image.partitionsOf(image.topic(SCHEDULE.topic)!).every(one => `${one.replicas}` === `${replicas}`),
@@ -60,10 +55,9 @@ class DeposedRun extends QueuesRun {
   }
 
   async #play(): Promise<void> {
-    await this.queueOperator.setStates(TRACKED, () => [])
+    await createQueue(this, QUEUE, {})
     const leader = this.truth.leaderOf(SCHEDULE)!
     await this.change(leader, { add: { id: 'first', value: 'first' } })
-    await this.arrived(leader, 'first')
     await this.#script(this, leader)
   }
 
@@ -82,9 +76,12 @@ class DeposedRun extends QueuesRun {
     return this.truth.leaderOf(SCHEDULE)!
   }
 
-  /** Resolves when the status of a job names its record in the queue. */
-  async arrived(node: number, id: string): Promise<void> {
-    while ((await this.post(node, 'read', { ids: [id] }))?.jobs[0]?.position == null) await this.sleep(10)
+  /** Resolves when a node says that no delayed record waits, which is after its round has ended. */
+  async delivered(node: number): Promise<void> {
+    const request = { method: 'GET', path: `/api/v1/storage/schedules/${SCHEDULE.topic}` }
+    const countOf = async () =>
+      ((await this.records.ask(node, request, 30_000))?.body as { count?: number })?.count
+    while ((await countOf()) !== 0) await this.sleep(10)
   }
 
   /** Repeats a change until it is acknowledged. */
@@ -98,7 +95,7 @@ class DeposedRun extends QueuesRun {
     route: Route,
     body: object,
   ): Promise<Answers[Route] | null> {
-    const path = `/api/v1/storage/queues/${TRACKED}/tracked/${route}`
+    const path = `/api/v1/storage/queues/${QUEUE}/tracked/${route}`
     const answer = await this.records.ask(node, { method: 'POST', path, body: JSON.stringify(body) }, 30_000)
     return answer?.status === 200 ? (answer.body as Answers[Route]) : null
   }
@@ -111,13 +108,13 @@ async function play(script: Script): Promise<void> {
 
 const ADD_SECOND = { changes: [{ add: { id: 'second', value: 'second' } }] }
 
-test('tracked send: a leader that cannot commit does not acknowledge it', () =>
+test('send: a leader that cannot commit does not acknowledge it', () =>
   play(async (run, leader) => {
     run.cutOff(leader)
     assert.equal(await run.post(leader, 'change', ADD_SECOND), null)
   }))
 
-test('tracked read: does not show a job that is not committed', () =>
+test('read: does not show a job that is not committed', () =>
   play(async (run, leader) => {
     run.cutOff(leader)
     void run.post(leader, 'change', ADD_SECOND)
@@ -125,7 +122,7 @@ test('tracked read: does not show a job that is not committed', () =>
     assert.equal((await run.post(leader, 'read', { ids: ['second'] }))?.jobs[0] ?? null, null)
   }))
 
-test('tracked read: a deposed leader does not show a job that its successor has removed', () =>
+test('read: a deposed leader does not show a job that its successor has removed', () =>
   play(async (run, leader) => {
     run.cutOff(leader)
     await run.change(await run.successorOf(leader), { remove: { id: 'first' } })
@@ -142,15 +139,20 @@ test('job events: a leader that cannot commit returns the committed ones, and no
     assert.deepEqual(new Set(answer.events.map(({ id }) => id)), new Set(['first']))
   }))
 
-test('tracked job: reaches the queue once if it becomes due at a leader that cannot commit', () =>
+test('delayed record: reaches its topic once if it becomes due at a leader that cannot commit', () =>
   play(async (run, leader) => {
-    await run.change(leader, { add: { id: 'due', value: 'due', delayMs: ARRIVAL_MS } })
-    run.cutOff(leader, run.truth.leaderOf(QUEUE)!)
-    assert.equal(run.truth.committed(QUEUE).length, 1, 'the job is not due before the cut')
-    await run.arrived(await run.successorOf(leader), 'due')
+    await run.change(leader, { remove: { id: 'first' } })
+    const producer = new KafkaClient({ id: 0, world: run.world, trace: run.trace, chance: run.chance.fork() })
+    const headers = [{ name: SCHEDULE_HEADERS.delay, value: Buffer.from(`${5 * ARRIVAL_MS}`) }]
+    assert.ok(
+      await write(producer, SCHEDULE, [{ key: Buffer.from('due'), value: Buffer.from('due'), headers }]),
+    )
+    run.cutOff(leader, run.truth.leaderOf(TOPIC)!)
+    assert.equal(run.truth.committed(TOPIC).length, 0, 'the record is not due before the cut')
+    await run.delivered(await run.successorOf(leader))
     assert.deepEqual(
-      run.truth.committed(QUEUE).map(({ record }) => record.value),
-      ['first', 'due'],
+      run.truth.committed(TOPIC).map(({ record }) => record.value),
+      ['due'],
     )
   }))
 

@@ -4,18 +4,18 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { type Counts, Coverage } from '../coverage.ts'
 import { ALL_EXCUSES, listenToExcuses } from '../excuses.ts'
-import { QueueInvariants } from '../invariants/queues.ts'
-import { TrackedInvariants } from '../invariants/tracked.ts'
+import { DeliveryInvariants } from '../invariants/deliveries.ts'
+import { StatusInvariants } from '../invariants/statuses.ts'
 import { Run } from '../run.ts'
 import { Totals } from '../runner/totals.ts'
 
 const simulator = join(import.meta.dirname, '..')
 
 /** Returns a judge that has seen these jobs added. */
-function judgeOf(...ids: string[]): TrackedInvariants {
-  const judge = new TrackedInvariants(() => 0)
+function judgeOf(...ids: string[]): StatusInvariants {
+  const judge = new StatusInvariants(() => 0)
   for (const id of ids) {
-    judge.sending(id, { priority: 0, isDelayed: false, attemptsMax: 1 })
+    judge.sending(id, { priority: 0, delayMs: 0, attemptsMax: 1 })
     judge.added(id)
   }
   return judge
@@ -46,7 +46,7 @@ test('excuses: a run counts one only where a rule would have failed, once for ea
   const { digest } = trace
   const judge = judgeOf('kept', 'gone')
   assert.throws(() => judge.read('gone', null, 1), /Q15/)
-  judge.purging(false)
+  judge.purging()
   judge.read('kept', { state: 'waiting' } as never, 1)
   assert.deepEqual(coverage.counts, {})
 
@@ -86,7 +86,7 @@ test('excuses: one that is never used is no missing event', () => {
 
 test('accept-in-doubt: does not excuse an acceptance that was told that its receipt is lost', () => {
   const committed = [{ record: { epoch: 0, key: '', value: 'job' } }]
-  const judge = new QueueInvariants(
+  const judge = new DeliveryInvariants(
     'jobs/0',
     { deliveriesMax: 1, isOrdered: false, skewMs: 0 },
     () => committed,
@@ -107,14 +107,13 @@ test('accept-in-doubt: does not excuse an acceptance that was told that its rece
 test('purge-takes-status: does not excuse a job that was completed before the purge', () => {
   const judge = judgeOf('done')
   judge.completed('done', 'result')
-  judge.purging(false)
+  judge.purging()
   assert.throws(() => judge.read('done', null, 1), /Q15/)
 })
 
-test('gone-without-event: excuses a job that a purge may have met, and not one beside a reset', () => {
+test('gone-without-event: excuses a job that a purge may have met, and no other', () => {
   const judge = judgeOf('gone')
-  judge.disturbing()
   assert.throws(() => judge.checkEnd('gone', null), /Q17/)
-  judge.purging(false)
+  judge.purging()
   judge.checkEnd('gone', null)
 })

@@ -35,7 +35,7 @@ test('a seed draws among all features unless --draw limits them, and a flag forc
     Array.from({ length: 200 }, (_, seed) => featuresOf(seed, read('--brokers', '4', ...args)))
   assert.deepEqual(new Set(drawn().flatMap(pairsOf)), new Set(pairsOf(ALL_FEATURES)))
   assert.ok(drawn().some(features => features.length === 0))
-  assert.deepEqual(new Set(drawn('--queues', '--draw', 'none').map(String)), new Set(['clients,queues']))
+  assert.deepEqual(new Set(drawn('--shares', '--draw', 'none').map(String)), new Set(['clients,shares']))
   assert.deepEqual(
     new Set(drawn('--tiers', '--draw', 'hosts').map(String)),
     new Set(['tiers', 'hosts,tiers']),

@@ -1,59 +1,46 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../../src/shared/metadata/internal-topics.ts'
-import { QueuesRun } from '../queues/run.ts'
+import { BrokerRun } from '../brokers/run.ts'
+import { EventJobs } from '../queues/events.ts'
+import { QueueTrials } from '../queues/trials.ts'
 import { resultOf } from '../run.ts'
 import { assertSound } from './sound.ts'
 
 /** For more: npm run simulate -- --brokers 4 --queues. */
-for (const { seed, isDirect } of [
-  { seed: 3, isDirect: true },
-  { seed: 4, isDirect: false },
-])
+for (const seed of [3, 4])
   test(`queues: in seed ${seed}, no job is lost, locked twice, or delivered early`, async () => {
     const { counts } = await assertSound({ seed, brokers: 4, features: ['queues'] })
-    assert.ok(counts.jobsAccepted! > 0 && counts.jobsScheduled! > 0)
-    assert.equal(counts.directLocks! > 0 && counts.queuesTakenOver! > 0, isDirect)
+    for (const name of ['jobsAccepted', 'recordsDelayed', 'resultsStored', 'runsRepeated'] as const)
+      assert.ok(counts[name]! > 0, name)
   })
 
-const UPGRADES = {
-  'a unique job that is sent before and after it keeps its run id': 957849691,
-  'a node that has not heard of it hands out no tracked job as a plain one': 957849768,
-}
-for (const [rule, seed] of Object.entries(UPGRADES))
-  test(`queues beside an upgrade: ${rule}`, async () => {
-    await assertSound({ seed, brokers: 4, features: ['clients', 'queues', 'clones', 'upgrades'] })
-  })
-
-test("queues: the window of a unique job goes by the cluster's clock, which catches up after a slow controller", async () => {
-  await assertSound({ seed: 775364451, brokers: 4, features: ['clients', 'queues', 'upgrades'] })
+test('queues: those that are created after an upgrade amid the faults keep all rules', async () => {
+  const { counts } = await assertSound({ seed: 1, brokers: 4, features: ['queues', 'upgrades'] })
+  assert.ok(counts.jobsAccepted! > 0)
 })
 
-class TrialRun extends QueuesRun {
-  turn = 0
-
+class TrialRun extends BrokerRun {
   protected override async phases(): Promise<void> {
+    const trials = this.layers[0]!
+    trials.attach(this)
     await this.boot()
-    await this.createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
-    await this.whileHealthy(this.turn)
+    await trials.prepare!()
   }
 }
 
-test('queues: an absent partition and a backlog hold up no others, a poison job dies alone, a late original does nothing, full disks are freed, and a cut lock costs nothing', async () => {
-  const missing = new Set([
+for (const [turn, counter, rule] of [
+  [
+    0,
     'partitionsAbsent',
-    'backlogsBeside',
-    'poisonJobsAlone',
-    'originalsLate',
-    'fullDisksFreed',
-    'earlyLocksCut',
-  ] as const)
-  for (let seed = 1; missing.size > 0; seed++) {
-    const { failure, counts } = await resultOf(
-      Object.assign(new TrialRun({ seed, nodes: null, brokers: 4, write: null }), { turn: seed }),
-      seed,
-    )
-    assert.equal(failure, null, `seed ${seed}: ${failure?.text}`)
-    for (const name of missing) if (counts[name]! > 0) missing.delete(name)
-  }
-})
+    'an absent partition holds up no other, and an undecided receipt does not look confirmed',
+  ],
+  [1, 'poisonJobsAlone', 'a poison job dies alone'],
+] as const)
+  test(`queues: ${rule}`, async () => {
+    // The second layer only gives the run the plan of one with queues.
+    const layers = [new QueueTrials(turn), new EventJobs()]
+    const run = new TrialRun({ seed: 1, nodes: null, brokers: 4, write: null, layers })
+    const { failure, counts } = await resultOf(run, 1)
+    assert.equal(failure, null, failure?.text)
+    assert.equal(counts[counter], 1)
+  })

@@ -8,7 +8,7 @@ const SEEDS: readonly [seed: number, beside: Feature[], restores: number][] = [
   [1, [], 0],
   [2, ['clients'], 2],
   [3, [], 2],
-  [5, ['queues'], 2],
+  [5, ['queues', 'shares'], 2],
   // A recovery waits for a damaged last object whose records were uploaded again.
   [50_416_303, ['clones', 'upgrades'], 0],
   // At level 18, moves begin in partitions that wait after a recovery.

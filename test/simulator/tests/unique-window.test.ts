@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ControlInvariants } from '../invariants/controls.ts'
 
-/** Judges two runs of one id with a window of 3 s. The first is written at 10 s. */
+/** Judges two jobs of one id with a window of 3 s. The first is added at 10 s. */
 function judge(secondAt: number, lags: ControlInvariants['lags']): number {
   const invariants = new ControlInvariants({ windowMs: 3_000, skewMs: 0 } as never)
-  for (const [offset, writtenAt] of [10_000, secondAt].entries())
-    invariants.attempts.push({ id: 'window-1', runId: `${offset}`, offset, writtenAt } as never)
+  for (const [offset, addedAt] of [10_000, secondAt].entries())
+    invariants.attempts.push({ id: 'window-1', value: `${offset}`, addedAt } as never)
   invariants.lags.push(...lags)
-  return invariants.checkRuns()
+  return invariants.checkRuns(Number)
 }
 
 test("the judge of unique jobs lets a window end early by the lag of the schedule's clock at its start, and by no more", () => {

@@ -1,54 +1,65 @@
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
-import { QUEUES_CAN_BE_DIRECT, supports } from '../../../src/shared/metadata/features.ts'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../../src/shared/metadata/internal-topics.ts'
 import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
-import { DIRECT } from '../../../src/shared/metadata/share-config.ts'
+import { TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'
 import { BROKER_LIMITS } from '../../../src/storage-node/broker/limits.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { Layer } from '../brokers/layer.ts'
 import { COMPACTED } from '../brokers/operator.ts'
 import { type BrokerPlan, NEWEST, withoutLoss } from '../brokers/plan.ts'
 import type { BrokerRun } from '../brokers/run.ts'
+import { KafkaClient } from '../clients/kafka-client.ts'
+import { Truth } from '../copies/truth.ts'
 import { excused } from '../excuses.ts'
-import { type Client, inProcess, QueueCalls } from './queue-calls.ts'
+import { violated } from '../invariants/violation.ts'
+import { type Config, createQueue, LETTER_TOPIC, servesQueues } from './create-queue.ts'
+import { type Client, QueueCalls } from './queue-calls.ts'
 
 export const LOCK_MS = 2_000
 /** Faults leave few moments in which a job gets anywhere. So after them all go on for this long. */
 const BUSY_MS = 3_000
+const DRAIN_MS = 240_000
 const SETTLE_MS = 600_000
 
 const CONFIG = {
-  [DIRECT]: 'true',
-  'dmq.share.tracked': 'true',
-  'share.auto.offset.reset': 'earliest',
+  'share.delivery.count.limit': '5',
   'share.record.lock.duration.ms': `${LOCK_MS}`,
   'share.release.backoff.mode': 'fixed',
   'share.release.backoff.ms': '200',
 }
 
-/** A layer with direct queues of its own, and with senders, workers and an operator of those. */
-export abstract class DirectLayer implements Layer {
+/** A rule, and what it still waits for. */
+export type Missing = readonly [invariant: string, text: string]
+
+/** A layer with queues of its own, and with senders, workers and an operator of those. */
+export abstract class QueueLayer implements Layer {
   readonly createsQueues = true
-  /** The level from which its queues can be created. */
-  protected readonly since: number = QUEUES_CAN_BE_DIRECT
   protected run!: BrokerRun
   protected chance!: Chance
   protected calls!: QueueCalls
+  protected truth!: Truth
   protected phase: 'faults' | 'mending' | 'busy' | 'draining' | 'drained' = 'faults'
   readonly #loops = { sending: [] as Promise<void>[], working: [] as Promise<void>[] }
   #created: Promise<void> = Promise.resolve()
 
   /** By the name of each queue, with its further settings. */
-  protected abstract configs(): Readonly<Record<string, Readonly<Record<string, string>>>>
+  protected abstract configs(): Readonly<Record<string, Config>>
   protected abstract begin(): void
   /** Called when only the workers go on, and no fault. */
   protected abstract drain(): Promise<void>
+  /** Called when the workers have stopped too. */
+  protected async atRest(): Promise<void> {}
+
+  /** The topic that each of its queues subscribes to. */
+  protected get topic(): { readonly partitions: number; readonly cleanup?: Config } {
+    return { partitions: 1 }
+  }
 
   get isAtPeace(): boolean {
     return this.phase !== 'faults'
   }
 
-  plan(plan: BrokerPlan): BrokerPlan {
+  plan(plan: BrokerPlan, _: Chance): BrokerPlan {
     // One move at a time would take too long for the many partitions of the groups.
     const movesMax = Math.max(3, plan.controller.movesMax)
     const controller = { ...plan.controller, movesMax, foundingLevels: { 'metadata.version': NEWEST } }
@@ -69,49 +80,42 @@ export abstract class DirectLayer implements Layer {
     this.run = run
     this.chance = run.chance.fork()
     this.calls = new QueueCalls(run, this.chance, this)
+    this.truth = new Truth(run)
   }
 
+  /** The topics come first, since a queue would make them with segments that no run fills. */
   async prepare(): Promise<void> {
     const { run } = this
     const names = Object.keys(this.configs())
+    const letterTopics = new Set(Object.values(this.configs()).flatMap(config => config[LETTER_TOPIC] ?? []))
     await run.createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
+    for (const name of letterTopics) await run.createTopic(name, 1, { [TAKES_DEAD_LETTERS]: 'true' })
     for (const name of names) {
-      await run.createTopic(name, 1)
-      const config = { ...COMPACTED, ...scheduleTopicConfig(name), 'segment.ms': '1000' }
-      await run.createTopic(scheduleNameOf(name), 1, config)
+      await run.createTopic(name, this.topic.partitions, this.topic.cleanup)
+      await run.createTopic(scheduleNameOf(name), 1, { ...COMPACTED, ...scheduleTopicConfig(name) })
     }
-    run.records.spared = new Set([
-      ...run.records.spared,
-      GROUPS_TOPIC,
-      ...names,
-      ...names.map(scheduleNameOf),
-    ])
+    const own = [GROUPS_TOPIC, ...letterTopics, ...names, ...names.map(scheduleNameOf)]
+    run.records.spared = new Set([...run.records.spared, ...own])
     this.#created = this.#guard(this.#createQueues())
-    if (supports(run.operator.image!.cluster, this.since))
-      await this.runToEnd(this.#created, `${names} are created`)
+    if (servesQueues(run)) await this.runToEnd(this.#created, `${names} are created`)
   }
 
   start(): void {
     this.#created = this.#guard(this.#created.then(() => this.begin()))
   }
 
-  /** They are refused until an upgrade has raised the level. */
   async #createQueues(): Promise<void> {
-    const { operator, world } = this.run
-    for (const [group, own] of Object.entries(this.configs())) {
-      const body = { group, config: { ...CONFIG, ...own } }
-      while ((await operator.ask('PATCH', '/configs', body))?.status !== 200) await this.sleep(200)
-      const start = () =>
-        inProcess(this.chance.pick(world.machines).process, async ({ assembled }) => {
-          const shard = await assembled!.coordinators.groups.shardOf(group)
-          return typeof shard !== 'string' && (await shard.shares.reset(group, [])) === null
-        })
-      while ((await start()) !== true) await this.sleep(50)
-    }
+    for (const [name, own] of Object.entries(this.configs()))
+      await createQueue(this.run, name, { ...CONFIG, ...own })
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise(resolve => this.run.timeline.after(ms, resolve))
+    return this.run.sleep(ms)
+  }
+
+  protected newProducer(): KafkaClient {
+    const { world, trace } = this.run
+    return new KafkaClient({ id: 0, world, trace, chance: this.chance.fork() })
   }
 
   /** Those that are `sending` end before the queues are drained. */
@@ -150,15 +154,21 @@ export abstract class DirectLayer implements Layer {
       await this.drain()
       this.phase = 'drained'
       await Promise.all(this.#loops.working)
+      await this.atRest()
     }
     await this.runToEnd(finish(), `${Object.keys(this.configs())} are drained`)
   }
 
+  protected async untilNothingIsMissing(look: () => Promise<Missing | null>): Promise<void> {
+    const { timeline } = this.run
+    const end = timeline.now + DRAIN_MS
+    for (let missing = await look(); missing !== null; missing = await look()) {
+      if (timeline.now > end) violated(missing[0], `not within ${DRAIN_MS} ms of peace: ${missing[1]}`)
+      await this.sleep(500)
+    }
+  }
+
   protected runToEnd(running: Promise<void>, what: string): Promise<void> {
-    let isOver = false
-    void this.#guard(running).then(() => {
-      isOver = true
-    })
-    return this.run.until(() => isOver, SETTLE_MS, what)
+    return this.run.runToEnd(running, SETTLE_MS, what)
   }
 }

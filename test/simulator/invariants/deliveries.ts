@@ -1,9 +1,10 @@
+import type { Truth } from '../copies/truth.ts'
 import { excused } from '../excuses.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'
 import { outcomeOf } from './brokers-outcomes.ts'
 import { violated } from './violation.ts'
 
-/** A job as a worker has got it. All times are those of the world. */
+/** A record as a worker or a share consumer has got it. All times are those of the world. */
 export type Delivery = {
   readonly offset: number
   readonly value: string
@@ -28,20 +29,28 @@ type History = {
   /** From these times on: the job never comes again; it comes no earlier than `due`; it comes with a higher count. */
   finishedAt: number
   released: { readonly at: number; readonly due: number; readonly count: number } | null
-  isRedriven: boolean
+  isRetried: boolean
 }
 
-export type QueueRules = {
+export type DeliveryRules = {
   readonly deliveriesMax: number
   readonly isOrdered: boolean
   /** The clocks of any two storage nodes differ by this much at most, whenever they are read. */
   readonly skewMs: number
 }
 
-/** Judges one share group in one partition by what its workers were told, and by the records that were really committed. */
-export class QueueInvariants {
+/** Returns how many dead letters there are with each value. */
+export function lettersIn(truth: Truth, topic: string): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>()
+  for (const { record } of truth.placesOf(topic).flatMap(place => truth.committed(place)))
+    counts.set(record.value, (counts.get(record.value) ?? 0) + 1)
+  return counts
+}
+
+/** Judges how a queue or a share group hands out one partition, by what its workers were told, and by the records that were really committed. */
+export class DeliveryInvariants {
   readonly #name: string
-  readonly #rules: QueueRules
+  readonly #rules: DeliveryRules
   readonly #committed: () => CommittedRecords
   #jobs = new Map<number, History>()
   /** Deliveries that were asked for before this time may be from before a reset. */
@@ -49,7 +58,7 @@ export class QueueInvariants {
   /** The offsets before this one need not be delivered. */
   #from = 0
 
-  constructor(name: string, rules: QueueRules, committed: () => CommittedRecords) {
+  constructor(name: string, rules: DeliveryRules, committed: () => CommittedRecords) {
     this.#name = name
     this.#rules = rules
     this.#committed = committed
@@ -60,7 +69,7 @@ export class QueueInvariants {
       isAccepted: false,
       finishedAt: Number.POSITIVE_INFINITY,
       released: null,
-      isRedriven: false,
+      isRetried: false,
     }
     if (!this.#jobs.has(offset))
       this.#jobs.set(offset, { ...none, deliveries: [], acceptingLocks: new Set(), refusedLocks: new Set() })
@@ -96,7 +105,7 @@ export class QueueInvariants {
     this.#checkLocks(delivery, record.key)
     job.deliveries.push(delivery)
     const returns = (invariant: string, text: string): void => {
-      if (!excused('redriven-job-returns', job.isRedriven, this.#nameOf(offset)))
+      if (!excused('retried-job-returns', job.isRetried, this.#nameOf(offset)))
         this.#wrong(invariant, offset, text)
     }
     if (askedAt > job.finishedAt) returns('Q1', `it comes again after it was finished at ${job.finishedAt}`)
@@ -106,7 +115,7 @@ export class QueueInvariants {
       returns('Q4', `it comes at ${gotAt}, and its backoff lasts until ${released.due}`)
     if (count <= released.count)
       returns('Q5', `it comes as delivery ${count} after delivery ${released.count} has failed`)
-    return !job.isRedriven && released.due > released.at
+    return !job.isRetried && released.due > released.at
   }
 
   #checkLocks(delivery: Delivery, key: string): void {
@@ -128,7 +137,7 @@ export class QueueInvariants {
         if (
           other > offset &&
           askedAt > earlier.gotAt &&
-          !excused('redriven-out-of-order', this.#of(offset).isRedriven, this.#nameOf(offset))
+          !excused('retried-out-of-order', this.#of(offset).isRetried, this.#nameOf(offset))
         )
           this.#wrong('Q2', offset, `it is delivered after offset ${other}, which has the same key`)
       }
@@ -172,15 +181,11 @@ export class QueueInvariants {
     job.isAccepted ||= isAccept
   }
 
-  /** Both functions know a job by its value. `isExcused` is asked only of an accepted job that has a letter. */
-  checkAcceptedAreNotDead(
-    hasLetter: (value: string) => boolean,
-    isExcused: (value: string) => boolean,
-  ): void {
-    for (const [offset, { isAccepted, isRedriven }] of this.#jobs) {
+  checkAcceptedAreNotDead(hasLetter: (value: string) => boolean): void {
+    for (const [offset, { isAccepted, isRetried }] of this.#jobs) {
       if (!isAccepted) continue
       const { value } = this.#committed()[offset]!.record
-      if (hasLetter(value) && !excused('accepted-after-redrive', isRedriven, value) && !isExcused(value))
+      if (hasLetter(value) && !excused('accepted-after-retry', isRetried, value))
         this.#wrong('Q8', offset, 'its acceptance was confirmed, and it has a dead letter')
     }
   }
@@ -191,37 +196,31 @@ export class QueueInvariants {
       this.#of(offset).released = { at: now, due: sentAt + delayMs - this.#rules.skewMs, count }
   }
 
-  /** A worker that holds a lock was told that it has lost it. A late acceptance of another attempt ends it, unless it holds a key. */
-  lost({ offset, askedAt, lock }: Delivery, heldUntil: number, now: number, isRelease = false): void {
-    if (now >= heldUntil) return
-    const holdsKey = this.#rules.isOrdered && this.#committed()[offset]!.record.key !== ''
-    const isOvertaken = !holdsKey && [...this.#of(offset).acceptingLocks].some(other => other !== lock)
-    const isExcused =
-      excused('reset-voids-lock', askedAt < this.#since, lock) ||
-      excused('late-accept-ends-lock', isOvertaken, lock) ||
-      excused('repeated-release-lost', isRelease, lock)
-    if (!isExcused)
+  /** A worker that holds a lock was told that it has lost it. */
+  lost({ offset, lock }: Delivery, heldUntil: number, now: number, isRepeatable = false): void {
+    if (now < heldUntil && !excused('repeated-end-lost', isRepeatable, lock))
       this.#wrong('Q2', offset, `its receipt is lost at ${now}, and its lock lasts until ${heldUntil}`)
   }
 
-  mayRedrive(offset: number): boolean {
-    return this.#since < Number.POSITIVE_INFINITY && !this.#of(offset).isRedriven
+  /** True if no other attempt can have finished the job. Only then does the confirmation to a share consumer prove that it had its lock. */
+  isAlone({ offset, lock }: Delivery): boolean {
+    return this.#of(offset).acceptingLocks.isSubsetOf(new Set([lock]))
   }
 
-  /** The job may come again, whatever was confirmed before. */
-  redriving(offset: number): void {
+  isRetried(offset: number): boolean {
+    return this.#of(offset).isRetried
+  }
+
+  /** The dead job may come again, whatever was confirmed before. */
+  retrying(offset: number): void {
     const job = this.#of(offset)
-    job.isRedriven = true
+    job.isRetried = true
     job.finishedAt = Number.POSITIVE_INFINITY
     job.released = null
   }
 
   hasRunSince(offset: number, time: number): boolean {
-    const { deliveries } = this.#of(offset)
-    return (
-      deliveries.some(({ gotAt }) => gotAt > time) ||
-      excused('redriven-job-accepted', this.#mayBeAccepted(offset), this.#nameOf(offset))
-    )
+    return this.#of(offset).deliveries.some(({ gotAt }) => gotAt > time)
   }
 
   resetting(): void {
@@ -237,15 +236,23 @@ export class QueueInvariants {
 
   /** Returns the offsets that were neither accepted, nor have a letter. */
   unfinished(hasLetter: (value: string) => boolean): number[] {
+    return this.#withoutLetter(hasLetter).filter(offset => !this.#mayBeAccepted(offset))
+  }
+
+  /** For the end, when no confirmation can come any more. */
+  excuseDoubts(hasLetter: (value: string) => boolean): void {
+    for (const offset of this.#withoutLetter(hasLetter)) {
+      const isUnconfirmed = this.#of(offset).finishedAt === Number.POSITIVE_INFINITY
+      excused('accept-in-doubt', isUnconfirmed && this.#mayBeAccepted(offset), this.#nameOf(offset))
+    }
+  }
+
+  #withoutLetter(hasLetter: (value: string) => boolean): number[] {
     const committed = this.#committed()
     return committed.flatMap(({ record }, offset) => {
       const isJob =
         offset >= this.#from && record.ends === undefined && outcomeOf(committed, offset) === 'committed'
-      if (!isJob || hasLetter(record.value)) return []
-      if (!this.#mayBeAccepted(offset)) return offset
-      const { finishedAt } = this.#of(offset)
-      excused('accept-in-doubt', finishedAt === Number.POSITIVE_INFINITY, this.#nameOf(offset))
-      return []
+      return isJob && !hasLetter(record.value) ? offset : []
     })
   }
 }

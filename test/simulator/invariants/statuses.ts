@@ -8,7 +8,7 @@ const ENDS: readonly string[] = ['completed', 'failed', 'removed']
 /** What the clients have been told of one job. Times are those of the world; infinite: it has not happened. */
 type Job = {
   readonly priority: number
-  readonly isDelayed: boolean
+  readonly delayMs: number
   readonly attemptsMax: number
   readonly sentAt: number
   addedAt: number
@@ -17,8 +17,8 @@ type Job = {
   /** True if any purge may have met it. A purge leaves completed jobs. */
   mayBeDropped: boolean
   removal: 'none' | 'asked' | 'confirmed'
-  /** True if a purge of dead jobs may have met it. */
-  mayBePurged: boolean
+  /** True if an operator may have ended its delay. */
+  mayBeRetried: boolean
   /** The results with which workers have tried to complete it. */
   readonly successes: Set<string>
   /** That of the attempt whose completion was confirmed. */
@@ -28,16 +28,15 @@ type Job = {
   readonly events: JobEvent[]
 }
 
-/** Judges the statuses, results, priorities and events of the tracked jobs of one queue. */
-export class TrackedInvariants {
+/** Judges the statuses, results, priorities and events of the jobs of one queue. */
+export class StatusInvariants {
   readonly jobs = new Map<string, Job>()
   /** The job of the last event that has told of a failure. */
   lastFailed: string | undefined
   readonly #now: () => number
   /** The purges that may still take effect. */
-  readonly #purges = new Set<{ readonly takesDead: boolean }>()
-  /** True once a purge or a reset may have dropped records. */
-  #isDisturbed = false
+  readonly #purges = new Set<object>()
+  #wasPurged = false
   readonly #mayGoOn = new Set<string>()
   /** The run id and the due time of each job's first attempt. */
   readonly #keys = new Map<string, string>()
@@ -48,7 +47,7 @@ export class TrackedInvariants {
     this.#now = now
   }
 
-  sending(id: string, facts: Pick<Job, 'priority' | 'isDelayed' | 'attemptsMax'>): void {
+  sending(id: string, facts: Pick<Job, 'priority' | 'delayMs' | 'attemptsMax'>): void {
     const never = Number.POSITIVE_INFINITY
     this.jobs.set(id, {
       ...facts,
@@ -56,7 +55,7 @@ export class TrackedInvariants {
       addedAt: never,
       endedAt: never,
       mayBeDropped: this.#purges.size > 0,
-      mayBePurged: this.#purges.values().some(({ takesDead }) => takesDead),
+      mayBeRetried: false,
       successes: new Set(),
       removal: 'none',
       result: null,
@@ -75,14 +74,11 @@ export class TrackedInvariants {
   }
 
   /** Returns a function for when the purge is known to be over. */
-  purging(takesDead: boolean): () => void {
-    this.disturbing()
-    const purge = { takesDead }
+  purging(): () => void {
+    const purge = {}
     this.#purges.add(purge)
-    for (const job of this.jobs.values()) {
-      job.mayBeDropped ||= job.result === null
-      job.mayBePurged ||= takesDead
-    }
+    this.#wasPurged = true
+    for (const job of this.jobs.values()) job.mayBeDropped ||= job.result === null
     return () => void this.#purges.delete(purge)
   }
 
@@ -93,8 +89,8 @@ export class TrackedInvariants {
         this.#mayGoOn.add(one)
   }
 
-  disturbing(): void {
-    this.#isDisturbed = true
+  retrying(id: string): void {
+    this.jobs.get(id)!.mayBeRetried = true
   }
 
   /** `job`: names it among all that have had its id. */
@@ -108,7 +104,7 @@ export class TrackedInvariants {
   /** For an attempt at a run of the repeating job, which skips while its last run is unfinished. */
   runBegan(dueAt: number, askedAt: number): void {
     const later = this.#runs.entries().find(([due, beganAt]) => due > dueAt && beganAt < askedAt)
-    if (later !== undefined && !excused('runs-overlap-after-purge', this.#isDisturbed, dueAt))
+    if (later !== undefined && !excused('runs-overlap-after-purge', this.#wasPurged, dueAt))
       violated('Q19', `the run due at ${dueAt} has an attempt after the one due at ${later[0]} has begun`)
     if (!this.#runs.has(dueAt)) this.#runs.set(dueAt, this.#now())
   }
@@ -128,8 +124,10 @@ export class TrackedInvariants {
     job.endedAt = Math.min(job.endedAt, this.#now())
   }
 
-  began({ id, attempts }: JobStatus, askedAt: number): void {
-    const { endedAt, attemptsMax, doubtful } = this.jobs.get(id)!
+  began({ id, attempts }: JobStatus, askedAt: number, skewMs: number): void {
+    const { sentAt, delayMs, mayBeRetried, endedAt, attemptsMax, doubtful } = this.jobs.get(id)!
+    if (!mayBeRetried && this.#now() < sentAt + delayMs - skewMs)
+      violated('Q4', `${id} begins at ${this.#now()}, and is not due before ${sentAt + delayMs}`)
     if (askedAt > endedAt)
       violated('Q15', `${id} begins at ${askedAt}, and was completed or removed by ${endedAt}`)
     if (doubtful !== null && askedAt > doubtful.at) excused('completed-after-removal', true, id)
@@ -170,20 +168,18 @@ export class TrackedInvariants {
   }
 
   heard(event: JobEvent): void {
-    const { events, mayBePurged } = this.jobs.get(event.id ?? '') ?? {}
+    const { events } = this.jobs.get(event.id ?? '') ?? {}
     if (events === undefined) return
     if (event.event === 'completed') this.#checkSuccess(event.id!, event.result)
     const before = events.at(-1)?.event
     if (event.event === 'failed') this.lastFailed = event.id
-    // After a purge, a retry adds a direct job again, or reopens a record, whose worker begins a new status.
-    const beginsAnew = before === 'failed' && ['added', 'active'].includes(event.event)
     const isRetried = before === 'failed' && event.event === 'waiting'
     const fits =
       before === undefined
         ? event.event === 'added'
         : event.event !== 'added' &&
           (!ENDS.includes(before) || isRetried || (event.event === 'removed' && before !== 'removed'))
-    if (!fits && !excused('purged-job-begins-anew', beginsAnew && mayBePurged === true, event.id))
+    if (!fits)
       violated('Q17', `${event.id} has the event ${event.event} after [${events.map(one => one.event)}]`)
     events.push(event)
   }
@@ -205,21 +201,17 @@ export class TrackedInvariants {
       )
   }
 
-  /** `ids`: of the records of the queue, in their order. */
-  checkOrder(ids: readonly string[], wasLockedDirectly: (id: string) => boolean): void {
-    const firsts = [...new Set(ids)].flatMap(id => (this.jobs.has(id) ? [{ id, ...this.jobs.get(id)! }] : []))
+  /** `ids`: in the order of their first locks. */
+  checkOrder(ids: readonly string[]): void {
+    const firsts = ids.flatMap(id => (this.jobs.has(id) ? [{ id, ...this.jobs.get(id)! }] : []))
     for (const [i, passing] of firsts.entries()) {
       const passed = firsts
         .slice(i + 1)
-        .filter(job => !job.isDelayed && job.priority <= passing.priority && job.addedAt < passing.sentAt)
-        .find(({ id }) => {
-          const direct = [id, passing.id].find(wasLockedDirectly)
-          return !excused('order-of-later-attempt', direct !== undefined, direct)
-        })
+        .find(job => job.delayMs === 0 && job.priority <= passing.priority && job.addedAt < passing.sentAt)
       if (passed !== undefined)
         violated(
           'Q16',
-          `${passing.id} with priority ${passing.priority} has reached the queue before ${passed.id} with ${passed.priority}, which was added earlier`,
+          `${passing.id} with priority ${passing.priority} has begun before ${passed.id} with ${passed.priority}, which was added earlier`,
         )
     }
   }

@@ -1,11 +1,10 @@
-import { NO_PARTITION } from '../../../src/shared/protocol/rest/job-limits.ts'
 import type { JobStatus } from '../../../src/shared/protocol/rest/status-schemas.ts'
-import type { Status } from '../../../src/storage-node/queues/tracked/status.ts'
 import { excused } from '../excuses.ts'
+import type { Status } from '../job-internals.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'
 import { violated } from './violation.ts'
 
-export type DirectParts = {
+export type JobLogParts = {
   readonly now: () => number
   /** A lock lasts so long at least, by any clock. */
   readonly lockMs: number
@@ -14,8 +13,8 @@ export type DirectParts = {
   readonly letters: () => CommittedRecords
 }
 
-/** A plain record of the queue's topic. Times are those of the world; infinite: it has not happened. */
-type Plain = {
+/** A record of the queue's topic. Times are those of the world; infinite: it has not happened. */
+type TopicRecord = {
   isAcknowledged: boolean
   hasRun: boolean
   completedAt: number
@@ -23,18 +22,16 @@ type Plain = {
   readonly locks: Map<number, number | null | undefined>
 }
 
-const DIRECT_CLAIM = `"claim":{"partition":${NO_PARTITION},`
-
-/** Judges the locks, the events and the dead letters of a queue that is direct, or becomes so. */
-export class DirectInvariants {
-  readonly #parts: DirectParts
+/** Judges the locks and the dead letters of a queue by what its log has committed, and the jobs that it makes of records. */
+export class JobLogInvariants {
+  readonly #parts: JobLogParts
   /** By their values. */
-  readonly #records = new Map<string, Plain>()
-  /** By job: the last direct lock that a worker has got, and has not begun to end. */
+  readonly #records = new Map<string, TopicRecord>()
+  /** By job: the last lock that a worker has got, and has not begun to end. */
   readonly #live = new Map<string, { readonly lock: number; readonly until: number }>()
-  /** By job: its committed direct locks. */
+  /** By job: its committed locks. */
   readonly #locks = new Map<string, Set<number>>()
-  /** By job: the positions of its committed deaths that want a dead letter. */
+  /** By job: the turns of its committed deaths that want a dead letter. */
   readonly #deaths = new Map<string, Set<number>>()
   /** By job: how often it may have been retried or removed, each of which may spare it a dead letter. */
   readonly #spared = new Map<string, number>()
@@ -43,9 +40,8 @@ export class DirectInvariants {
   #wasRedriven = false
   #scheduleSeen = 0
   #wasPurged = false
-  #wasReset = false
 
-  constructor(parts: DirectParts) {
+  constructor(parts: JobLogParts) {
     this.#parts = parts
   }
 
@@ -54,10 +50,10 @@ export class DirectInvariants {
     for (; this.#scheduleSeen < committed.length; this.#scheduleSeen++) {
       const { value } = committed[this.#scheduleSeen]!.record
       if (this.#dying.size > 0 && value.includes('"list":')) this.#noteRevival(JSON.parse(value))
-      if (!value.includes(DIRECT_CLAIM) && !value.includes('"isLetterDue":true')) continue
-      const { id, claim, position, isLetterDue } = JSON.parse(value) as Status
+      if (!value.includes('"claim":') && !value.includes('"isLetterDue":true')) continue
+      const { id, claim, turn, isLetterDue } = JSON.parse(value) as Status
       if (isLetterDue) this.#dying.add(id)
-      if (isLetterDue) this.#deaths.set(id, (this.#deaths.get(id) ?? new Set()).add(position!.offset))
+      if (isLetterDue) this.#deaths.set(id, (this.#deaths.get(id) ?? new Set()).add(turn))
       else if (claim !== undefined) this.#locks.set(id, (this.#locks.get(id) ?? new Set()).add(claim.lock))
     }
   }
@@ -72,18 +68,18 @@ export class DirectInvariants {
     this.#wasRedriven = true
   }
 
-  wasLockedDirectly(id: string): boolean {
+  /** In the order of their first locks. */
+  get lockedIds(): string[] {
     this.#readSchedule()
-    return this.#locks.has(id)
+    return [...this.#locks.keys()]
   }
 
-  /** For each attempt that a worker gets, on either way. */
-  locked({ id, addedAt, lock, position }: JobStatus, askedAt: number): void {
+  /** For each attempt that a worker gets. */
+  locked({ id, addedAt, lock }: JobStatus, askedAt: number): void {
     const job = `${id} added at ${addedAt}`
     const before = this.#live.get(job)
     if (before !== undefined && before.lock !== lock && this.#parts.now() < before.until)
       violated('Q20', `${job} gets the lock ${lock}, and its lock ${before.lock} lasts until ${before.until}`)
-    if (position?.partition !== NO_PARTITION) return
     this.#readSchedule()
     if (this.#locks.get(id)?.has(lock!) !== true)
       violated('Q20', `a worker has got ${id} with the lock ${lock}, which is not committed`)
@@ -95,7 +91,7 @@ export class DirectInvariants {
     if (this.#live.get(job)?.lock === lock) this.#live.delete(job)
   }
 
-  /** Returns the value for another plain record. */
+  /** Returns the value for another record. */
   writing(): string {
     const value = `r${this.#records.size}`
     this.#records.set(value, {
@@ -115,18 +111,12 @@ export class DirectInvariants {
     return this.#records.has(value as string)
   }
 
-  recordBegan(value: string, status: JobStatus | undefined, askedAt: number): void {
+  recordBegan(value: string, { starts, lock }: JobStatus, askedAt: number): void {
     const record = this.#records.get(value)!
     record.hasRun = true
-    if (askedAt > record.completedAt && !excused('reset-repeats-record', this.#wasReset, value))
+    if (askedAt > record.completedAt)
       violated('Q21', `${value} begins at ${askedAt}, and was completed by ${record.completedAt}`)
-    if (status === undefined) return
-    const { starts, lock } = status
-    if (
-      (record.locks.get(starts) ?? lock) !== lock &&
-      !excused('purged-record-added-again', this.#wasPurged, value) &&
-      !excused('reset-repeats-record', this.#wasReset, value)
-    )
+    if ((record.locks.get(starts) ?? lock) !== lock)
       violated(
         'Q21',
         `${value} has become two jobs: attempt ${starts} had the lock ${record.locks.get(starts)}, and has ${lock}`,
@@ -148,11 +138,6 @@ export class DirectInvariants {
     this.#wasPurged = true
   }
 
-  /** A reset passes over records, and one that comes late goes back to some. */
-  resetting(): void {
-    this.#wasReset = true
-  }
-
   get deathCount(): number {
     this.#readSchedule()
     return this.#deaths.size
@@ -163,7 +148,7 @@ export class DirectInvariants {
     const records = [...this.#records].flatMap(([value, { isAcknowledged, hasRun }]) =>
       isAcknowledged && !hasRun ? value : [],
     )
-    if (records.length > 0 && !this.#wasPurged && !this.#wasReset)
+    if (records.length > 0 && !this.#wasPurged)
       return ['Q21', `the record ${records[0]} has not become a job`]
     const jobs = this.#lackingLetters(valueOfJob)
     const owed = jobs.find(({ isSpared }) => !isSpared)
@@ -171,8 +156,7 @@ export class DirectInvariants {
       return ['Q22', `${owed.id} has died ${owed.deaths} times, and has ${owed.count} dead letters`]
 
     // The wait ends here, so only now is it known what never came.
-    for (const value of records)
-      excused(this.#wasReset ? 'reset-skips-record' : 'purge-takes-record', true, value)
+    for (const value of records) excused('purge-takes-record', true, value)
     for (const { id, isSpared } of jobs)
       excused(isSpared ? 'change-spares-letter' : 'purge-spares-letter', true, id)
     return null
