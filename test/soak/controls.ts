@@ -36,8 +36,8 @@ export class Controls {
   /** By id: the senders whose job has run, and the one that was told that it was stored. */
   readonly #ran = new Map<string, Set<number>>()
   readonly #winners = new Map<string, number>()
-  /** By the id of a run: its offset in the queue. */
-  readonly #offsets = new Map<string, number>()
+  /** By the id of a job, or the time of a run. */
+  readonly #runIds = new Map<string, string>()
   /** The ids of jobs that may succeed now, and of those that have. */
   readonly #fixed = new Set<string>()
   readonly #succeeded = new Set<string>()
@@ -49,7 +49,6 @@ export class Controls {
 
   static async start(connection: Connection): Promise<Controls> {
     const queue = await connection.createQueue<Value>('limited', {
-      direct: false,
       partitions: 1,
       replicationFactor: 3,
       attempts: 25,
@@ -68,10 +67,10 @@ export class Controls {
   }
 
   async #run(job: Job<Value>): Promise<void> {
-    const { id, runId, offset, value, dueAt, signal } = job
-    if ((this.#offsets.get(runId) ?? offset) !== offset)
-      this.violations.push(`${id} has reached its queue twice`)
-    this.#offsets.set(runId, offset)
+    const { id, runId, value, dueAt, signal } = job
+    const name = value.kind === 'tick' ? `the run of ${dueAt}` : id
+    if ((this.#runIds.get(name) ?? runId) !== runId) this.violations.push(`${name} has become two jobs`)
+    this.#runIds.set(name, runId)
     this.#checkLimits(signal)
     await pause(20)
     this.#running.delete(signal)
@@ -149,9 +148,12 @@ export class Controls {
     await until(
       () => `the limited queue has no job left: ${JSON.stringify(counts)}`,
       async () => {
-        const { isComplete, isPaused: _, ...jobs } = await this.#queue.counts()
-        counts = jobs
-        return isComplete && Object.values(jobs).every(count => count === 0)
+        const all = await this.#queue.counts()
+        const { isComplete, available, running, retrying, blocked, scheduled, dead } = all
+        counts = all
+        return (
+          isComplete && [available, running, retrying, blocked, scheduled, dead].every(count => count === 0)
+        )
       },
     )
     for (const [id, winner] of this.#winners) {

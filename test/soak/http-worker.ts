@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect, Reject } from '../../src/clients/queue-library/index.ts'
 import { Transport } from '../../src/clients/queue-library/transport.ts'
+import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { tlsIn } from './crew.ts'
 import { type JobEvent, LOCK_MS, note, outcomeOf, QUEUE, timeOf } from './job-history.ts'
@@ -30,10 +31,10 @@ Transport.prototype.send = async function (request, signal) {
       const delivered = byReceipt.get(receipt)!
       return { ...delivered, kind: 'accepted', at, isHeld: at < delivered.at + LOCK_MS }
     })
-  for (const { receipt, partition, offset, value, deliveryCount: attempt } of records)
+  for (const { receipt, headers, value, deliveryCount: attempt } of records)
     byReceipt.set(receipt, {
       kind: 'delivered',
-      place: `${partition}-${offset}`,
+      place: `${headers.findLast(({ name }) => name === SCHEDULE_HEADERS.runId)!.value}`,
       job: Number(value),
       attempt,
       at: askedAt,

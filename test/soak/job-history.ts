@@ -3,10 +3,13 @@
 
 import { appendFileSync, readFileSync } from 'node:fs'
 
+/** A queue, and its topic. */
 export const QUEUE = 'soaked'
+/** A share group on that topic. */
+export const GROUP = 'sharing'
 export const LOCK_MS = 5_000
 
-/** A record with the number of its job. `place`: its partition and offset. */
+/** A job with its number. `place`: its run id in a queue, and its partition and offset in a share group. */
 export type Delivery = { readonly place: string; readonly job: number; readonly attempt: number }
 
 /**
@@ -42,7 +45,7 @@ export function eventsIn(file: string): JobEvent[] {
 
 export type History = {
   /** The jobs whose sends were acknowledged. */
-  readonly sent: readonly { readonly job: number; readonly isScheduled: boolean }[]
+  readonly sent: readonly { readonly job: number }[]
   readonly events: readonly JobEvent[]
   /** The jobs with a dead letter. */
   readonly dead: ReadonlySet<number>

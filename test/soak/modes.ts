@@ -93,7 +93,7 @@ export const MODES: Readonly<Record<string, Mode>> = {
   },
   queues: {
     purpose:
-      'the same faults as with records, while workers with dmq/queue and share consumers take jobs, and are killed, stopped and paused too',
+      'the same faults as with records, while workers with dmq/queue take jobs and share consumers records, and both are killed, stopped and paused too',
     options: {
       jobs: { what: 'spread over the faults', default: 100_000, least: 1, most: 2_000_000 },
       faults: {

@@ -2,6 +2,9 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect, type Queue } from '../../src/clients/queue-library/index.ts'
 import { scheduleNameOf } from '../../src/shared/base/schedule-name.ts'
+import { TAKES_DEAD_LETTERS } from '../../src/shared/metadata/topic-config.ts'
+import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
+import { LINES } from '../../src/shared/protocol/rest/record-schemas.ts'
 import { Chance } from '../harness/chance.ts'
 import type { Cluster } from '../harness/cluster.ts'
 import { ask } from '../harness/http.ts'
@@ -12,12 +15,15 @@ import { until } from '../harness/until.ts'
 import { Controls } from './controls.ts'
 import { Crew, tlsIn } from './crew.ts'
 import { type StrikeOptions, strike } from './faults.ts'
-import { type History, LOCK_MS, QUEUE, violationsIn } from './job-history.ts'
-import { leaderOf, PARTITIONS, startWithTopics } from './partitions.ts'
+import { GROUP, type History, LOCK_MS, QUEUE, violationsIn } from './job-history.ts'
+import { leaderOf, PARTITIONS, partitionsOf, startWithTopics } from './partitions.ts'
 import type { Report } from './report.ts'
-import { Tracked } from './tracked.ts'
+import { Results } from './results.ts'
 
+const ATTEMPTS = 5
+const BACKOFF_MS = 200
 const BURST = { jobs: 50, everyMs: 100 }
+const DELAY_TIMEOUT_MS = 30_000
 const PATIENCE_MS = 300_000
 const VIOLATIONS_SHOWN = 20
 
@@ -30,14 +36,17 @@ export type QueuesOptions = StrikeOptions & {
   readonly hasTls?: boolean
 }
 
+/** `delayed`: a record that waits in the schedule of the topic. */
+type Sent = { readonly job: number; readonly as: 'job' | 'scheduled' | 'event' | 'delayed' }
+
 /**
- * Jobs are sent, some for later, and workers over HTTP and share consumers take them. Some jobs fail once, some always.
- * A second queue has limits, unique and repeating jobs, a third has tracked jobs, and a fourth is direct. Meanwhile nodes meet the faults of the soak of records, and workers are killed, stopped and paused.
+ * Jobs are sent to a queue, and events are written to its topic, some of both for later. Workers over HTTP take all of them, and a share group takes the events. Some fail once, some always.
+ * A second queue has limits, unique and repeating jobs, and a third has results. Meanwhile nodes meet the faults of the soak of records, and workers are killed, stopped and paused.
  */
 export async function queues(options: QueuesOptions): Promise<Report> {
   const { seed, jobs, faultsMax, clients, losesPower, hasTls = false, tell } = options
   await using cluster = await startWithTopics({}, losesPower, hasTls ? giveCertificates : undefined)
-  await createQueue(cluster)
+  await createQueueAndGroup(cluster)
   const urls = cluster.storage.map(({ url }) => (hasTls ? url.replace('http:', 'https:') : url)).join()
   const ports = await Promise.all(cluster.storage.map(node => kafkaPort(cluster, node)))
   await using crew = new Crew(
@@ -48,14 +57,14 @@ export async function queues(options: QueuesOptions): Promise<Report> {
   )
   await using connection = connect({ urls, ...tlsIn(cluster.home), timeoutMs: PATIENCE_MS })
   const controls = await Controls.start(connection)
-  const tracked = await Tracked.start(connection, 'tracked')
-  const direct = await Tracked.start(connection, 'direct')
+  const results = await Results.start(connection)
 
-  const sent: History['sent'][number][] = []
+  const sent: Sent[] = []
+  const delayed: Sent[] = []
   let parts = 0
   const sendPart = (): Promise<void> => {
     const end = Math.min(jobs, Math.ceil((++parts * jobs) / (faultsMax + 1)))
-    return sendUpTo(connection.queue(QUEUE), end, sent)
+    return sendUpTo(connection.queue(QUEUE), end, sent, job => delay(cluster, job, delayed))
   }
   // Each fault meets a part of the jobs on its way. The first part goes before, so that all workers are at work.
   await sendPart()
@@ -69,47 +78,45 @@ export async function queues(options: QueuesOptions): Promise<Report> {
   await crew.calm()
 
   tell('waiting for the last jobs')
-  const unfinished = await Promise.all([
-    drained(cluster),
-    controls.finish(),
-    tracked.finish(),
-    direct.finish(),
-  ]).then(
+  const unfinished = await Promise.all([drained(cluster), controls.finish(), results.finish()]).then(
     () => [],
     (error: Error) => [error.message],
   )
   const streams = await streamsAt(cluster)
   await crew.stop()
-  const [http, share] = [crew.eventsOf('http'), crew.eventsOf('share')]
-  const letters = await lettersOf(cluster)
-  const history = { sent, events: [...http, ...share], dead: new Set(letters) }
+  const all = [...sent, ...delayed]
+  const events = all.filter(one => one.as === 'event' || one.as === 'delayed')
+  const ofQueue = { sent: all, events: crew.eventsOf('http'), dead: await deadOf(cluster, QUEUE) }
+  const ofGroup = { sent: events, events: crew.eventsOf('share'), dead: await deadOf(cluster, GROUP) }
   const violations = [
     ...unfinished,
     ...crew.crashes,
     ...controls.violations,
-    ...tracked.violations,
-    ...direct.violations.map(text => `in the direct queue: ${text}`),
-    ...violationsIn(history),
+    ...results.violations,
+    ...violationsIn(ofQueue),
+    ...violationsIn(ofGroup).map(text => `in the share group: ${text}`),
   ]
-  const count = (events: History['events'], kind: string): number =>
-    events.filter(one => one.kind === kind).length
   return {
     figures: {
       seed,
       acknowledged: sent.length,
-      scheduled: sent.filter(({ isScheduled }) => isScheduled).length,
-      deliveries: count(history.events, 'delivered'),
-      acceptances: { 'dmq/queue': count(http, 'accepted'), 'share consumers': count(share, 'accepted') },
+      scheduled: sent.filter(one => one.as === 'scheduled').length,
+      'delayed records': delayed.length,
+      'dmq/queue': figuresOf(ofQueue),
+      'share consumers': figuresOf(ofGroup),
       'streams open at the end': streams,
-      dead: { jobs: history.dead.size, letters: letters.length },
       'with limits': controls.figures,
-      tracked: tracked.figures,
-      direct: direct.figures,
+      'with results': results.figures,
       faults: { ...faults, ...crew.faults },
       violations: violations.length,
     },
     violations: violations.slice(0, VIOLATIONS_SHOWN),
   }
+}
+
+function figuresOf({ events, dead }: History) {
+  const count = (kind: string): number => events.filter(one => one.kind === kind).length
+  return { deliveries: count('delivered'), acceptances: count('accepted'), dead: dead.size }
 }
 
 async function giveCertificates(cluster: Cluster): Promise<void> {
@@ -127,54 +134,97 @@ async function streamsAt({ storage }: Cluster): Promise<number> {
   return pages.reduce((sum, page) => sum + Number(/^dmq_http_call_streams\S* (\d+)/m.exec(page)![1]), 0)
 }
 
-async function createQueue(cluster: Cluster): Promise<void> {
-  const size = { partitions: PARTITIONS, replicationFactor: 3 }
-  const body = { name: QUEUE, direct: false, ...size, lockMs: LOCK_MS, backoff: 'fixed', backoffMs: 200 }
-  let last: unknown
-  await until(
-    () => `the queue is created: ${JSON.stringify(last)}`,
-    async () => {
-      const answer = await cluster.write('POST', '/queues', body)
-      last = answer.body
-      return answer.status < 300
-    },
-  )
+async function createQueueAndGroup(cluster: Cluster): Promise<void> {
+  const write = async (method: string, path: string, body: object): Promise<void> => {
+    let last: unknown
+    await until(
+      () => `${method} ${path}: ${JSON.stringify(last)}`,
+      async () => {
+        const answer = await cluster.write(method, path, body)
+        last = answer.body
+        return answer.status < 300 || answer.body.error?.code === 'TOPIC_ALREADY_EXISTS'
+      },
+    )
+  }
+  const retries = { attempts: ATTEMPTS, lockMs: LOCK_MS, backoff: 'fixed', backoffMs: BACKOFF_MS }
+  await write('POST', '/queues', { name: QUEUE, partitions: PARTITIONS, replicationFactor: 3, ...retries })
+  const letters = { topicName: `dlq.${GROUP}`, numPartitions: 1, replicationFactor: 3 }
+  await write('POST', '/topics', { ...letters, config: { [TAKES_DEAD_LETTERS]: 'true' } })
+  const config = {
+    'share.auto.offset.reset': 'earliest',
+    'share.delivery.count.limit': `${ATTEMPTS}`,
+    'share.record.lock.duration.ms': `${LOCK_MS}`,
+    'share.release.backoff.mode': 'fixed',
+    'share.release.backoff.ms': `${BACKOFF_MS}`,
+    'errors.deadletterqueue.topic.name': letters.topicName,
+    'errors.deadletterqueue.copy.record.enable': 'true',
+  }
+  await write('PATCH', '/configs', { group: GROUP, config })
 }
 
 /** Sends the jobs that follow those in `sent`, and adds them there. No fault lasts so long that a send may fail. */
-async function sendUpTo(queue: Queue<number>, end: number, sent: History['sent'][number][]): Promise<void> {
+async function sendUpTo(
+  queue: Queue<number>,
+  end: number,
+  sent: Sent[],
+  delayOne: (job: number) => Promise<void>,
+): Promise<void> {
+  const delaying: Promise<void>[] = []
   while (sent.length < end) {
-    const burst = Array.from({ length: Math.min(BURST.jobs, end - sent.length) }, (_, i) => {
+    const burst = Array.from({ length: Math.min(BURST.jobs, end - sent.length) }, (_, i): Sent => {
       const job = sent.length + i
-      return { job, isScheduled: job % 25 === 4 }
+      return { job, as: job % 3 === 0 ? 'event' : job % 25 === 4 ? 'scheduled' : 'job' }
     })
-    const jobs = burst.map(({ job, isScheduled }) => ({
-      value: job,
-      key: `${job % 1_000}`,
-      delayMs: isScheduled ? job % 3_000 : undefined,
-    }))
-    await Promise.all([queue.sendMany(jobs), pause(BURST.everyMs)])
+    const all = burst.map(({ job, as }) => ({ value: job, key: `${job % 1_000}`, as }))
+    const jobs = all.flatMap(({ as, ...job }) =>
+      as === 'event' ? [] : { ...job, delayMs: as === 'scheduled' ? job.value % 3_000 : undefined },
+    )
+    const events = all.flatMap(({ value, key, as }) => (as === 'event' ? queue.publish(value, { key }) : []))
+    delaying.push(delayOne(-1 - sent.length))
+    await Promise.all([queue.sendMany(jobs), ...events, pause(BURST.everyMs)])
     sent.push(...burst)
   }
+  await Promise.all(delaying)
+}
+
+/** Asks once, since the repeat of a record that is delivered meanwhile would be a second one. It counts only if it is acknowledged. */
+async function delay({ storage }: Cluster, job: number, delayed: Sent[]): Promise<void> {
+  const headers = [{ name: SCHEDULE_HEADERS.delay, value: `${-job % 3_000}` }]
+  const { url } = storage[(-job % 7) % storage.length]!
+  const answer = await fetch(`${url}/api/v1/storage/records/${scheduleNameOf(QUEUE)}`, {
+    method: 'POST',
+    headers: { 'content-type': LINES },
+    body: JSON.stringify({ key: `${job}`, value: `${job}`, headers }),
+    signal: AbortSignal.timeout(DELAY_TIMEOUT_MS),
+  })
+    .then(async response => (response.ok ? JSON.parse(await response.text()) : null))
+    .catch(() => null)
+  if (answer?.offset !== undefined) delayed.push({ job, as: 'delayed' })
 }
 
 async function drained(cluster: Cluster): Promise<void> {
   let left: unknown
   await until(
-    () => `the queue is drained: ${JSON.stringify(left)}`,
+    () => `the queue and the share group are drained: ${JSON.stringify(left)}`,
     async () => {
       const schedule = await ask(
         'GET',
         `${cluster.storage[0]!.url}/api/v1/storage/schedules/${scheduleNameOf(QUEUE)}`,
       )
       const { body: queue } = await cluster.read(`/queues/${QUEUE}`)
-      left = { schedule: schedule.body, queue }
-      return schedule.body.count === 0 && queue.isComplete && queue.lag === 0
+      const { partitions } = (await cluster.read(`/consumer-groups/${GROUP}`)).body.share
+      left = { schedule: schedule.body, queue, partitions }
+      const isShared =
+        partitions.length === (await partitionsOf(cluster, QUEUE)).length &&
+        partitions.every(({ lag, end }: { lag: number; end: number | null }) => lag === 0 && end !== null)
+      const isDone = queue.isComplete && queue.lag === 0 && queue.phases.scheduled === 0
+      return schedule.body.count === 0 && isDone && isShared
     },
   )
 }
 
-async function lettersOf(cluster: Cluster): Promise<number[]> {
-  const topic = `dlq.${QUEUE}`
-  return readAll(await kafkaPort(cluster, await leaderOf(cluster, topic, 0)), topic, 0)
+/** Resolves with the jobs that have a dead letter of a queue or a share group. */
+async function deadOf(cluster: Cluster, name: string): Promise<Set<number>> {
+  const topic = `dlq.${name}`
+  return new Set(await readAll(await kafkaPort(cluster, await leaderOf(cluster, topic, 0)), topic, 0))
 }

@@ -1,8 +1,20 @@
 // A share consumer, as a process. Arguments: the file for its history, and the Kafka ports of the storage nodes.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { SharedRecord } from '../harness/kafka/share-consumer.ts'
-import { type Judged, workShared } from '../harness/kafka/share-worker.ts'
-import { type Delivery, type JobEvent, LOCK_MS, note, outcomeOf, QUEUE, timeOf } from './job-history.ts'
+import { type Judged, type ShareWork, workShared } from '../harness/kafka/share-worker.ts'
+import {
+  type Delivery,
+  GROUP,
+  type JobEvent,
+  LOCK_MS,
+  note,
+  outcomeOf,
+  QUEUE,
+  timeOf,
+} from './job-history.ts'
+
+/** A member finds added partitions only when it joins. */
+const MEMBERSHIP_MS = 10_000
 
 const [file, ports] = process.argv.slice(2) as [string, string]
 const stop = new AbortController()
@@ -20,24 +32,29 @@ function acceptances(judged: readonly Judged[], kind: JobEvent['kind']): JobEven
     .map(one => ({ ...deliveryOf(one), kind, at, isHeld: at < timeOf(one.askedAt) + LOCK_MS }))
 }
 
-await workShared({
+const work: Omit<ShareWork, 'signal'> = {
   ports: ports.split(',').map(Number),
-  group: QUEUE,
+  group: GROUP,
   topic: QUEUE,
-  maxRecords: 10,
-  signal: stop.signal,
+  maxRecords: 50,
   async judge(records) {
     const judged = records.map(one => ({ ...one, type: outcomeOf(deliveryOf(one)) }))
     const delivered = records.map(
       (one): JobEvent => ({ ...deliveryOf(one), kind: 'delivered', at: timeOf(one.askedAt) }),
     )
     note(file, delivered)
-    // It waits right at the leader. If it took no time, it would leave nothing to the workers over HTTP.
-    if (records.length > 0) await pause(200)
+    // So that faults meet records that it holds.
+    if (records.length > 0) await pause(50)
     note(file, acceptances(judged, 'accepting'))
     return judged
   },
   confirmed: judged => note(file, acceptances(judged, 'accepted')),
-})
+}
+while (!stop.signal.aborted) {
+  const leaving = new AbortController()
+  const timer = setTimeout(() => leaving.abort(), MEMBERSHIP_MS)
+  await workShared({ ...work, signal: AbortSignal.any([stop.signal, leaving.signal]) })
+  clearTimeout(timer)
+}
 // A connection that was made after its time was over would keep the process alive.
 process.exit()

@@ -6,8 +6,8 @@ function event(kind: JobEvent['kind'], at: number, more: Partial<JobEvent> = {})
   return { kind, at, job: 7, place: '0-0', attempt: 1, ...more }
 }
 
-function faultsOf(events: readonly JobEvent[], dead: number[] = [], isScheduled = false): string[] {
-  const history = { sent: [{ job: 7, isScheduled }], events, dead: new Set(dead) }
+function faultsOf(events: readonly JobEvent[], dead: number[] = []): string[] {
+  const history = { sent: [{ job: 7 }], events, dead: new Set(dead) }
   return violationsIn(history).map(text => text.split(':')[0]!)
 }
 
@@ -31,9 +31,8 @@ describe('the history of jobs', () => {
     assert.deepEqual(faultsOf([...accepted(false), event('delivered', 3, { attempt: 2 })]), [])
   })
 
-  test('no job may be in two records, not even a scheduled one', () => {
+  test('no job may be in two places', () => {
     const twice = [...accepted(true), event('delivered', 6, { place: '0-1' })]
     assert.deepEqual(faultsOf(twice), ['job 7 was stored twice'])
-    assert.deepEqual(faultsOf(twice, [], true), ['job 7 was stored twice'])
   })
 })

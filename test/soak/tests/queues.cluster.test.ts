@@ -14,4 +14,9 @@ test('while nodes lose power and workers are killed, each job is accepted or dea
   })
   assert.deepEqual(violations, [])
   assert.equal(figures.acknowledged, 1_500)
+  assert.ok(Number(figures['delayed records']) > 0)
+  for (const name of ['dmq/queue', 'share consumers']) {
+    const { acceptances, dead } = figures[name] as { acceptances: number; dead: number }
+    assert.ok(acceptances > 0 && dead > 0, name)
+  }
 })

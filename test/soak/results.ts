@@ -1,4 +1,4 @@
-// A queue of tracked jobs, direct or not, whose senders wait for their results, and whose events are followed.
+// A queue whose senders wait for their results, and whose events are followed.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Job, JobEvent, Queue } from '../../src/clients/queue-library/index.ts'
@@ -8,7 +8,7 @@ const ROUND = { jobs: 20, ms: 200 }
 
 type Result = { readonly value: number; readonly attempt: number }
 
-export class Tracked {
+export class Results {
   readonly figures = { results: 0, events: 0, gaps: 0 }
   readonly violations: string[] = []
   readonly #queue: Queue<number>
@@ -19,7 +19,7 @@ export class Tracked {
   readonly #running: Promise<unknown>[] = []
   #isOver = false
 
-  static async start(connection: Connection, name: 'tracked' | 'direct'): Promise<Tracked> {
+  static async start(connection: Connection): Promise<Results> {
     const settings = {
       partitions: 1,
       replicationFactor: 3,
@@ -27,17 +27,15 @@ export class Tracked {
       lockMs: 5_000,
       backoffMs: 100,
       backoffMaxMs: 500,
-      track: true,
-      direct: name === 'direct',
     }
-    const tracked = new Tracked(await connection.createQueue<number>(name, settings))
-    const events = await tracked.#queue.events({ signal: tracked.#following.signal })
-    tracked.#running.push(
-      ...[tracked.#play(), tracked.#follow(events)].map(one =>
-        one.catch(error => tracked.violations.push(`${error}`)),
+    const results = new Results(await connection.createQueue<number>('results', settings))
+    const events = await results.#queue.events({ signal: results.#following.signal })
+    results.#running.push(
+      ...[results.#play(), results.#follow(events)].map(one =>
+        one.catch(error => results.violations.push(`${error}`)),
       ),
     )
-    return tracked
+    return results
   }
 
   private constructor(queue: Queue<number>) {
@@ -81,7 +79,7 @@ export class Tracked {
     this.#isOver = true
     await this.#running[0]
     await until(
-      'the events of all tracked jobs',
+      'the events of all jobs with results',
       async () => this.figures.gaps > 0 || this.#told.size >= this.#results.size,
     )
     this.#following.abort()
