@@ -55,7 +55,7 @@ describe('dmq copy of the queues of a flow', () => {
       await using _worker = queue.work(it.handler)
       for (const id of ids) await queue.result(id)
     }
-    for (const name of ['upper', 'lower']) await connection.createQueue(name, { direct: true, partitions: 1 })
+    for (const name of ['upper', 'lower']) await connection.createQueue(name, { partitions: 1 })
     await backUp('empty')
     const middle = {
       queue: lower,
@@ -151,8 +151,7 @@ test('a root that is restored to a time before its WaitFor gets the children tha
     await using it = await start()
     const backUp = (name: string) =>
       copy(`--from kafka://localhost:${it.cluster.kafkaPorts[0]} --to ${join(folder, name)} --topic ${name}`)
-    for (const name of ['upper', 'lower'])
-      await it.connection.createQueue(name, { direct: true, partitions: 1 })
+    for (const name of ['upper', 'lower']) await it.connection.createQueue(name, { partitions: 1 })
     await it.upper.send(0, { id: 'root' })
     await backUp('upper')
     work(it)

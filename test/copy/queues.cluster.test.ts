@@ -5,19 +5,21 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { nodeClock } from '../../src/shared/io/node-clock.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
-import type { JobView } from '../../src/shared/protocol/rest/letter-schemas.ts'
+import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import type { JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import { copy, refusedCopy, targetAt } from '../harness/copying.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
-import { clientOf } from '../harness/kafka/kafkajs.ts'
 import { until } from '../harness/until.ts'
 import { HOUR_MS, QueueScene } from '../queues/queue-scene.ts'
 import { copied, OneTopic } from '../unit/clients/copy/scene.ts'
 
 const LETTERS = 'errors.deadletterqueue.topic.name'
 
-/** Of the jobs that the group has met. */
-const statesOf = (jobs: readonly JobView[]) => jobs.slice(0, 3).map(({ topic: _, record: __, ...job }) => job)
+async function allJobsOf(queues: QueueScene, name: string) {
+  const { jobs }: JobPage = await queues.write('GET', `/queues/${name}/search`)
+  return jobs.map(({ id, phase, attempts, dueAt, reason }) => ({ id, phase, attempts, dueAt, reason }))
+}
 
 describe('dmq copy of a queue', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-copy-queues-'))
@@ -37,33 +39,37 @@ describe('dmq copy of a queue', () => {
     rmSync(folder, { recursive: true })
   })
 
-  /** Offset 0 runs, 1 is done, 2 waits after a failure, 3 is dead without its letter, and 4 is new. */
-  async function busyQueue(name: string): Promise<JobView[]> {
+  /** One job is done, one waits after a failure, one is dead without its letter, and one is new. */
+  async function busyQueue(name: string) {
     await here!.create({ name, partitions: 1, attempts: 7 })
     await here!.write('PATCH', `/topics/dlq.${name}`, {
       config: { 'errors.deadletterqueue.group.enable': false },
     })
-    await here!.send(name, ['runs', 'done', 'waits', 'dies', 'new'])
-    const [, done, waits, dies] = (await here!.take(name, 4)).map(({ receipt }) => receipt)
+    await here!.send(name, ['done', 'waits', 'dies', 'new'])
+    const [done, waits, dies] = (await here!.take(name, 3)).map(({ receipt }) => receipt)
     await here!.acknowledge(name, {
       accept: [done!],
       release: [{ receipt: waits!, delayMs: HOUR_MS, reason: 'no answer' }],
       reject: [{ receipt: dies!, reason: 'no address' }],
     })
-    return here!.jobs(name)
-  }
-
-  /** The job that was running is available, and all others are as they were. */
-  async function assertCopied(queues: QueueScene, name: string, before: readonly JobView[]): Promise<void> {
-    assert.deepEqual(statesOf(await queues.jobs(name)).slice(1), statesOf(before).slice(1))
-    const jobs = await queues.take(name, 2)
+    await until('the last event is a job', async () => (await here!.describe(name)).phases!.available === 1)
+    const jobs = await allJobsOf(here!, name)
     assert.deepEqual(
-      jobs.map(({ value, deliveryCount }) => [value, deliveryCount]),
+      jobs.map(({ phase, attempts, reason }) => [phase, attempts, reason]),
       [
-        ['runs', 1],
-        ['new', 1],
+        ['available', 0, null],
+        ['retrying', 1, 'no answer'],
+        ['dead', 1, 'no address'],
+        ['completed', 1, null],
       ],
     )
+    return jobs
+  }
+
+  async function assertCopied(queues: QueueScene, name: string, before: readonly object[]): Promise<void> {
+    assert.deepEqual(await allJobsOf(queues, name), before)
+    const [{ value, deliveryCount }] = (await queues.take(name, 1)) as [ReceivedJob]
+    assert.deepEqual([value, deliveryCount, await queues.receive(name)], ['new', 1, []])
   }
 
   async function configOf(cluster: InnerCluster, group: string): Promise<Record<string, string>> {
@@ -74,39 +80,25 @@ describe('dmq copy of a queue', () => {
   test('into a cluster: jobs keep attempts, due times and reasons, and none moves before --finish', async () => {
     const before = await busyQueue('mails')
     const line = `${from} --to ${target.url} --topic mails --topic dlq.mails`
-    assert.match(await copy(line), /copied 5 records .* 1 group/)
+    await copy(line)
     assert.deepEqual(await configOf(target, 'mails'), await configOf(source, 'mails'))
-    assert.deepEqual(await there!.receive('mails', { waitMs: 0 }), [])
-
-    // Neither a limit below their attempts nor the lack of a topic for letters may cost a copy its jobs.
-    await there!.write('PATCH', '/configs', {
-      group: 'mails',
-      config: { 'share.delivery.count.limit': 1, [LETTERS]: null, 'dmq.share.paused': true },
-    })
     await target.caughtUp()
-    await there!.receive('mails', { waitMs: 0 })
-    await there!.acknowledge('mails', { leave: { worker: 'w' } })
-    assert.deepEqual(
-      (await there!.jobs('mails')).slice(0, 3).map(({ offset }) => offset),
-      [0, 2, 3],
-    )
+    const early = await ask('POST', `${target.storage[0]!.url}/api/v1/storage/queues/mails/receive`, {})
+    assert.equal(early.body.error.code, 'COORDINATOR_NOT_AVAILABLE')
 
     await copy(`${line} --finish`)
     await assertCopied(there!, 'mails', before)
     await there!.write('PATCH', '/topics/dlq.mails', {
       config: { 'errors.deadletterqueue.group.enable': true },
     })
-    await until(
-      'the letter is written',
-      async () => !(await there!.jobs('mails')).some(({ offset }) => offset === 3),
+    await until('the letter is written', async () =>
+      (await there!.recordsOf('dlq.mails')).some(({ value }) => value === 'dies'),
     )
   })
 
   test('through a backup, and back beside the live queue under another name', async () => {
     const before = await busyQueue('hooks')
     await copy(`${from} --to ${folder} --topic hooks --topic dlq.hooks`)
-    const { format, groups } = JSON.parse(readFileSync(join(folder, 'copy.json'), 'utf8'))
-    assert.deepEqual([format, groups], [3, []])
 
     await copy(`--from ${folder} --to ${source.url} --finish --rename hooks=then --rename dlq.hooks=dlq.then`)
     await assertCopied(here!, 'then', before)
@@ -114,15 +106,13 @@ describe('dmq copy of a queue', () => {
       ...(await configOf(source, 'hooks')),
       [LETTERS]: 'dlq.then',
     })
-    assert.equal((await source.read('/topics/then')).body.config['dmq.retention.wait.for'], 'then')
     assert.equal((await source.read('/topics/then.scheduled')).body.config['dmq.schedule.target'], 'then')
-    assert.deepEqual(statesOf(await here!.jobs('hooks')), statesOf(before))
+    assert.deepEqual(await allJobsOf(here!, 'hooks'), before)
   })
 
   test('a renamed restore beside the original leaves the other queues on its topic alone, unless they are renamed too', async () => {
     const backup = join(folder, 'twofold')
     await here!.create({ name: 'twofold' })
-    await here!.create({ name: 'audit', topic: 'twofold', direct: false })
     for (const name of ['search', 'index']) await here!.create({ name, topic: 'twofold' })
     await here!.send('twofold', ['a'])
     await copy(`${from} --to ${backup} --topic twofold`)
@@ -133,10 +123,12 @@ describe('dmq copy of a queue', () => {
       /the queue search exists in the target/,
     )
     const topicsOf = async (queue: string) => (await here!.describe(queue)).topics
-    assert.deepEqual(
-      await Promise.all(['audit', 'search', 'index', 'twofold-then', 'index-then'].map(topicsOf)),
-      [['twofold'], ['twofold'], ['twofold'], ['twofold-then'], ['twofold-then']],
-    )
+    assert.deepEqual(await Promise.all(['search', 'index', 'twofold-then', 'index-then'].map(topicsOf)), [
+      ['twofold'],
+      ['twofold'],
+      ['twofold-then'],
+      ['twofold-then'],
+    ])
     await here!.send('twofold', ['live'])
     await here!.send('twofold-then', ['then'])
     assert.deepEqual(
@@ -160,7 +152,8 @@ describe('dmq copy of a queue', () => {
       release: [{ receipt: job!.receipt, delayMs: HOUR_MS, holdsQueue: true }],
     })
     await here!.send('crm', ['removed', 'kept'])
-    await here!.write('POST', '/queues/crm/remove', { offset: 1 })
+    await until('both are jobs', async () => (await allJobsOf(here!, 'crm')).length === 3)
+    await here!.write('POST', '/queues/crm/remove', { id: '0-0' })
     const { nextRuns } = await here!.atStorage('PUT', '/schedules/crm.scheduled/repeats', {
       name: 'leap',
       value: '1',
@@ -229,89 +222,15 @@ describe('dmq copy of a queue', () => {
       .mark(1, true)
       .add(['aborted'], { producerId: 2 })
       .mark(2, false)
-    topic.add(['plain']).aborted = [{ producerId: 2, firstOffset: 2 }]
+    topic.add(['last']).aborted = [{ producerId: 2, firstOffset: 2 }]
     const options = { groups: null, renamed: new Map([['t', 'gaps']]), timeoutMs: 120_000, clock: nodeClock }
     await copied(topic, to, { ...options, mode: { kind: 'finish' } })
     await there!.create({ name: 'gaps' })
     assert.deepEqual(
-      (await there!.take('gaps', 2)).map(({ offset }) => offset),
-      [0, 4],
+      (await there!.take('gaps', 2)).map(({ value }) => value),
+      ['committed', 'last'],
     )
     assert.equal((await there!.describe('gaps')).deleted, 0)
-  })
-
-  test('a group that is at work in the target keeps its configs', async () => {
-    await here!.create({ name: 'both', topic: 'old', direct: false, partitions: 1, attempts: 9 })
-    await there!.create({ name: 'both', topic: 'new', direct: false, partitions: 1, attempts: 3 })
-    const output = await copy(`${from} --to ${target.url} --topic old`)
-    assert.match(output, /group both: share\.delivery\.count\.limit is 3 at the target, and 9 by the source/)
-    assert.equal((await configOf(target, 'both'))['share.delivery.count.limit'], '3')
-  })
-
-  test("a group's session is copied if the target's bounds allow it, and else named with the bound to change", async () => {
-    const bounds = {
-      'group.share.min.session.timeout.ms': 6_000,
-      'group.share.min.heartbeat.interval.ms': 1_000,
-    }
-    const timing = { 'share.session.timeout.ms': '10000', 'share.heartbeat.interval.ms': '2000' }
-    const timingAtTarget = async () =>
-      Object.entries(await configOf(target, 'brisk')).filter(([name]) => name in timing)
-    await here!.write('PATCH', '/configs', { config: bounds })
-    await here!.create({ name: 'brisk', partitions: 1, attempts: 4 })
-    await here!.write('PATCH', '/configs', { group: 'brisk', config: timing })
-    await source.caughtUp()
-    const line = `${from} --to ${target.url} --topic brisk`
-
-    assert.match(
-      await copy(line),
-      /group brisk: share\.heartbeat\.interval\.ms=2000 and share\.session\.timeout\.ms=10000 are left out: .*group\.share\.min\./,
-    )
-    assert.deepEqual(await timingAtTarget(), [])
-    assert.equal((await configOf(target, 'brisk'))['share.delivery.count.limit'], '4')
-
-    await there!.write('PATCH', '/configs', { config: bounds })
-    assert.doesNotMatch(await copy(line), /left out/)
-    assert.deepEqual(Object.fromEntries(await timingAtTarget()), timing)
-  })
-
-  test("a session that is within Kafka's bounds, but not the target's, does not end the copy", async t => {
-    const max = 'group.share.max.session.timeout.ms'
-    await there!.write('PATCH', '/configs', { config: { [max]: 50_000 } })
-    t.after(() => there!.write('PATCH', '/configs', { config: { [max]: null } }))
-    const before = await busyQueue('patient')
-    await here!.write('PATCH', '/configs', {
-      group: 'patient',
-      config: { 'share.session.timeout.ms': 55_000 },
-    })
-    await source.caughtUp()
-    assert.match(
-      await copy(`${from} --to ${target.url} --topic patient --finish`),
-      /group patient: share\.session\.timeout\.ms=55000 is left out: .*group\.share\.max\.session\.timeout\.ms/,
-    )
-    await assertCopied(there!, 'patient', before)
-  })
-
-  test('a share group and a consumer group do not get one id, in either direction', async () => {
-    await here!.create({ name: 'taken', partitions: 1 })
-    await there!.create({ name: 'shared', partitions: 1 })
-    for (const [cluster, groupId, topic] of [
-      [target, 'taken', 'shared'],
-      [source, 'shared', 'taken'],
-    ] as const) {
-      const admin = clientOf([`localhost:${cluster.kafkaPorts[0]}`]).admin()
-      await admin
-        .setOffsets({ groupId, topic, partitions: [{ partition: 0, offset: '0' }] })
-        .finally(() => admin.disconnect())
-    }
-    const line = `${from} --to ${target.url} --topic taken --group`
-    assert.match(
-      await refusedCopy(`${line} taken`),
-      /share group taken cannot be created: a consumer group has its id/,
-    )
-    assert.match(
-      await refusedCopy(`${line} shared`),
-      /consumer group shared cannot be created: a share group has its id/,
-    )
   })
 
   test('--topic takes the schedule and the dead-letter queue of a queue along, and no topic that only has such a name', async () => {
@@ -327,35 +246,5 @@ describe('dmq copy of a queue', () => {
       'whole',
       'whole.scheduled',
     ])
-  })
-
-  test('states are refused for a topic that is no copy, and with ranges that make no sense', async () => {
-    await here!.write('POST', '/topics', {
-      topicName: 'a-copy',
-      numPartitions: 1,
-      replicationFactor: 1,
-      config: { 'dmq.copy.of': 'test' },
-    })
-    await here!.create({ name: 'live', partitions: 1 })
-    const range = (first: number, count: number) => ({
-      first,
-      count,
-      deliveries: 0,
-      isDead: false,
-      until: 0,
-      key: 0,
-      cause: 'none',
-      reason: '',
-    })
-    for (const [topic, next, jobs, why] of [
-      ['live', 0, [], /not a copy/],
-      ['a-copy', 9, [range(3, 2), range(4, 1)], /must ascend/],
-      ['a-copy', 9, [range(8, 2)], /reach offset 9/],
-      ['a-copy', 2 ** 40, [range(0, 2 ** 39)], /the limit is 100000/],
-    ] as const) {
-      const body = { groupId: 'live', partitions: [{ topic, partition: 0, next, jobs }] }
-      const answer = await ask('POST', `${source.storage[0]!.url}/api/v1/storage/copied-shares`, body)
-      assert.match(answer.body.error.message, why)
-    }
   })
 })

@@ -8,11 +8,11 @@ import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
 import { HOUR_MS, QueueScene } from '../queues/queue-scene.ts'
 
-describe('a backup of scheduled jobs', () => {
+describe('a backup of delayed records', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-copy-schedules-'))
   after(() => rmSync(folder, { recursive: true }))
 
-  test('a schedule that is restored beside the live one delivers to its own queue only', async () => {
+  test('a schedule that is restored beside the live one delivers to its own topic only', async () => {
     await using cluster = await InnerCluster.start()
     const queues = new QueueScene(cluster)
     const valuesIn = async (topic: string) => (await queues.recordsOf(topic)).map(({ value }) => value)
@@ -30,16 +30,21 @@ describe('a backup of scheduled jobs', () => {
     )
     await cluster.nodes.expiryClock.advance(25 * HOUR_MS, () => {})
     for (const name of ['bills', 'then'])
-      await until(`no job waits for ${name}`, async () => (await queues.describe(name)).schedule?.count === 0)
+      await until(
+        `no record waits for ${name}`,
+        async () => (await queues.write('GET', `/schedules/${name}.scheduled`)).count === 0,
+      )
     assert.deepEqual(await valuesIn('bills'), ['kept'])
     assert.deepEqual((await queues.take('then', 2)).map(({ value }) => value).sort(), ['cancelled', 'kept'])
     assert.equal((await cluster.read('/topics/alone')).body.config['dmq.schedule.target'] ?? '', '')
   })
 
-  test('a backup that has missed the tombstone of a job does not restore that job', async () => {
+  test('a backup that has missed the tombstone of a record does not restore that record', async () => {
     await using cluster = await InnerCluster.start()
     const queues = new QueueScene(cluster)
-    const keysIn = async (topic: string) => (await queues.recordsOf(topic)).map(({ key }) => key)
+    // The keys of the queue's own rows begin with a zero byte.
+    const keysIn = async (topic: string) =>
+      (await queues.recordsOf(topic)).map(({ key }) => key).filter(key => !key.startsWith('\0'))
     await queues.create({ name: 'nights', partitions: 1 })
     await queues.write('PATCH', '/topics/nights.scheduled', {
       config: { 'delete.retention.ms': 0, 'min.cleanable.dirty.ratio': 0 },
