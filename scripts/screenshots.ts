@@ -86,7 +86,6 @@ const consumers = await Promise.all(
 
 await using dmq = connect({ urls: cluster.storage.map(({ url }) => url) })
 const webhooks = await dmq.createQueue<{ order: string }>('webhooks', {
-  direct: true,
   fair: true,
   attempts: 2,
 })

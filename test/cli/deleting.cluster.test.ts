@@ -40,7 +40,7 @@ const topics = async (part: string) =>
   (await admin.listTopics()).filter((name: string) => name.includes(part)).sort()
 
 test('the log of a queue outlives topic delete, a change of its target, and the same over the protocol of Kafka', async () => {
-  const mails = await dmq.createQueue('mails', { direct: true })
+  const mails = await dmq.createQueue('mails')
   await mails.send('a mail')
   await refused(/stores the jobs, results .* in \d+ records?\..*--yes/, 'topic', 'delete', 'mails.scheduled')
   await refused(/stores the dead letters of a queue/, 'topic', 'delete', 'dlq.mails')
@@ -112,7 +112,7 @@ test('a shorter retention names the records that it takes, and needs --yes if th
 
 test('queue delete leaves a topic that was there before the queue, or that a group reads', async () => {
   await must('topic', 'create', 'older')
-  for (const name of ['older', 'shared', 'own']) await dmq.createQueue(name, { direct: true })
+  for (const name of ['older', 'shared', 'own']) await dmq.createQueue(name)
   await cluster.caughtUp()
   await must('group', 'reset-offsets', 'billing', '--to', 'earliest', '--topic', 'shared', '--yes')
 
@@ -126,7 +126,7 @@ test('queue delete leaves a topic that was there before the queue, or that a gro
 })
 
 test('a retry by a filter leaves a scheduled job alone, unless its state is named', async () => {
-  const accounts = await dmq.createQueue('accounts', { direct: true })
+  const accounts = await dmq.createQueue('accounts')
   await accounts.send('close', { key: 'acme', delay: '30d' })
   for (const state of [[], ['--state', 'all'], ['--state', 'unfinished']])
     assert.match(await must('job', 'retry', 'accounts', '--key', 'acme', ...state), /^0 jobs/)
@@ -136,7 +136,7 @@ test('a retry by a filter leaves a scheduled job alone, unless its state is name
 })
 
 test('a selector that is undefined is refused in every call', async () => {
-  const exports = await dmq.createQueue('exports', { direct: true })
+  const exports = await dmq.createQueue('exports')
   await exports.send(1, { key: 'acme' })
   const calls = {
     jobs: ['state', 'key', 'name', 'search', 'reason', 'where'],
@@ -153,7 +153,7 @@ test('a selector that is undefined is refused in every call', async () => {
 })
 
 test('cron set keeps what it is not given, and a limit of an operator outlasts the start of an application', async () => {
-  await dmq.createQueue('reports', { direct: true })
+  await dmq.createQueue('reports')
   await must(
     'cron',
     'set',

@@ -1,4 +1,4 @@
-// `test/queue-client/one-view-changes.cluster.test.ts` runs the commands on jobs of each kind in each state.
+// `test/queue-client/one-view-changes.cluster.test.ts` runs the commands on jobs of each library in each state.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -9,6 +9,7 @@ import { createProgram } from '../../src/program.ts'
 import { Application } from '../bullmq/application.ts'
 import { runDmq } from '../harness/cli.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
+import { until } from '../harness/until.ts'
 
 let cluster: InnerCluster
 before(async () => {
@@ -49,12 +50,12 @@ test('help: dmq queue lists only what concerns a queue, and the connection comes
 })
 
 test('a queue of BullMQ is found by its own name, unless a queue has that name', async () => {
-  await dmq('queue create mails_x2escheduled --track --attempts 100')
+  await dmq('queue create mails_x2escheduled --attempts 100')
   await dmq('job send mails.scheduled --value 1 --name welcome')
   assert.match(await dmq('job list mails.scheduled'), / welcome +available /)
   await dmq('explain queue mails.scheduled')
 
-  await dmq('queue create a-_x2db --track --attempts 100')
+  await dmq('queue create a-_x2db --attempts 100')
   assert.match(await dmq('queue describe a--b'), /^queue +a--b\nkind +BullMQ/)
   await cluster.write('POST', '/queues', { name: 'a--b' })
   assert.match(await dmq('queue describe a--b'), /^queue +a--b\nstate /)
@@ -84,21 +85,20 @@ test('job remove changes many jobs only with --yes, and takes either a job or a 
   assert.equal(await dmq('job list many'), 'none\n')
 })
 
-test('job wait ends with its job, whether that is tracked or not', async () => {
-  await dmq('queue create waits --no-direct')
-  await dmq('job send waits --value 1')
-  await dmq('job send waits --value 2 --id report --track')
-  const waits = [run('job wait waits 0:0'), run('job wait waits report')]
+test('job wait ends with its job, whether that completes or fails', async () => {
+  await dmq('queue create waits')
+  for (const id of ['mail', 'report']) await dmq(`job send waits --value 1 --id ${id}`)
+  const waits = [run('job wait waits mail'), run('job wait waits report')]
   await dmq('queue receive waits --wait 60s --accept')
   await dmq('queue receive waits --wait 60s --reject late')
-  const [plain, tracked] = await Promise.all(waits)
-  assert.match(plain!.out, /^the job is done/)
-  assert.deepEqual([tracked!.code, tracked!.err], [1, 'dmq: JOB_FAILED: the job has failed: late\n'])
+  const [completed, failed] = await Promise.all(waits)
+  assert.deepEqual([completed!.code, completed!.out], [0, 'the job has completed without a result\n'])
+  assert.deepEqual([failed!.code, failed!.err], [1, 'dmq: JOB_FAILED: the job has failed: late\n'])
 })
 
 test('job wait goes on at another storage node when its own stops', async t => {
   await using own = await InnerCluster.start(3)
-  await own.dmq('queue', 'create', 'waits', '--direct')
+  await own.dmq('queue', 'create', 'waits')
   await own.dmq('job', 'send', 'waits', '--value', '1', '--id', 'report')
   const isWaiting = Promise.withResolvers<number>()
   for (const [i, { jobs }] of own.nodes.running.entries()) {
@@ -125,8 +125,8 @@ test('dmq cron lists and deletes a job scheduler of BullMQ, by the name of its q
   assert.deepEqual(await queue.getJobSchedulers(), [])
 })
 
-test('dmq queue receive names a job of a direct queue by its id', async () => {
-  await dmq('queue create invoices --direct')
+test('dmq queue receive names a job by its id', async () => {
+  await dmq('queue create invoices')
   await dmq('job send invoices --id invoice-7 --value 7')
   assert.match(
     await dmq('queue receive invoices --wait 60s'),
@@ -151,14 +151,20 @@ test('dmq cron sets, lists, runs, pauses, resumes and deletes a repeating job', 
   assert.equal(await dmq('cron list reports'), 'there are no repeating jobs\n')
 })
 
-test('a change of many jobs at a second queue leaves the schedule, which is for all readers of the topic', async () => {
-  await dmq('queue create first --no-direct')
-  await dmq('queue create second --topic first --no-direct')
+test('a change of many jobs at a second queue leaves the first queue and the delayed records of their topic', async () => {
+  await dmq('queue create first')
+  await dmq('queue create second --topic first')
   await dmq('job send first --value 1 --id later --delay 1h')
-  await dmq('job send first --value 2')
+  await dmq('produce first --value 2 --delay 1h')
+  await dmq('produce first --value 3')
+  for (const name of ['first', 'second'])
+    await until(`${name} has the event`, async () => / available /.test(await dmq(`job list ${name}`)))
+  const countDelayed = async () => (await cluster.read('/schedules/first.scheduled')).body.count
+  const delayed = await countDelayed()
   assert.match(await dmq('job retry second --state scheduled'), /^0 jobs retried/)
   assert.match(await dmq('job remove second --search later'), /^0 jobs would be removed/)
   assert.match(await dmq('job remove second --state all'), /^1 job would be removed/)
   assert.match(await dmq('job remove second --state all --yes'), /^1 job removed/)
-  assert.match(await dmq('job list first'), / available .*\nlater +scheduled /)
+  assert.match(await dmq('job list first'), / available .*\nlater +scheduled /s)
+  assert.deepEqual([delayed > 0, await countDelayed()], [true, delayed])
 })

@@ -35,17 +35,23 @@ test('a pipe gets the bytes of a value, and an empty line for none', async () =>
 })
 
 test('job send: --json changes only the output, and a JSON array is not taken for one job', async () => {
-  await cluster.dmq('queue', 'create', 'mails', '--no-direct')
+  await cluster.dmq('queue', 'create', 'mails')
   assert.equal(JSON.parse(await piped('{"value":1}', 'job', 'send', 'mails', '--json')).written, 1)
   await piped('{"value":"2"}', 'job', 'send', 'mails', '--records')
   const { code, err } = await runDmq(cluster.url, '[3,4]', ['job', 'send', 'mails'])
   assert.deepEqual([code, /it is a JSON array\. jq -c/.test(err)], [1, true])
   await piped('[5,6]', 'job', 'send', 'mails', '--text')
-  assert.equal(`${await valuesOf('mails')}`, '{"value":1}\n2\n[5,6]\n')
+  const jobs = JSON.parse(
+    await piped('', 'queue', 'receive', 'mails', '--max', '5', '--wait', '60s', '--json'),
+  )
+  assert.deepEqual(
+    jobs.map(({ value }: { value: string }) => value),
+    ['{"value":1}', '2', '[5,6]'],
+  )
 })
 
 test('job wait finds a job whose id has a tab', async () => {
-  await cluster.dmq('queue', 'create', 'tabs', '--direct')
+  await cluster.dmq('queue', 'create', 'tabs')
   await piped('', 'job', 'send', 'tabs', '--value', '1', '--id', 'a\tb')
   await piped('', 'queue', 'receive', 'tabs', '--wait', '60s', '--accept')
   assert.match(await piped('', 'job', 'wait', 'tabs', 'a\tb'), /has completed/)

@@ -29,12 +29,6 @@ describe('dmq queue', () => {
     assert.match(err, expected)
   }
 
-  test("create: says of a queue that tracks its jobs that its attempts are not those of BullMQ's jobs", async () => {
-    for (const flag of ['track', 'direct'])
-      assert.match(await queue('create', `own-${flag}`, `--${flag}`), /a job of BullMQ always has its own\n$/)
-    for (const flag of ['track', 'direct']) await queue('delete', `own-${flag}`, '--yes')
-  })
-
   test('a job is sent, looked at, rejected, redriven and accepted; its text stays text', async () => {
     assert.equal(
       await queue('create', 'mails', '--attempts', '3', '--lock', '1h', '--backoff-max', '10m'),
@@ -70,8 +64,8 @@ describe('dmq queue', () => {
       '1 job scheduled for later, with the id remind\n',
     )
     assert.equal(
-      (await run('a\nb\n', 'produce', 'later', '--delay', '1w')).out,
-      '2 records scheduled for later\n',
+      (await run('2\n3\n', 'job', 'send', 'later', '--delay', '1w')).out,
+      '2 jobs scheduled for later\n',
     )
     assert.match(
       await job('list', 'later', '--state', 'scheduled'),
@@ -84,6 +78,13 @@ describe('dmq queue', () => {
     await job('remove', 'later', (await listed('later', '--state', 'scheduled'))[0].id)
     assert.equal((await listed('later', '--state', 'scheduled')).length, 1)
     await refused(/has no job with the id "remnid"/, 'job', 'remove', 'later', 'remnid')
+  })
+
+  test('dmq produce --delay writes delayed records to the schedule of the topic', async () => {
+    await queue('create', 'weekly')
+    const { out } = await run('a\nb\n', 'produce', 'weekly', '--delay', '1w')
+    assert.equal(out, '2 records scheduled for weekly\n')
+    assert.equal((await cluster.read('/schedules/weekly.scheduled')).body.count, 2)
   })
 
   test('purge and delete change nothing without --yes', async () => {

@@ -18,6 +18,14 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
   let cluster: InnerCluster
   let scene: QueueScene
 
+  /** Each job has its id for a value. */
+  async function add(queue: string, ids: readonly string[], options = {}): Promise<void> {
+    for (let from = 0; from < ids.length; from += 1_000)
+      await scene.atStorage('POST', `/queues/${queue}/tracked/change`, {
+        changes: ids.slice(from, from + 1_000).map(id => ({ add: { id, value: id, ...options } })),
+      })
+  }
+
   before(async () => {
     ;[browser, cluster] = await Promise.all([launch(), InnerCluster.start()])
     scene = new QueueScene(cluster)
@@ -28,7 +36,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await scene.acknowledge('mails', {
       release: [{ receipt: job!.receipt, delayMs: HOUR_MS, reason: 'busy' }],
     })
-    for (const id of ['remind-ada', 'remind-bob']) await scene.schedule('mails', id, HOUR_MS)
+    await add('mails', ['remind-ada', 'remind-bob'], { delayMs: HOUR_MS })
   })
   after(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]))
 
@@ -40,7 +48,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.isAccessible()
 
     await visit.go('queues/mails')
-    await visit.sees(/^Jobs\s+Repeating\s+Workers\s+Partitions$/, 'main .tabs')
+    await visit.sees(/^Jobs\s+Keys\s+Repeating\s+Workers\s+Partitions$/, 'main .tabs')
     await visit.sees(
       /^all 6\s+scheduled 2\s+available 1\s+running 1\s+retrying 1\s+blocked 0\s+completed 0\s+dead 1$/,
       '.states',
@@ -88,15 +96,15 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.isAccessible()
     await visit.press('Remove')
     await visit.sees(/1 job removed.*No job matches/s)
-    assert.equal((await scene.describe('mails')).schedule!.count, 1)
+    assert.equal((await scene.describe('mails')).phases!.scheduled, 1)
 
     await visit.go('groups/mails')
-    await visit.sees(/This is a share group/)
+    await visit.sees(/This is a queue/)
   })
 
-  test('a tracked job is followed from its progress to its result, and all that it tells stays text', async () => {
+  test('a job is followed from its progress to its result, and all that it tells stays text', async () => {
     await using connection = connect({ urls: cluster.storage[0]!.url })
-    const queue = await connection.createQueue('reports', { backoff: 'off', direct: false, track: true })
+    const queue = await connection.createQueue('reports', { backoff: 'off' })
     await queue.send(MARKUP, { id: '0:7', name: MARKUP })
     const [half, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     queue.work(
@@ -116,7 +124,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     half.resolve()
     await visit.sees(/60 %/, '.job')
     done.resolve()
-    await visit.sees(/completed.*Result.*"html": "<img src=x.*dmq job show reports 0:7 --id/s, '.job')
+    await visit.sees(/completed.*Result.*"html": "<img src=x.*dmq job show reports --run 0:7@/s, '.job')
     await visit.isAccessible()
     await visit.go('queues/reports?state=completed')
     await visit.records('Jobs', ([job]) => job!.Latest === JSON.stringify({ html: MARKUP }))
@@ -125,8 +133,8 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
 
   test('the page of a parent draws its flow, retries what has failed in it, and cancels the rest', async () => {
     await using connection = connect({ urls: cluster.storage[0]!.url })
-    const books = await connection.createQueue('books', { direct: true })
-    const pages = await connection.createQueue('pages', { direct: true, attempts: 1 })
+    const books = await connection.createQueue('books')
+    const pages = await connection.createQueue('pages', { attempts: 1 })
     const torn = { queue: pages, id: 'torn', name: MARKUP, value: 1, ifFailed: 'wait' } as const
     const children = [
       { id: 'chapter', value: 0, children: [torn, { queue: pages, id: 'fine', value: 2 }] },
@@ -155,9 +163,9 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     for (const name of ['books', 'pages']) await scene.write('DELETE', `/queues/${name}`)
   })
 
-  test('the keys of a direct queue are listed by their backlogs; one is paused and limited, and leads to its jobs', async () => {
+  test('the keys of a queue are listed by their backlogs; one is paused and limited, and leads to its jobs', async () => {
     await using connection = connect({ urls: cluster.storage[0]!.url })
-    const queue = await connection.createQueue('tenants', { direct: true, fair: true })
+    const queue = await connection.createQueue('tenants', { fair: true })
     await queue.sendMany([MARKUP, MARKUP, MARKUP, 'bakery', 'bakery'].map((key, value) => ({ key, value })))
     await queue.send(5)
     await using visit = await Visit.open(browser, cluster.url, 'queues/tenants')
@@ -191,7 +199,6 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
   test('among 10,000 keys the failing one is found with its reason, paused and purged, while a worker runs', async () => {
     await using connection = connect({ urls: cluster.storage[0]!.url })
     const queue = await connection.createQueue('webhooks', {
-      direct: true,
       fair: true,
       backoff: 'fixed',
       backoffMs: HOUR_MS,
@@ -282,17 +289,17 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.records('Jobs', jobs => jobs.length === 1)
     await visit.page.getByRole('link', { name: 'hook-1234' }).click()
     await visit.sees(/timed out.*o-1234/s, '.job')
-    assert.match(await visit.copied('Copy link'), /#\/queues\/hooks\?job=0:1234&letter=0:1235$/)
+    assert.match(await visit.copied('Copy link'), /#\/queues\/hooks\?job=0-1234&by=run$/)
     await visit.isAccessible()
     await visit.press('Retry')
-    await visit.sees(/dmq job retry hooks 0:1234/)
+    await visit.sees(/dmq job retry hooks --run 0-1234/)
     await visit.press('Retry')
     await visit.sees(/State\s+available/, '.job')
     await visit.page.goBack()
     await visit.sees(/No job matches/)
     assert.deepEqual(
-      (await scene.take('hooks', 1)).map(({ offset }) => offset),
-      [1_234],
+      (await scene.take('hooks', 1)).map(({ value }) => value),
+      ['{"order":"o-1234"}'],
     )
     const { available, dead } = await scene.describe('hooks')
     assert.deepEqual([available, dead], [0, 4_999])
@@ -300,42 +307,20 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     assert.deepEqual([lag.length > 0, failedRate.length], [true, lag.length])
   })
 
-  test('the record of a dead letter offers a retry, and dead jobs are removed by their reason', async () => {
-    await using visit = await Visit.open(browser, cluster.url, 'topics/dlq.hooks?record=0:7')
-    await visit.press('Retry')
-    await visit.sees(/dmq job retry hooks 0:7/)
-    await visit.press('Retry')
-    await visit.sees(/The job is available again/)
-
-    await visit.go('queues/hooks/jobs?state=dead&reason=refused')
+  test('dead jobs are removed by their reason', async () => {
+    await using visit = await Visit.open(browser, cluster.url, 'queues/hooks/jobs?state=dead&reason=refused')
     await visit.press('Remove all matches')
     await visit.sees(/This takes 1,000 dead jobs, all that match/)
     await visit.fill({ 'Type hooks to confirm': 'hooks' })
     await visit.press('Remove')
     await visit.sees(/1,000 jobs removed.*No job matches/s)
-    assert.equal((await scene.describe('hooks')).dead, 3_998)
-  })
-
-  test('a change of all jobs counts none in the schedule of a topic that other queues read too', async () => {
-    await scene.create({ name: 'orders' })
-    await scene.create({ name: 'billing', topic: 'orders', direct: false })
-    await scene.schedule('orders', 'later', HOUR_MS)
-    await scene.send('orders', ['fails'])
-    const [job] = await scene.take('billing', 1, { topic: 'orders' })
-    await scene.acknowledge('billing', { release: [{ receipt: job!.receipt, delayMs: HOUR_MS }] })
-    await using visit = await Visit.open(browser, cluster.url, 'queues/billing?state=delayed')
-    await visit.rows('Jobs', rows => rows.length === 2)
-    await visit.press('Run all now')
-    await visit.sees(/This takes 1 scheduled or retrying job\./)
-    await visit.press('Run now')
-    await visit.sees(/1 job made due/)
+    assert.equal((await scene.describe('hooks')).dead, 3_999)
   })
 
   test('a selection, all matches and a whole state are changed, and no other job', async () => {
     await scene.create({ name: 'sms' })
-    for (const id of ['de-1', 'de-2', 'de-3', 'fr-1', 'fr-2', 'it-1'])
-      await scene.schedule('sms', id, HOUR_MS)
-    await scene.send('sms', [...Array.from({ length: 1_100 }, (_, n) => `spam ${n}`), 'de-4'])
+    await add('sms', ['de-1', 'de-2', 'de-3', 'fr-1', 'fr-2', 'it-1'], { delayMs: HOUR_MS })
+    await add('sms', [...Array.from({ length: 1_100 }, (_, n) => `spam ${n}`), 'de-4'])
     await using visit = await Visit.open(browser, cluster.url, 'queues/sms?state=scheduled')
     const hasCounts = (scheduled: string, available: string) =>
       visit.sees(new RegExp(`scheduled ${scheduled}\\s+available ${available}\\s`), '.states')

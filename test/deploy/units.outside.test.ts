@@ -97,7 +97,6 @@ for (const file of ['compose.yml', 'compose-three.yml'])
     for (const queueName of ['a', 'b', 'c']) {
       const queue = await dmq.createQueue<number>(queueName, { partitions: 1 })
       queue.work(({ value }) => value * 2)
-      for (const value of [1, 2])
-        assert.equal(await queue.result(await queue.send(value, { track: true })), value * 2)
+      for (const value of [1, 2]) assert.equal(await queue.result(await queue.send(value)), value * 2)
     }
   })

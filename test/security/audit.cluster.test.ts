@@ -155,10 +155,10 @@ describe('the audit log', () => {
     return out.split('\n').flatMap(line => line.split('  change ')[1] ?? [])
   }
 
-  test('the log tells who has added, read and removed tracked jobs', async () => {
+  test('the log tells who has added, read and removed jobs', async () => {
     for (const words of [
       'queue create bills',
-      'job send bills --value 1 --id bill-7 --track',
+      'job send bills --value 1 --id bill-7',
       'job log bills bill-7',
     ])
       assert.equal((await cluster.dmq(words.split(' '), cluster.admin)).code, 0, words)

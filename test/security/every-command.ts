@@ -55,7 +55,7 @@ export const STEPS: readonly Step[] = [
   'job events mail --after 0 --no-follow',
   'job retry mail --state scheduled',
   'job remove mail --name report --yes',
-  'queue create hooks --direct --fair',
+  'queue create hooks --fair',
   'job send hooks --value 1 --key acme --id hook',
   'queue set-key hooks --key acme --pause',
   'queue keys hooks',

@@ -31,7 +31,7 @@ describe('rights on flows', () => {
   let scene: Scene
   before(async () => {
     scene = await Scene.start({ security: { users } })
-    for (const name of ['upper', 'lower', 'hidden']) await scene.cluster.createQueue(name, { direct: true })
+    for (const name of ['upper', 'lower', 'hidden']) await scene.cluster.createQueue(name)
   })
   afterEach(() => scene.clear())
   after(() => scene?.[Symbol.asyncDispose]())
@@ -122,7 +122,7 @@ describe('rights on flows', () => {
     await ask(user, 'PATCH', `metadata/topics/${topicName}`, {
       config: { 'dmq.copy.of': null },
     })
-    await scene.connect({ user, password }).createQueue(queue, { direct: true })
+    await scene.connect({ user, password }).createQueue(queue)
     return error
   }
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import type { FoundJob } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import { allowing, applicationAcls } from '../../src/shared/security/application-acls.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
@@ -67,7 +66,7 @@ describe('rights on the list of all jobs, and on changes of many', () => {
       allowing('User:stranger', 'ALL', 'GROUP', 'mails'),
     ]
     await done('admin', '/security/acls', { acls })
-    await done('admin', '/queues', { name: 'mails', direct: false, partitions: 1, lockMs: 3_600_000 })
+    await done('admin', '/queues', { name: 'mails', partitions: 1, lockMs: 3_600_000 })
     await cluster.caughtUp()
 
     await change(add('completed'))
@@ -81,17 +80,7 @@ describe('rights on the list of all jobs, and on changes of many', () => {
     // As a worker of BullMQ ends a job.
     await change({ end: { id: 'status/id', outcome: 'failed', reason: 'status/reason', hasNoLetter: true } })
     await change(add('later', { delayMs: 86_400_000 }), add('next'))
-    const delayed = {
-      key: 'plain/id',
-      value: 'plain/value',
-      headers: [{ name: 'dmq-delay-ms', value: '1d' }],
-    }
-    await done('sender', '/storage/records/mails.scheduled', JSON.stringify(delayed))
-    await until('all jobs are at rest', async () => {
-      const { jobs }: { jobs: FoundJob[] } = await done('admin', `${QUEUE}/search`)
-      const states = jobs.map(({ state, status }) => `${state}${status?.position ? ' sent' : ''}`)
-      return states.join() === 'available sent,scheduled,scheduled,dead sent,dead sent,done sent'
-    })
+    await until('its dead letter', async () => (await done('admin', '/queues/mails')).dying === 0)
   })
   after(() => cluster?.[Symbol.asyncDispose]())
 
@@ -100,21 +89,18 @@ describe('rights on the list of all jobs, and on changes of many', () => {
 
   test('a list shows of each job only what its user may read', async () => {
     const reasons = ['letter/reason', 'status/reason']
-    const tracked = ['completed', 'later', 'letter', 'next', 'status']
-    assert.deepEqual(
-      await shown('manager'),
-      [...partsOf(...tracked), ...reasons, 'plain/id', 'plain/value'].sort(),
-    )
-    assert.deepEqual(await shown('worker'), partsOf('next'))
-    assert.deepEqual(await shown('both'), partsOf('next'))
-    assert.deepEqual(await shown('reader'), [...partsOf('letter'), 'letter/reason'].sort())
-    // An operator can list the statuses, and names tracked jobs by their ids.
+    const kinds = ['completed', 'later', 'letter', 'next', 'status']
+    assert.deepEqual(await shown('manager'), [...partsOf(...kinds), ...reasons].sort())
+    // Jobs are stored in the schedule, which neither may read.
+    assert.deepEqual([await shown('worker'), await shown('both')], [[], []])
+    assert.deepEqual(await shown('reader'), [...partsOf('letter', 'status'), ...reasons].sort())
+    // An operator can list the statuses, and names jobs by their ids.
     assert.deepEqual(
       await shown('operator'),
-      tracked.map(kind => `${kind}/id`),
+      kinds.map(kind => `${kind}/id`),
     )
     assert.deepEqual(await shown('viewer'), [])
-    assert.equal((await done('viewer', '/queues/mails/search')).jobs.length, 6)
+    assert.equal((await done('viewer', '/queues/mails/search')).jobs.length, 5)
     assert.deepEqual((await done('stranger', '/queues/mails/search')).jobs, [])
     await lacks(/DESCRIBE.*mails/, 'sender', '/queues/mails/search')
   })
@@ -132,17 +118,17 @@ describe('rights on the list of all jobs, and on changes of many', () => {
         await lacks(/READ.*dlq.mails/, user, `${QUEUE}/search?state=dead&${filter}`)
       await lacks(/READ.*mails.scheduled/, 'both', `${QUEUE}/search?state=scheduled&${filter}`)
     }
-    assert.deepEqual(await shown('worker', 'search=value'), partsOf('next'))
-    assert.deepEqual(await shown('manager', 'search=plain'), ['plain/id', 'plain/value'])
+    assert.deepEqual((await done('worker', `${QUEUE}/search?search=value`)).jobs, [])
+    assert.deepEqual(await shown('manager', 'search=later'), partsOf('later'))
   })
 
-  test('the keys of a direct queue are shown only to a user who may read its schedule', async () => {
+  test('the keys of a queue are shown only to a user who may read its schedule', async () => {
     const acls = [
       ...applicationAcls('User:both', { send: ['hooks'], work: ['hooks'] }),
       ...applicationAcls('User:manager', { manage: ['hooks'] }),
     ]
     await done('admin', '/security/acls', { acls })
-    await done('admin', '/queues', { name: 'hooks', partitions: 1, direct: true })
+    await done('admin', '/queues', { name: 'hooks', partitions: 1 })
     await cluster.caughtUp()
     const path = '/queues/hooks/keys'
     await done('operator', path, { key: 'acme', isPaused: true })
@@ -155,7 +141,7 @@ describe('rights on the list of all jobs, and on changes of many', () => {
 
   test('an operator reads no reason of a key or of a postponed attempt, and searches neither', async () => {
     const queue = '/storage/queues/calls'
-    await done('admin', '/queues', { name: 'calls', partitions: 1, direct: true, lockMs: 3_600_000 })
+    await done('admin', '/queues', { name: 'calls', partitions: 1, lockMs: 3_600_000 })
     await cluster.caughtUp()
     await done('admin', `${queue}/tracked/change`, {
       changes: [{ add: { id: 'a', key: 'acme', value: '1' } }],
@@ -192,7 +178,7 @@ describe('rights on the list of all jobs, and on changes of many', () => {
       }
     const remove = async (user: string, more: object): Promise<number> =>
       (await done(user, '/queues/mails/change-jobs', { action: 'remove', ...more })).changed
-    assert.equal(await remove('manager', { state: 'unfinished', filter: { search: 'plain' } }), 1)
-    assert.equal(await remove('operator', { state: 'unfinished' }), 2)
+    assert.equal(await remove('manager', { state: 'unfinished', filter: { search: 'later' } }), 1)
+    assert.equal(await remove('operator', { state: 'unfinished' }), 1)
   })
 })

@@ -15,9 +15,7 @@ before(async () => {
     office: { manage: ['orders', 'rows'] },
     relay: { produce: ['events'], work: ['events'] },
   }
-  const queues = Object.fromEntries(
-    ['orders', 'steps', 'rows', 'events', 'mails'].map(name => [name, { direct: true }]),
-  )
+  const queues = Object.fromEntries(['orders', 'steps', 'rows', 'events', 'mails'].map(name => [name, {}]))
   scene = await Scene.start({ queues, security: { users } })
 })
 afterEach(() => scene.clear())
@@ -42,14 +40,6 @@ test('a removal that is refused for the children of a dead flow leaves it in the
   assert.equal((await orders.counts()).dead, 1)
 })
 
-test('a retry that may not append has retried no job of any state', async () => {
-  const orders = queueOf('admin', 'orders')
-  await orders.send({}, { id: 'later', delay: '1h' })
-  const { body } = await changeJobs('office', 'orders', { action: 'retry', state: 'all', append: true })
-  assert.equal(body.error.code, 'TOPIC_AUTHORIZATION_FAILED')
-  assert.equal((await orders.job('later'))!.phase, 'scheduled')
-})
-
 test('a worker neither purges nor removes many jobs, and an operator does so only without a filter', async () => {
   await queueOf('admin', 'mails').send({}, { key: 'acme' })
   for (const [user, change] of [
@@ -70,7 +60,7 @@ test('a preview does not name the queue of a parent that the caller may not know
   assert.deepEqual(body.flows.relatives, [{ queue: null, relation: 'parent', jobs: 1, ids: [] }])
 })
 
-test('a worker that may write only to the topic of a direct queue still sends after it has reported progress', async () => {
+test('a worker that may write only to the topic of a queue still sends after it has reported progress', async () => {
   const events = queueOf('relay', 'events')
   const sent = Promise.withResolvers<string>()
   await events.send('first')

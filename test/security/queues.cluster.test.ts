@@ -60,15 +60,15 @@ describe('rights on queues', () => {
       backoffMs: HOUR_MS,
     })
 
-    const later = { key: 'id', value: 'secret', headers: [{ name: 'dmq-delay-ms', value: '1d' }] }
-    await done('sender', 'POST', '/storage/records/mails.scheduled', JSON.stringify(later))
+    const later = { id: 'id', value: 'secret', delayMs: 24 * HOUR_MS }
+    await done('sender', 'POST', '/storage/queues/mails/tracked/change', { changes: [{ add: later }] })
     for (const outcome of ['reject', 'release']) {
       await done('sender', 'POST', '/storage/records/mails', '{"key":"secret","value":"secret"}')
       const { records } = await done('worker', 'POST', '/storage/queues/mails/receive', { waitMs: 60_000 })
       const body = { [outcome]: [{ receipt: records[0].receipt, reason: 'secret' }] }
       await done('worker', 'POST', '/storage/queues/mails/acknowledge', body)
     }
-    await until('a letter', async () => (await done('admin', 'GET', '/queues/mails')).lag === 1 || undefined)
+    await until('a letter', async () => (await done('admin', 'GET', '/queues/mails')).dying === 0)
   })
   after(() => cluster?.[Symbol.asyncDispose]())
 
@@ -83,7 +83,7 @@ describe('rights on queues', () => {
     await lacks(/READ.*dlq.mails/, 'worker', 'POST', '/queues/mails/purge', { dead: true })
   })
 
-  test('a change of tracked jobs needs the rights for what it does, whatever its name', async () => {
+  test('a change of jobs needs the rights for what it does, whatever its name', async () => {
     const path = '/storage/queues/mails/tracked/change'
     const add = (more = {}) => ({ add: { value: '1', ...more } })
     const changes = [
@@ -237,9 +237,8 @@ describe('rights on queues', () => {
     assert.doesNotMatch(changes.replaceAll(/secret \d+/g, ''), /secret/)
   })
 
-  test('an operator pauses, redrives, purges and deletes, but appends no records', async () => {
+  test('an operator pauses, redrives, purges and deletes', async () => {
     await done('operator', 'POST', '/queues/mails/pause')
-    await lacks(/WRITE.*mails/, 'operator', 'POST', '/queues/mails/redrive', { append: true })
     assert.equal((await done('operator', 'POST', '/queues/mails/redrive', {})).reopened, 1)
     assert.deepEqual(await done('operator', 'POST', '/queues/mails/purge', {}), {
       jobs: 2,
