@@ -22,13 +22,13 @@ async function valuesOf(jobs) {
   return values
 }
 
-async function runPlainJobs() {
+async function runJobs() {
   await assert.rejects(
     connection.queue('missing').send(1),
     error => error instanceof QueueError && error.code === 'UNKNOWN_TOPIC',
   )
-  const jobs = await connection.createQueue('plain', { direct: false, backoff: 'off' })
-  await jobs.sendMany(['plain €', 'retried', 'rejected', 'slow'].map(value => ({ value })))
+  const jobs = await connection.createQueue('mails', { backoff: 'off' })
+  await jobs.sendMany(['first €', 'retried', 'rejected', 'slow'].map(value => ({ value })))
   await jobs.send('delayed', { delayMs: 50 })
   await jobs.send('moved', { id: 'moved', delay: '1h' })
   await jobs.reschedule('moved', { delayMs: 0 })
@@ -57,8 +57,8 @@ async function runPlainJobs() {
   assert.equal(await jobs.stopRepeating('leap'), true)
 }
 
-async function runTrackedJobs(name, settings) {
-  const jobs = await connection.createQueue(name, settings)
+async function runResults() {
+  const jobs = await connection.createQueue('reports')
   const events = await jobs.events()
   await jobs.pause()
   assert.equal((await jobs.counts()).isPaused, true)
@@ -90,7 +90,7 @@ async function runTrackedJobs(name, settings) {
 }
 
 async function runFlows() {
-  const jobs = await connection.createQueue('flows', { direct: true })
+  const jobs = await connection.createQueue('flows')
   await jobs.send('root', { id: 'cancelled', children: [{ value: 1, delay: '1h' }] })
   assert.equal((await jobs.flow('cancelled')).length, 2)
   assert.equal(await jobs.cancelFlow('cancelled'), true)
@@ -106,7 +106,7 @@ async function runFlows() {
 }
 
 async function runKeys() {
-  const jobs = await connection.createQueue('fair', { direct: true, fair: true })
+  const jobs = await connection.createQueue('fair', { fair: true })
   assert.equal((await jobs.setKey('a', { isPaused: true })).limitedBy, 'paused')
   await jobs.send(1, { key: 'a' })
   assert.equal((await jobs.key('a')).blocked, 1)
@@ -126,13 +126,12 @@ async function runEvents() {
 }
 
 await runEvents()
-await runPlainJobs()
+await runJobs()
 await runKeys()
 await runFlows()
-await runTrackedJobs('tracked', { direct: false, track: true })
-await runTrackedJobs('direct', { direct: true })
+await runResults()
 await connection
-  .queue('plain')
+  .queue('mails')
   .work(() => {})
   [Symbol.asyncDispose]()
 await connect({ urls: process.env.DMQ_URL })[Symbol.asyncDispose]()
