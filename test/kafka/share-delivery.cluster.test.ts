@@ -4,9 +4,11 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import type { NewRecord } from '../../src/shared/protocol/kafka/records.ts'
+import type { GroupShard } from '../../src/storage-node/coordinators/groups/group-shard.ts'
+import { UNFINISHED_MAX } from '../../src/storage-node/queues/share-partition.ts'
 import { alterShareGroupOffsets, deleteGroups } from '../harness/kafka/apis.ts'
 import { RawClient } from '../harness/kafka/raw-client.ts'
-import { batch, HOUR_MS, record } from '../harness/kafka/requests.ts'
+import { batch, CODECS, HOUR_MS, record } from '../harness/kafka/requests.ts'
 import type { SharedRecord } from '../harness/kafka/share-consumer.ts'
 import { until } from '../harness/until.ts'
 import { headersOf, sharedScene, valuesOf as storedValuesOf } from '../queues/delivery-scene.ts'
@@ -77,6 +79,43 @@ describe('share consumers and the log', () => {
     while (values.length < 3) values.push(...(await member.run(1)).filter(value => value !== undefined))
     assert.deepEqual(values, ['c2', 'b3', 'd4'])
     await member.reachesLag(0)
+  })
+
+  test('records that are deleted unfinished are counted, before a fetch finds that out and after', async t => {
+    const { scene } = shared
+    const member = await Member.ofNewGroup(t, scene, 'lost')
+    await scene.send('lost', ['a', 'b', 'c'])
+    await member.acknowledge('release', await member.take(1))
+    await scene.atStorage('DELETE', '/records/lost?before=latest')
+    for (const _ of ['before', 'after']) {
+      assert.partialDeepStrictEqual(await member.partition(), { lag: 0, deleted: 3 })
+      assert.deepEqual(await member.fetch(), [])
+    }
+  })
+
+  test('a partition whose write waits behind a stuck one hands out nothing either', async t => {
+    const { scene } = shared
+    const first = await Member.ofNewGroup(t, scene, 'lined')
+    await createTopic(scene, 'behind')
+    const members = { lined: first, behind: await Member.join(t, scene, 'lined', 'behind') }
+    const taken = new Map<Member, SharedRecord[]>()
+    for (const [topic, member] of Object.entries(members)) {
+      await scene.send(topic, ['v'])
+      taken.set(member, await member.take(1))
+    }
+    const { image, running } = scene.cluster.nodes
+    const { coordinators, jobs } = running[0]!
+    const { shares } = (await coordinators.groups.shardOf('lined')) as GroupShard
+    const stuck = t.mock.method(shares, 'write', (_: unknown, done: any) => done('COORDINATOR_NOT_AVAILABLE'))
+    const acceptances = []
+    for (const [topic, member] of Object.entries(members)) {
+      acceptances.push(member.tryTo('accept', taken.get(member)!))
+      const share = jobs.delivery.loaded({ group: 'lined', topicId: image.topic(topic)!.id, partition: 0 })!
+      await until(`${topic} is stalled`, async () => !share.isDelivering)
+    }
+    stuck.mock.restore()
+    await Promise.all(acceptances)
+    for (const member of taken.keys()) await member.reachesLag(0)
   })
 
   test('retention can wait for unfinished records, however long the consumers are away, until the group is deleted', async t => {
@@ -174,6 +213,46 @@ describe('the configs of a share group', () => {
     assert.deepEqual(await member.run(1), ['ada1'])
   })
 
+  test('records are counted by state, before any fetch and after', async t => {
+    const { scene } = shared
+    const config = { 'dmq.share.order': 'key', ...backoffOf(HOUR_MS) }
+    const member = await Member.ofNewGroup(t, scene, 'states', { config })
+    await scene.send(
+      'states',
+      [...'aabcd'].map(key => ({ key, value: key })),
+    )
+    assert.partialDeepStrictEqual(await member.partition(), { available: 5, running: 0, blocked: 0, lag: 5 })
+
+    const [, second, third] = await member.take(3)
+    await member.acknowledge('release', [second!])
+    await member.acknowledge('accept', [third!])
+    assert.partialDeepStrictEqual(await member.partition(), {
+      available: 1,
+      running: 1,
+      waiting: 1,
+      blocked: 1,
+      lag: 4,
+    })
+  })
+
+  test('the configs of all brokers are the defaults', async t => {
+    const { scene } = shared
+    const setDefault = (limit: number | null) =>
+      scene.known(scene.write('PATCH', '/configs', { config: { [`group.${ATTEMPTS}`]: limit } }))
+    await setDefault(2)
+    t.after(() => setDefault(null))
+    for (const [name, config, attempts] of [
+      ['usual', {}, '2'],
+      ['own', { [ATTEMPTS]: '3' }, '3'],
+    ] as const) {
+      const member = await Member.ofNewGroup(t, scene, name, { config })
+      await scene.send(name, ['v'])
+      for (let i = 0; i < Number(attempts); i++) await member.acknowledge('release', await member.take(1))
+      const [letter] = await scene.arrived(`dlq.${name}`, 1)
+      assert.equal(headersOf(letter!)['__dlq.errors.delivery.count'], attempts)
+    }
+  })
+
   test('a paused group takes acknowledgements, and hands out nothing until it is resumed', async t => {
     const { scene } = shared
     const member = await Member.ofNewGroup(t, scene, 'paused')
@@ -233,6 +312,17 @@ describe('the configs of a share group', () => {
     assert.match(`${headersOf(letter!)['dmq-dlq-omitted']}`, /value of 1048400 bytes/)
   })
 
+  test('so does a record that unpacks beyond all limits', async t => {
+    const { scene } = shared
+    const member = await Member.ofNewGroup(t, scene, 'packed')
+    const packed = batch([{ key: null, value: Buffer.alloc(40 * 2 ** 20) }], { codec: CODECS.zstd })
+    assert.equal((await scene.produce('packed', packed)).errorCode, 0)
+    await member.acknowledge('reject', [await member.takeUnopened()])
+    const [letter] = await scene.arrived('dlq.packed', 1)
+    assert.equal(letter!.value, null)
+    assert.match(`${headersOf(letter!)['dmq-dlq-omitted']}`, /cannot be decompressed within 32 MiB/)
+  })
+
   test('the records of the topic for dead letters get none themselves', async t => {
     const { scene } = shared
     const member = await Member.ofNewGroup(t, scene, 'loop')
@@ -279,6 +369,26 @@ describe('share groups at their limits', () => {
     assert.deepEqual(await finish(member, 'accept', 50_000), [0, 49_999])
     await member.reachesLag(0)
   })
+
+  test('a key with more records than may be unfinished fills its partition, and everything goes on once it moves', async t => {
+    const { scene } = shared
+    const member = await Member.ofNewGroup(t, scene, 'hot', { config: { 'dmq.share.order': 'key' } })
+    const count = UNFINISHED_MAX + BATCH
+    await fill('hot', count, { key: Buffer.from('whale'), value: Buffer.from('v') })
+    await scene.send('hot', [{ key: 'minnow', value: 'last' }])
+    const head = await member.take(1)
+    await until('the partition is full', async () => {
+      assert.deepEqual(await member.fetch(), [])
+      return (await member.partition()).unfinished === UNFINISHED_MAX
+    })
+    assert.equal((await member.partition()).blocked, UNFINISHED_MAX - 1)
+
+    await member.acknowledge('accept', head)
+    assert.deepEqual(await finish(member, 'accept', 1), [1, 1])
+    await scene.configure('hot', { 'dmq.share.order': 'none' })
+    assert.deepEqual(await finish(member, 'accept', count - 2), [2, count - 1])
+    assert.deepEqual(await member.run(1), ['last'])
+  })
 })
 
 describe('share groups while nodes fail', () => {
@@ -299,6 +409,17 @@ describe('share groups while nodes fail', () => {
     assert.deepEqual([await member.run(2), await member.fetch()], [['v1', 'v5'], []])
     await scene.advance(2 * HOUR_MS)
     assert.deepEqual(deliveriesOf(await member.take(1)), ['3:2'])
+  })
+
+  test('a new leader writes the dead letters that are due though no consumer asks', async t => {
+    const { scene } = shared
+    const config = { 'errors.deadletterqueue.topic.name': 'dlq.later' }
+    const member = await Member.ofNewGroup(t, scene, 'alone', { config })
+    await scene.send('alone', ['forgotten'])
+    await member.acknowledge('reject', await member.take(1))
+    await scene.bounce(await scene.leaderOf('alone'), ['alone'])
+    await createTopic(scene, 'dlq.later', TAKES_LETTERS)
+    assert.deepEqual(storedValuesOf(await scene.arrived('dlq.later', 1)), ['forgotten'])
   })
 
   test('after an unclean election the new records at old offsets are delivered', async t => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import type { SharePartition } from '../../src/shared/protocol/rest/group-schemas.ts'
 import { describeShareGroupOffsets, findCoordinator, GROUP } from '../harness/kafka/apis.ts'
 import { RawClient } from '../harness/kafka/raw-client.ts'
 import { HOUR_MS } from '../harness/kafka/requests.ts'
@@ -84,14 +85,25 @@ export class Member {
   }
 
   /** Resolves with the first answer that has no error. */
-  fetch(maxRecords = 500, maxWaitMs = 0): Promise<SharedRecord[]> {
+  #fetch(maxRecords: number, maxWaitMs: number) {
     return until(`a fetch from ${this.#topic}`, async () => {
       const place = { topicId: this.#scene.cluster.nodes.image.topic(this.#topic)!.id, partition: 0 }
       const answer = await this.#consumer.fetch(await this.#leader(), [place], [], { maxRecords, maxWaitMs })
       const partitions = answer.responses.flatMap(one => one.partitions)
-      return (
-        [answer, ...partitions].every(one => one.errorCode === KAFKA_ERRORS.NONE) && sharedRecords(answer)
-      )
+      return [answer, ...partitions].every(one => one.errorCode === KAFKA_ERRORS.NONE) && answer
+    })
+  }
+
+  async fetch(maxRecords = 500, maxWaitMs = 0): Promise<SharedRecord[]> {
+    return sharedRecords(await this.#fetch(maxRecords, maxWaitMs))
+  }
+
+  /** Takes one record without opening its batch. */
+  takeUnopened(): Promise<SharedRecord> {
+    return until(`a record of ${this.#topic}`, async () => {
+      const { topicId, partitions } = (await this.#fetch(1, 500)).responses[0]!
+      const { firstOffset: offset, deliveryCount } = partitions[0]!.acquiredRecords[0]!
+      return { topicId, partition: 0, offset, deliveryCount, record: undefined }
     })
   }
 
@@ -131,6 +143,12 @@ export class Member {
 
   async leave(): Promise<void> {
     await this.#consumer.leave(await this.coordinator())
+  }
+
+  /** Resolves with its partition as the description of its group has it. */
+  async partition(): Promise<SharePartition> {
+    const { share } = await this.#scene.write('GET', `/consumer-groups/${this.#consumer.groupId}`)
+    return share.partitions.find(({ topic }: SharePartition) => topic === this.#topic)
   }
 
   async reachesLag(lag: number): Promise<void> {

@@ -126,7 +126,7 @@ describe('share groups at two brokers', () => {
     running: { 'dmq.share.max.running': '2' },
     rate: { 'dmq.share.rate': '1/1d', 'dmq.share.rate.burst': '2' },
   }))
-    test(`ShareFetch: the limit "${name}" of a queue holds, also within one batch`, async t => {
+    test(`ShareFetch: the limit "${name}" of a group holds, also within one batch`, async t => {
       const { topic, place, leader, consumer } = await scene(t, name, config)
       await write(leader, topic, batch(['a', 'b', 'c'].map(value => record(value))))
       assert.deepEqual(await take(consumer, leader, place), ['0:1', '1:1'])
@@ -223,10 +223,9 @@ describe('share groups at two brokers', () => {
     await write(leader, topic, batch(1))
     await take(consumer, leader, place)
     await consumer.acknowledge(leader, [{ ...place, offset: 0, type: 'reject' }])
+    const described = async () => (await cluster.read('/consumer-groups/dies')).body.share.partitions[0]
     const faultIs = (pattern: RegExp) =>
-      until(`the fault ${pattern}`, async () =>
-        pattern.test(JSON.stringify((await cluster.read('/queues/dies')).body)),
-      )
+      until(`the fault ${pattern}`, async () => pattern.test(JSON.stringify((await described()).letterFault)))
 
     await set({ config: { 'errors.deadletterqueue.auto.create.topics.enable': true } })
     await faultIs(/begins with \\"dlq\.\\"/)
@@ -240,7 +239,8 @@ describe('share groups at two brokers', () => {
     assert.equal((await cluster.read('/topics/failed.dies')).status, 404)
 
     await set({ config: { 'errors.deadletterqueue.auto.create.topics.enable': true } })
-    await until('the letter is written', async () => (await cluster.read('/queues/dies')).body.dead === 1)
+    await until('the letter is written', async () => (await described()).lag === 0)
+    assert.match(await cluster.dmq('consume', 'failed.dies', '--json'), /__dlq\.errors\.group/)
   })
 
   // The last one: its quota holds up every client of these tests.
